@@ -1,7 +1,7 @@
 import { defineConfig } from 'vitest/config';
 
 /** Tests that start no nodes and change no shared state, so modules can be loaded once per worker. */
-const together = [
+const nonIsolatedTests = [
   'audit',
   'auth',
   'contract',
@@ -40,13 +40,13 @@ export default defineConfig({
         extends: true,
         test: { name: 'install', include: ['test/install/**/*.test.ts'], testTimeout: 400_000, hookTimeout: 400_000 },
       },
-      { extends: true, test: { name: 'together', include: together, isolate: false } },
+      { extends: true, test: { name: 'together', include: nonIsolatedTests, isolate: false } },
       {
         extends: true,
         test: {
           name: 'apart',
           include: ['{packages,benchmarks,scripts,protos,test,examples}/**/*.test.ts'],
-          exclude: [...together, 'test/install/**', '**/node_modules/**'],
+          exclude: [...nonIsolatedTests, 'test/install/**', '**/node_modules/**'],
         },
       },
     ],

@@ -9,23 +9,23 @@ const folder = fileURLToPath(new URL('../packages/console', import.meta.url));
 const stampFile = join(folder, 'dist', 'site-stamp');
 
 export function isConsoleBuilt() {
-  return existsSync(stampFile) && readFileSync(stampFile, 'utf8') === wantedStamp();
+  return existsSync(stampFile) && readFileSync(stampFile, 'utf8') === hashSources();
 }
 
 /** Runs Vite with the given Node executable. Returns the error output if the build fails. */
 export function buildConsole(node) {
-  const wanted = wantedStamp();
+  const expected = hashSources();
   const builder = join(folder, 'node_modules', 'vite', 'bin', 'vite.js');
   // Vite is not installed, so the console is either prebuilt or unavailable.
   if (!existsSync(builder)) return undefined;
   rmSync(stampFile, { force: true });
   const run = spawnSync(node, [builder, 'build', '--logLevel', 'warn'], { cwd: folder, encoding: 'utf8' });
   if (run.status !== 0) return run.stderr || String(run.error ?? run.signal);
-  writeFileSync(stampFile, wanted);
+  writeFileSync(stampFile, expected);
   return undefined;
 }
 
-function wantedStamp() {
+function hashSources() {
   const hash = createHash('sha256');
   const files = readdirSync(join(folder, 'src'), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && !/\.test\.tsx?$/.test(entry.name))

@@ -4,10 +4,18 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { writeGeneratedModules } from './generate-protos.ts';
-import { brokenPromises, describeProtos, loadProtos, lockFile, protoFiles, readLock, writeLock } from './proto-lock.ts';
+import {
+  findBreakingChanges,
+  describeProtos,
+  loadProtos,
+  protoLockFile,
+  listProtoFiles,
+  readProtoLock,
+  writeProtoLock,
+} from './proto-lock.ts';
 import { readManifest, writeManifest } from './package/manifests.ts';
 import { computeExports } from './package-exports.ts';
-import { root, sourceFiles } from './source-tree.ts';
+import { repositoryRoot, readSourceFiles } from './source-tree.ts';
 
 process.exitCode = main();
 
@@ -22,30 +30,33 @@ function main(): number {
 }
 
 function updateExports(): void {
-  for (const [folder, exports] of computeExports(sourceFiles())) {
-    const manifest = readManifest(join(root, folder));
+  for (const [folder, exports] of computeExports(readSourceFiles())) {
+    const manifest = readManifest(join(repositoryRoot, folder));
     if (JSON.stringify(manifest.exports) === JSON.stringify(exports)) continue;
-    writeManifest(join(root, folder), { ...manifest, exports });
+    writeManifest(join(repositoryRoot, folder), { ...manifest, exports });
     console.log(`exports: wrote ${folder}/package.json`);
   }
 }
 
 function run(tool: string, args: readonly string[]): boolean {
-  return spawnSync(join(root, 'node_modules', '.bin', tool), args, { cwd: root, stdio: 'inherit' }).status === 0;
+  return (
+    spawnSync(join(repositoryRoot, 'node_modules', '.bin', tool), args, { cwd: repositoryRoot, stdio: 'inherit' })
+      .status === 0
+  );
 }
 
 function extendProtoLock(): boolean {
-  const now = describeProtos(loadProtos(protoFiles()));
-  const lock = existsSync(lockFile) ? readLock() : {};
-  const broken = brokenPromises(lock, now);
+  const current = describeProtos(loadProtos(listProtoFiles()));
+  const lock = existsSync(protoLockFile) ? readProtoLock() : {};
+  const broken = findBreakingChanges(lock, current);
   if (broken.length > 0) {
     const list = broken.map((line) => `\n  ${line}`).join('');
     console.error(`protos: fields, values and methods must not be changed or removed:${list}`);
     return false;
   }
-  if (JSON.stringify(lock) !== JSON.stringify(now)) {
-    writeLock(now);
-    console.log(`protos: wrote ${relative(root, lockFile)}`);
+  if (JSON.stringify(lock) !== JSON.stringify(current)) {
+    writeProtoLock(current);
+    console.log(`protos: wrote ${relative(repositoryRoot, protoLockFile)}`);
   }
   return true;
 }

@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import protobuf from 'protobufjs';
-import { loadProtos, protoFiles } from './proto-lock.ts';
-import { root } from './source-tree.ts';
+import { loadProtos, listProtoFiles } from './proto-lock.ts';
+import { repositoryRoot } from './source-tree.ts';
 
 /** Output files by proto package. Any other package `lockstep.facts.NAME.v1` belongs to `packages/engine-NAME`. */
 const outputs: { readonly [name: string]: string } = {
@@ -43,12 +43,12 @@ const scalars: { readonly [type: string]: readonly [string, string] } = {
 type AddImport = (path: string, names: string) => void;
 
 export function writeGeneratedModules(): void {
-  for (const [path, source] of generateModules()) writeFileSync(join(root, path), source);
+  for (const [path, source] of generateModules()) writeFileSync(join(repositoryRoot, path), source);
 }
 
 /** Returns the source of one module per proto package, by path from the repository root. */
 export function generateModules(): ReadonlyMap<string, string> {
-  const files = protoFiles().filter((file) => /^lockstep\/(facts|log)\//.test(file));
+  const files = listProtoFiles().filter((file) => /^lockstep\/(facts|log)\//.test(file));
   const loaded = loadProtos(files.toSorted());
   return new Map(
     [...new Set(files.map((file) => posix.dirname(file)))].map((folder) => {

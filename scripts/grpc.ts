@@ -20,11 +20,11 @@ function fail(message: string): never {
   process.exit(1);
 }
 
-function setting(name: string): string | undefined {
+function readSetting(name: string): string | undefined {
   return process.env[`LOCKSTEP_${name}`] || process.env[`VAULT_${name}`] || undefined;
 }
 
-function objectIn(text: string): JsonObject {
+function parseJsonObject(text: string): JsonObject {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -35,21 +35,22 @@ function objectIn(text: string): JsonObject {
   return { ...value };
 }
 
-const [wanted, path, json, ...rest] = process.argv.slice(2);
-const operation = operations.find((known) => known === wanted);
-const address = setting('ADDR');
-if (operation === undefined) fail(wanted === undefined ? 'an operation is missing' : `unknown operation "${wanted}"`);
+const [operationName, path, json, ...rest] = process.argv.slice(2);
+const operation = operations.find((known) => known === operationName);
+const address = readSetting('ADDR');
+if (operation === undefined)
+  fail(operationName === undefined ? 'an operation is missing' : `unknown operation "${operationName}"`);
 if (path === undefined) fail('a path is missing');
 if (rest.length > 0) fail(`unexpected argument ${rest[0]}`);
 if (address === undefined) fail('LOCKSTEP_ADDR is not set');
-const caFile = setting('CACERT');
-const token = setting('TOKEN');
+const caFile = readSetting('CACERT');
+const token = readSetting('TOKEN');
 const client = openClient({
   addresses: [address],
   ...(caFile === undefined ? {} : { caFile }),
   ...(token === undefined ? {} : { token }),
 });
-const outcome = await client.request(operation, path, json === undefined ? undefined : objectIn(json));
+const outcome = await client.request(operation, path, json === undefined ? undefined : parseJsonObject(json));
 client.close();
 if (outcome.kind === 'applied') process.stdout.write(`${JSON.stringify(outcome.data, null, 2)}\n`);
 else process.stderr.write(`grpc: ${outcome.kind === 'refused' ? outcome.code : 'unknown'}: ${outcome.message}\n`);

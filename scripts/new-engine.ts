@@ -5,27 +5,30 @@ import { join } from 'node:path';
 const templates = join(import.meta.dirname, 'new-engine');
 
 /** Returns a new engine's files, keyed by repository path. `name` is the lowercase mount type, such as `greeting`. */
-export function newEngineFiles(name: string): ReadonlyMap<string, string> {
+export function renderEngineFiles(name: string): ReadonlyMap<string, string> {
   const capital = name.charAt(0).toUpperCase() + name.slice(1);
   const files = readdirSync(templates, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.txt'));
   return new Map(
     files.map((file) => {
       const text = readFileSync(join(templates, file), 'utf8');
-      const own = file.slice(0, -'.txt'.length);
-      const path = own === 'facts.proto' ? `protos/lockstep/facts/${name}/v1/${own}` : `packages/engine-${name}/${own}`;
+      const relativePath = file.slice(0, -'.txt'.length);
+      const path =
+        relativePath === 'facts.proto'
+          ? `protos/lockstep/facts/${name}/v1/${relativePath}`
+          : `packages/engine-${name}/${relativePath}`;
       return [path, text.replaceAll('{{name}}', name).replaceAll('{{Name}}', capital)];
     }),
   );
 }
 
 /** An edit that registers a new engine: inserts `text` ahead of `before` in the file at `path`. */
-export interface Insertion {
+export interface TextInsertion {
   readonly path: string;
   readonly before: string;
   readonly text: string;
 }
 
-export function newEngineInsertions(name: string): readonly Insertion[] {
+export function listEngineInsertions(name: string): readonly TextInsertion[] {
   const member = `packages/engine-${name}`;
   return [
     {
@@ -40,16 +43,24 @@ export function newEngineInsertions(name: string): readonly Insertion[] {
     },
     {
       path: 'packages/server/tsconfig.json',
-      before: reference('../../packages/engine-kv'),
-      text: reference(`../../${member}`),
+      before: formatProjectReference('../../packages/engine-kv'),
+      text: formatProjectReference(`../../${member}`),
     },
     {
       path: 'test/package.json',
       before: '    "@lockstep/engine-kv": "workspace:*",',
       text: `    "@lockstep/engine-${name}": "workspace:*",\n`,
     },
-    { path: 'test/tsconfig.json', before: reference('../packages/engine-kv'), text: reference(`../${member}`) },
-    { path: 'tsconfig.json', before: reference('packages/engine-kv'), text: reference(member) },
+    {
+      path: 'test/tsconfig.json',
+      before: formatProjectReference('../packages/engine-kv'),
+      text: formatProjectReference(`../${member}`),
+    },
+    {
+      path: 'tsconfig.json',
+      before: formatProjectReference('packages/engine-kv'),
+      text: formatProjectReference(member),
+    },
     {
       path: 'test/repository/layers.ts',
       before: "  'engine-kv': ['contract', 'protos'],",
@@ -70,6 +81,6 @@ export function newEngineInsertions(name: string): readonly Insertion[] {
 }
 
 /** Formats a tsconfig project reference, with a trailing comma. */
-function reference(path: string): string {
+function formatProjectReference(path: string): string {
   return `    {\n      "path": "${path}"\n    },\n`;
 }

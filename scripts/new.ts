@@ -2,37 +2,38 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { newEngineFiles, newEngineInsertions } from './new-engine.ts';
-import { root } from './source-tree.ts';
+import { renderEngineFiles, listEngineInsertions } from './new-engine.ts';
+import { repositoryRoot } from './source-tree.ts';
 
 const usage = 'usage: npm run generate -- engine NAME      (one word in lower case, as in `secrets enable NAME`)';
 
-function main([what, name = '']: readonly string[]): number {
-  if (what !== 'engine' || !/^[a-z][a-z0-9]{1,30}$/.test(name)) {
+function main([kind, name = '']: readonly string[]): number {
+  if (kind !== 'engine' || !/^[a-z][a-z0-9]{1,30}$/.test(name)) {
     console.error(usage);
     return 2;
   }
-  if (existsSync(join(root, 'packages', `engine-${name}`))) {
+  if (existsSync(join(repositoryRoot, 'packages', `engine-${name}`))) {
     console.error(`packages/engine-${name} already exists`);
     return 1;
   }
-  for (const [path, text] of newEngineFiles(name)) {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), text);
+  for (const [path, text] of renderEngineFiles(name)) {
+    mkdirSync(dirname(join(repositoryRoot, path)), { recursive: true });
+    writeFileSync(join(repositoryRoot, path), text);
     console.log(`wrote    ${path}`);
   }
-  for (const { path, before, text } of newEngineInsertions(name)) {
-    const there = readFileSync(join(root, path), 'utf8');
-    if (!there.includes(before)) throw new Error(`${path} has no line ${before.trim()}; register the engine there manually`);
+  for (const { path, before, text } of listEngineInsertions(name)) {
+    const content = readFileSync(join(repositoryRoot, path), 'utf8');
+    if (!content.includes(before))
+      throw new Error(`${path} has no line ${before.trim()}; register the engine there manually`);
     writeFileSync(
-      join(root, path),
-      there.replace(before, () => text + before),
+      join(repositoryRoot, path),
+      content.replace(before, () => text + before),
     );
     console.log(`extended ${path}`);
   }
   // Link the new package, then update the pnpm and proto lock files.
-  const written = [...newEngineFiles(name).keys()].filter((path) => path.endsWith('.ts'));
-  if (!ran('setup.mjs', '--change-lock') || !ran('fix.ts', ...written)) return 1;
+  const written = [...renderEngineFiles(name).keys()].filter((path) => path.endsWith('.ts'));
+  if (!runScript('setup.mjs', '--change-lock') || !runScript('fix.ts', ...written)) return 1;
   console.log(`
 Try the new engine:
   npm test -- packages/engine-${name}
@@ -42,9 +43,9 @@ Update docs/reference/api.md with npm run generate -- api-docs, and add the engi
   return 0;
 }
 
-function ran(script: string, ...args: readonly string[]): boolean {
+function runScript(script: string, ...args: readonly string[]): boolean {
   const program = join(import.meta.dirname, script);
-  return spawnSync(process.execPath, [program, ...args], { cwd: root, stdio: 'inherit' }).status === 0;
+  return spawnSync(process.execPath, [program, ...args], { cwd: repositoryRoot, stdio: 'inherit' }).status === 0;
 }
 
 process.exitCode = main(process.argv.slice(2));

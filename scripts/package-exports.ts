@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { filesWith, resolveImport, root, type SourceFile } from './source-tree.ts';
+import { listFilesByExtension, resolveImport, repositoryRoot, type SourceFile } from './source-tree.ts';
 
 /** Modules for applications and plugin authors. They stay exported even if no package here imports them. */
 export const publicModules: readonly string[] = [
@@ -25,11 +25,11 @@ export const publicModules: readonly string[] = [
 export function computeExports(files: readonly SourceFile[]): ReadonlyMap<string, Record<string, string>> {
   // Matches any string literal, because `require.resolve` and child processes also go through `exports`.
   const used = files.flatMap(({ code }) => code.match(/(?<=['"])@lockstep\/[\w./-]+(?=['"])/g) ?? []);
-  const folders = filesWith(['package.json'], ['packages', 'test']).map((path) => posix.dirname(path));
+  const folders = listFilesByExtension(['package.json'], ['packages', 'test']).map((path) => posix.dirname(path));
   const result = new Map<string, Record<string, string>>(folders.map((folder) => [folder, {}]));
   for (const specifier of [...new Set([...publicModules, ...used])].sort()) {
     const path = resolveImport('', specifier);
-    if (path === undefined || !existsSync(join(root, path))) continue;
+    if (path === undefined || !existsSync(join(repositoryRoot, path))) continue;
     for (const [folder, exports] of result) {
       if (path.startsWith(`${folder}/`))
         exports[specifier.replace(/^@lockstep\/[^/]+/, '.')] = `.${path.slice(folder.length)}`;

@@ -4,8 +4,8 @@ import { mkdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { buildProgram } from './package/build-program.ts';
-import { pack } from './package/pack.ts';
-import { root } from './source-tree.ts';
+import { buildReleasePackages } from './package/pack.ts';
+import { repositoryRoot } from './source-tree.ts';
 
 const { values } = parseArgs({
   options: {
@@ -14,11 +14,11 @@ const { values } = parseArgs({
     out: { type: 'string', default: '.lockstep/packages' },
   },
 });
-const out = resolve(root, values.out);
+const out = resolve(repositoryRoot, values.out);
 if (values.unpacked) {
   mkdirSync(out, { recursive: true });
   buildProgram(join(out, 'lockstep'), values.minimal);
 } else {
-  for (const file of Object.values(pack(out, values.minimal)))
+  for (const file of Object.values(buildReleasePackages(out, values.minimal)))
     console.log(`${file}: ${Math.round(statSync(file).size / 2 ** 20)} MiB`);
 }

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
-import { filesWith, root } from './source-tree.ts';
+import { listFilesByExtension, repositoryRoot } from './source-tree.ts';
 
 /**
  * The members of each protobuf message, enum and service, keyed by full name. Clients and stored logs depend on them.
@@ -9,18 +9,18 @@ import { filesWith, root } from './source-tree.ts';
  */
 export type ProtoLock = { readonly [name: string]: readonly string[] };
 
-export const lockFile: string = join(root, 'protos', 'lockstep.lock.json');
+export const protoLockFile: string = join(repositoryRoot, 'protos', 'lockstep.lock.json');
 
 /** Lists the .proto files, relative to `protos/`. */
-export function protoFiles(): readonly string[] {
-  return filesWith(['.proto'], ['protos']).map((path) => path.slice('protos/'.length));
+export function listProtoFiles(): readonly string[] {
+  return listFilesByExtension(['.proto'], ['protos']).map((path) => path.slice('protos/'.length));
 }
 
 /** Parses the files and their imports, preserving the case of field names. Errors include the file and line. */
 export function loadProtos(files: readonly string[]): protobuf.Root {
   const loaded = new protobuf.Root();
   loaded.resolvePath = (_origin, target) =>
-    target.startsWith('google/protobuf/') ? target : join(root, 'protos', target);
+    target.startsWith('google/protobuf/') ? target : join(repositoryRoot, 'protos', target);
   loaded.loadSync([...files], { keepCase: true, alternateCommentMode: true });
   loaded.resolveAll();
   return loaded;
@@ -29,7 +29,7 @@ export function loadProtos(files: readonly string[]): protobuf.Root {
 export function describeProtos(loaded: protobuf.Root): ProtoLock {
   const described: { [name: string]: readonly string[] } = {};
   const visit = (node: protobuf.ReflectionObject): void => {
-    const members = membersOf(node);
+    const members = describeMembers(node);
     const name = node.fullName.replace(/^\./, '');
     if (members !== undefined && name.startsWith('lockstep.')) described[name] = members;
     if (node instanceof protobuf.Namespace) node.nestedArray.forEach(visit);
@@ -38,24 +38,24 @@ export function describeProtos(loaded: protobuf.Root): ProtoLock {
   return Object.fromEntries(Object.entries(described).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-function membersOf(node: protobuf.ReflectionObject): readonly string[] | undefined {
-  if (node instanceof protobuf.Type) return node.fieldsArray.toSorted((a, b) => a.id - b.id).map(fieldLine);
+function describeMembers(node: protobuf.ReflectionObject): readonly string[] | undefined {
+  if (node instanceof protobuf.Type) return node.fieldsArray.toSorted((a, b) => a.id - b.id).map(formatField);
   if (node instanceof protobuf.Enum) {
     const values = Object.entries(node.values).sort(([, a], [, b]) => a - b);
     return values.map(([name, number]) => `${name} = ${number}`);
   }
-  return node instanceof protobuf.Service ? node.methodsArray.map(methodLine).sort() : undefined;
+  return node instanceof protobuf.Service ? node.methodsArray.map(formatMethod).sort() : undefined;
 }
 
-function fieldLine(field: protobuf.Field): string {
+function formatField(field: protobuf.Field): string {
   const type = field.resolvedType?.fullName.replace(/^\./, '') ?? field.type;
   const oneof = field.partOf === null || field.partOf.isProto3Optional ? '' : `oneof ${field.partOf.name}: `;
   const label = field.repeated ? 'repeated ' : field.options?.['proto3_optional'] === true ? 'optional ' : '';
-  const whole = field instanceof protobuf.MapField ? `map<${field.keyType}, ${type}>` : type;
-  return `${oneof}${label}${whole} ${field.name} = ${field.id}`;
+  const fullType = field instanceof protobuf.MapField ? `map<${field.keyType}, ${type}>` : type;
+  return `${oneof}${label}${fullType} ${field.name} = ${field.id}`;
 }
 
-function methodLine(method: protobuf.Method): string {
+function formatMethod(method: protobuf.Method): string {
   const side = (type: protobuf.Type | null, streams: boolean | undefined): string =>
     `${streams === true ? 'stream ' : ''}${type?.fullName.replace(/^\./, '') ?? '?'}`;
   const request = side(method.resolvedRequestType, method.requestStream);
@@ -63,18 +63,18 @@ function methodLine(method: protobuf.Method): string {
 }
 
 /** Lists locked definitions that were changed or removed. Renaming a field counts, because it breaks the JSON form. */
-export function brokenPromises(lock: ProtoLock, now: ProtoLock): readonly string[] {
+export function findBreakingChanges(lock: ProtoLock, current: ProtoLock): readonly string[] {
   return Object.entries(lock).flatMap(([name, members]) => {
-    const kept = now[name];
-    if (kept === undefined) return [`${name} was removed`];
-    return members.filter((member) => !kept.includes(member)).map((member) => `${name} had: ${member}`);
+    const currentMembers = current[name];
+    if (currentMembers === undefined) return [`${name} was removed`];
+    return members.filter((member) => !currentMembers.includes(member)).map((member) => `${name} had: ${member}`);
   });
 }
 
-export function readLock(): ProtoLock {
-  return JSON.parse(readFileSync(lockFile, 'utf8'));
+export function readProtoLock(): ProtoLock {
+  return JSON.parse(readFileSync(protoLockFile, 'utf8'));
 }
 
-export function writeLock(lock: ProtoLock): void {
-  writeFileSync(lockFile, `${JSON.stringify(lock, undefined, 2)}\n`);
+export function writeProtoLock(lock: ProtoLock): void {
+  writeFileSync(protoLockFile, `${JSON.stringify(lock, undefined, 2)}\n`);
 }

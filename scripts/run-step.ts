@@ -5,9 +5,9 @@ const silenceMaxMs = 8_000;
 /** Grace period between SIGTERM and SIGKILL. */
 const stopGraceMs = 5_000;
 /** Maximum number of output lines printed for a failed step. */
-const heldLinesMax = 120;
+const outputLinesMax = 120;
 
-export interface Step {
+export interface CommandStep {
   readonly name: string;
   readonly command: string;
   readonly args: readonly string[];
@@ -30,20 +30,20 @@ export function stopSteps(signal: NodeJS.Signals): void {
 }
 
 /** Runs a program in its own process group, which is killed when the program exits. Never rejects. */
-export function runStep(step: Step): Promise<StepResult> {
+export function runStep(step: CommandStep): Promise<StepResult> {
   const startedMs = performance.now();
   const seconds = (): string => ((performance.now() - startedMs) / 1000).toFixed(1);
   const child = spawn(step.command, step.args, { detached: true, stdio: ['ignore', 'pipe', 'pipe'], env: step.env });
   running.add(child);
-  const held: Buffer[] = [];
+  const buffered: Buffer[] = [];
   let lastLineMs = startedMs;
-  const take = (chunk: Buffer): void => {
-    if (step.output === 'onFailure') held.push(chunk);
+  const onOutput = (chunk: Buffer): void => {
+    if (step.output === 'onFailure') buffered.push(chunk);
     else process.stdout.write(chunk);
     if (step.output === 'live') lastLineMs = performance.now();
   };
-  child.stdout.on('data', take);
-  child.stderr.on('data', take);
+  child.stdout.on('data', onOutput);
+  child.stderr.on('data', onOutput);
   const heartbeat = setInterval(() => {
     if (performance.now() - lastLineMs < silenceMaxMs) return;
     lastLineMs = performance.now();
@@ -61,7 +61,7 @@ export function runStep(step: Step): Promise<StepResult> {
       clearTimeout(limit);
       signalGroup(child, 'SIGKILL');
       running.delete(child);
-      if (result.kind !== 'exited' || result.code !== 0) printHeld(Buffer.concat(held).toString());
+      if (result.kind !== 'exited' || result.code !== 0) printBuffered(Buffer.concat(buffered).toString());
       resolve(result);
     };
     child.on('error', (error) => settle({ kind: 'not-started', reason: error.message }));
@@ -78,10 +78,10 @@ export function runStep(step: Step): Promise<StepResult> {
   });
 }
 
-function printHeld(output: string): void {
+function printBuffered(output: string): void {
   const lines = output.trimEnd().split('\n');
-  console.log(lines.slice(0, heldLinesMax).join('\n'));
-  if (lines.length > heldLinesMax) console.log(`… and ${lines.length - heldLinesMax} more lines`);
+  console.log(lines.slice(0, outputLinesMax).join('\n'));
+  if (lines.length > outputLinesMax) console.log(`… and ${lines.length - outputLinesMax} more lines`);
 }
 
 function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {

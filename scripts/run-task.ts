@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { root } from './source-tree.ts';
+import { repositoryRoot } from './source-tree.ts';
 import type { Tasks } from './tasks.ts';
 
 /**
@@ -12,7 +12,7 @@ export function runTask(npmScript: string, tasks: Tasks): never {
   if (task !== undefined) {
     process.execve?.(
       process.execPath,
-      [process.execPath, join(root, task.file), ...(task.args ?? []), ...options],
+      [process.execPath, join(repositoryRoot, task.file), ...(task.args ?? []), ...options],
       process.env,
     );
     throw new Error(`npm run ${npmScript} needs Linux or macOS`);

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { carriedNode, setUp } from './setup.mjs';
+import { findNodeExecutable, ensureSetup } from './setup.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const [file, ...args] = process.argv.slice(2);
@@ -11,8 +11,8 @@ if (file === undefined) {
   process.stderr.write('usage: node scripts/run.mjs FILE [ARG …]\n');
   process.exit(2);
 }
-setUp();
-const node = carriedNode();
+ensureSetup();
+const node = findNodeExecutable();
 const path = [dirname(node), join(root, 'node_modules', '.bin'), process.env.PATH ?? ''];
 const child = spawn(node, [resolve(root, file), ...args], {
   stdio: 'inherit',

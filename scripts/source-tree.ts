@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { blankComments } from './blank-comments.ts';
 
-export const root: string = join(import.meta.dirname, '..');
+export const repositoryRoot: string = join(import.meta.dirname, '..');
 
 export interface SourceFile {
   /** Path relative to the repository root, with forward slashes. */
@@ -14,7 +14,7 @@ export interface SourceFile {
   readonly bare: string;
 }
 
-export interface Import {
+export interface SourceImport {
   readonly specifier: string;
   readonly line: number;
   /** True for a type-only import. */
@@ -27,32 +27,34 @@ const memberFolders = ['packages', 'benchmarks', 'scripts', 'protos', 'test', 'e
 const skipped: ReadonlySet<string> = new Set(['node_modules', 'dist', '.git', '.lockstep']);
 
 /** Lists files with the given extensions recursively, as sorted paths relative to the repository root. */
-export function filesWith(
+export function listFilesByExtension(
   extensions: readonly string[],
   folders: readonly string[] = memberFolders,
 ): readonly string[] {
   const found: string[] = [];
   const walk = (folder: string): void => {
-    for (const entry of readdirSync(join(root, folder), { withFileTypes: true })) {
+    for (const entry of readdirSync(join(repositoryRoot, folder), { withFileTypes: true })) {
       const path = posix.join(folder, entry.name);
       if (entry.isDirectory() && !skipped.has(entry.name)) walk(path);
       else if (entry.isFile() && extensions.some((extension) => entry.name.endsWith(extension))) found.push(path);
     }
   };
-  for (const folder of folders) if (existsSync(join(root, folder))) walk(folder);
+  for (const folder of folders) if (existsSync(join(repositoryRoot, folder))) walk(folder);
   return found.sort();
 }
 
-export function sourceFile(path: string, text: string): SourceFile {
+export function parseSourceFile(path: string, text: string): SourceFile {
   return { path, text, code: blankComments(text, 'comments'), bare: blankComments(text, 'comments-and-strings') };
 }
 
-export function sourceFiles(): readonly SourceFile[] {
-  return filesWith(['.ts', '.tsx', '.mjs']).map((path) => sourceFile(path, readFileSync(join(root, path), 'utf8')));
+export function readSourceFiles(): readonly SourceFile[] {
+  return listFilesByExtension(['.ts', '.tsx', '.mjs']).map((path) =>
+    parseSourceFile(path, readFileSync(join(repositoryRoot, path), 'utf8')),
+  );
 }
 
 /** Lists a file's static and dynamic imports, re-exports, and modules referenced by `new URL(…, import.meta.url)`. */
-export function importsOf(file: SourceFile): readonly Import[] {
+export function listImports(file: SourceFile): readonly SourceImport[] {
   const patterns = [
     /^[ \t]*(?:import|export)\s+(?<type>type\s)?(?:[\w$*\s{},]+?\sfrom\s+)?(?<quote>['"])(?<specifier>[^'"\n]+)\k<quote>/gm,
     /\bimport(?:\.meta\.resolve)?\((?<type>)\s*(?<quote>['"])(?<specifier>[^'"\n]+)\k<quote>/g,
@@ -61,35 +63,35 @@ export function importsOf(file: SourceFile): readonly Import[] {
   return patterns.flatMap((pattern) =>
     [...file.code.matchAll(pattern)].map((match) => ({
       specifier: match.groups?.['specifier'] ?? '',
-      line: lineAt(file.code, match.index),
+      line: getLineNumber(file.code, match.index),
       isType: (match.groups?.['type'] ?? '') !== '',
       isLazy: match[0].startsWith('import('),
     })),
   );
 }
 
-export function lineAt(text: string, offset: number): number {
+export function getLineNumber(text: string, offset: number): number {
   return text.slice(0, offset).split('\n').length;
 }
 
 /** Resolves an import to a repository path. Returns undefined for external modules. */
 export function resolveImport(from: string, specifier: string): string | undefined {
   if (specifier.startsWith('.')) return posix.join(posix.dirname(from), specifier);
-  const own = /^@lockstep\/([^/]+)\/(.+)$/.exec(specifier);
-  if (own === null) return undefined;
-  const [, member = '', module = ''] = own;
+  const match = /^@lockstep\/([^/]+)\/(.+)$/.exec(specifier);
+  if (match === null) return undefined;
+  const [, member = '', module = ''] = match;
   if (member === 'protos') return posix.join('protos', module);
   if (member === 'test') return posix.join('test', `${module}.ts`);
   return posix.join('packages', member, 'src', `${module}.ts`);
 }
 
 /** Reports whether the file is a test or a test fixture. */
-export function isTest(path: string): boolean {
+export function isTestFile(path: string): boolean {
   return /\.(test|fixture)\.(tsx?|mjs)$/.test(path);
 }
 
 /** Returns the workspace member that contains a path, such as `core` for `packages/core/src/node.ts`. */
-export function memberOf(path: string): string {
+export function getWorkspaceMember(path: string): string {
   const [first = '', second = ''] = path.split('/');
   return first === 'packages' ? second : first;
 }

@@ -1,4 +1,4 @@
-import { filesWith } from './source-tree.ts';
+import { listFilesByExtension } from './source-tree.ts';
 
 /**
  * The folders and files of each suite, relative to the repository root. A test file belongs to the suite with the longest
@@ -93,7 +93,7 @@ export const allowedSkips: { readonly [file: string]: number } = {
 
 /** Returns the test files of the suites, relative to the repository root. */
 export function testFilesOf(suites: readonly string[]): readonly string[] {
-  return filesWith(['.test.ts']).filter((file) => suites.includes(suiteOf(file)));
+  return listFilesByExtension(['.test.ts']).filter((file) => suites.includes(suiteOf(file)));
 }
 
 function suiteOf(file: string): string {

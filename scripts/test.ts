@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { runStep, type Step, type StepResult, stopSteps } from './run-step.ts';
+import { runStep, type CommandStep, type StepResult, stopSteps } from './run-step.ts';
 import { allowedSkips, suitePaths, testFilesOf } from './test-suites.ts';
 import type { UnitTestCounts } from './unit-tests.ts';
 
@@ -12,28 +12,33 @@ const root = join(import.meta.dirname, '..');
 const testsTimeoutMs = 25 * 60_000;
 const checkTimeoutMs = 3 * 60_000;
 
-function tool(name: string): string {
+function toolPath(name: string): string {
   return join(root, 'node_modules', '.bin', name);
 }
 
-function checkSteps(env: NodeJS.ProcessEnv): readonly Step[] {
+function checkSteps(env: NodeJS.ProcessEnv): readonly CommandStep[] {
   const check = { timeoutMs: checkTimeoutMs, env, output: 'onFailure' } as const;
   return [
-    { ...check, name: 'types', command: tool('tsc'), args: ['-b', '--pretty', 'false'] },
-    { ...check, name: 'lint', command: tool('oxlint'), args: ['--type-aware', '-c', 'oxlint.json', '--deny-warnings'] },
-    { ...check, name: 'format', command: tool('biome'), args: ['format', '--colors=off', '--reporter=summary'] },
+    { ...check, name: 'types', command: toolPath('tsc'), args: ['-b', '--pretty', 'false'] },
+    {
+      ...check,
+      name: 'lint',
+      command: toolPath('oxlint'),
+      args: ['--type-aware', '-c', 'oxlint.json', '--deny-warnings'],
+    },
+    { ...check, name: 'format', command: toolPath('biome'), args: ['format', '--colors=off', '--reporter=summary'] },
   ];
 }
 
-function outcome(result: StepResult): string {
+function formatResult(result: StepResult): string {
   if (result.kind === 'not-started') return `did not start: ${result.reason}`;
   return result.kind === 'timed-out' ? `stopped after ${result.seconds} s` : `${result.seconds} s`;
 }
 
-async function passes(step: Step): Promise<boolean> {
+async function runCheck(step: CommandStep): Promise<boolean> {
   const result = await runStep(step);
   const passed = result.kind === 'exited' && result.code === 0;
-  console.log(`${passed ? 'ok  ' : 'FAIL'}  ${step.name}, ${outcome(result)}`);
+  console.log(`${passed ? 'ok  ' : 'FAIL'}  ${step.name}, ${formatResult(result)}`);
   return passed;
 }
 
@@ -49,13 +54,14 @@ async function runTests(env: NodeJS.ProcessEnv, resultFile: string, paths: reado
   });
   const counts = readCounts(resultFile);
   if (counts === undefined) {
-    console.log(`FAIL  the tests ended without a result, ${outcome(result)}`);
+    console.log(`FAIL  the tests ended without a result, ${formatResult(result)}`);
     return { passed: 0, failed: 1, skipped: [] };
   }
   const isEmpty = counts.passed + counts.failed + counts.skipped.length === 0;
-  const ended = result.kind === 'exited' && (result.code === 0 || counts.failed > 0) && !isEmpty;
-  if (!ended) console.log(`FAIL  ${isEmpty ? 'no test ran' : 'the test runner failed'}, ${outcome(result)}`);
-  return { ...counts, failed: counts.failed + (ended ? 0 : 1) };
+  const hasCompleted = result.kind === 'exited' && (result.code === 0 || counts.failed > 0) && !isEmpty;
+  if (!hasCompleted)
+    console.log(`FAIL  ${isEmpty ? 'no test ran' : 'the test runner failed'}, ${formatResult(result)}`);
+  return { ...counts, failed: counts.failed + (hasCompleted ? 0 : 1) };
 }
 
 function readCounts(file: string): UnitTestCounts | undefined {
@@ -122,7 +128,7 @@ async function main(): Promise<number> {
   delete env['FORCE_COLOR'];
   try {
     const checks: boolean[] = [];
-    if (hasChecks) for (const step of checkSteps(env)) checks.push(await passes(step));
+    if (hasChecks) for (const step of checkSteps(env)) checks.push(await runCheck(step));
     const tests = await runTests(env, join(temporary, 'result.json'), runnerArgs);
     const passed = tests.passed + checks.filter((passed) => passed).length;
     const failed = tests.failed + checks.filter((passed) => !passed).length;

@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Reporter, startVitest, type TestModule } from 'vitest/node';
-import { memberOf } from './source-tree.ts';
+import { getWorkspaceMember } from './source-tree.ts';
 
 /** Contents of the result file. `skipped` has the name and reason of each skipped test. */
 export interface UnitTestCounts {
@@ -23,22 +23,22 @@ interface Failure {
 const stackLinesMax = 6;
 const diffLinesMax = 40;
 
-function printFailure(where: string, { message, stack, diff }: Failure): void {
-  console.log(`FAILED  ${where}\n        ${message.split('\n').slice(0, diffLinesMax).join('\n        ')}`);
-  if (diff !== undefined) console.log(indented(diff, diffLinesMax));
+function printFailure(location: string, { message, stack, diff }: Failure): void {
+  console.log(`FAILED  ${location}\n        ${message.split('\n').slice(0, diffLinesMax).join('\n        ')}`);
+  if (diff !== undefined) console.log(indent(diff, diffLinesMax));
   const frames = (stack ?? '')
     .split('\n')
     .filter((line) => /^\s*at /.test(line) && !/node_modules|<anonymous>/.test(line));
-  if (frames.length > 0) console.log(indented(frames.join('\n').replaceAll(`${process.cwd()}/`, ''), stackLinesMax));
+  if (frames.length > 0) console.log(indent(frames.join('\n').replaceAll(`${process.cwd()}/`, ''), stackLinesMax));
 }
 
-function indented(text: string, linesMax: number): string {
+function indent(text: string, linesMax: number): string {
   const lines = text.split('\n').map((line) => `        ${line.trimEnd()}`);
   return lines.slice(0, linesMax).join('\n');
 }
 
 /** Formats a skipped test. Without a note, the text after a colon in its name is the reason. */
-function skippedLine(name: string, note: string | undefined): string {
+function formatSkip(name: string, note: string | undefined): string {
   return note === undefined && name.includes(': ') ? name : `${name}: ${note ?? 'no reason given'}`;
 }
 
@@ -61,7 +61,7 @@ function countModule(module: TestModule): UnitTestCounts {
     const result = test.result();
     const name = `${file} > ${test.fullName}`;
     if (result.state === 'passed') passed += 1;
-    else if (result.state === 'skipped') skipped.push(skippedLine(name, result.note));
+    else if (result.state === 'skipped') skipped.push(formatSkip(name, result.note));
     else {
       failed += 1;
       const errors = result.errors ?? [{ message: 'did not finish' }];
@@ -80,7 +80,7 @@ function countModule(module: TestModule): UnitTestCounts {
   return { passed, failed, skipped };
 }
 
-function reporterInto(resultFile: string): Reporter {
+function createReporter(resultFile: string): Reporter {
   const counts: UnitTestCounts[] = [];
   const reported = new Set<string>();
   const count = (module: TestModule): void => {
@@ -108,7 +108,9 @@ type FileCoverage = Record<'lines' | 'branches', { readonly covered: number; rea
 function printCoverageByPackage(): void {
   const summary: Record<string, FileCoverage> = JSON.parse(readFileSync('dist/coverage/coverage-summary.json', 'utf8'));
   console.log(`${'coverage'.padEnd(18)}    lines branches`);
-  for (const [name, files] of Map.groupBy(Object.entries(summary), ([file]) => memberOf(relative('.', file)))) {
+  for (const [name, files] of Map.groupBy(Object.entries(summary), ([file]) =>
+    getWorkspaceMember(relative('.', file)),
+  )) {
     const percent = (kind: keyof FileCoverage): string => {
       const covered = files.reduce((sum, [, file]) => sum + file[kind].covered, 0);
       const total = files.reduce((sum, [, file]) => sum + file[kind].total, 0);
@@ -131,7 +133,7 @@ const vitest = await startVitest('test', paths, {
   run: true,
   watch: false,
   coverage: { enabled: values.coverage },
-  reporters: [reporterInto(resultFile)],
+  reporters: [createReporter(resultFile)],
   // Use one extra worker, because tests often wait for elections or disk I/O.
   maxWorkers: availableParallelism() + 1,
 });

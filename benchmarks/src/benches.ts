@@ -1,32 +1,32 @@
 import { tmpdir } from 'node:os';
 import { benchAccounts } from './database/bench-accounts.ts';
-import type { Choices } from '@lockstep/test/support/choices';
+import type { BenchmarkArgs } from '@lockstep/test/support/choices';
 import { benchLeases } from './leases/bench-leases.ts';
-import { doors } from '@lockstep/test/support/pki-cluster';
+import { transports } from '@lockstep/test/support/pki-cluster';
 import { benchRaft } from './raft/bench-raft.ts';
 import { benchCatchUp } from './raft/catch-up.ts';
 import { benchEndurance } from './raft/endurance.ts';
 import { benchFailover } from './raft/failover.ts';
-import { benchWidth } from './raft/width.ts';
+import { benchRaftClusterSize } from './raft/width.ts';
 import { benchStorage } from './storage/bench-storage.ts';
-import { vaultBenches } from './vault/benches.ts';
+import { vaultApiBenchmarks } from './vault/benches.ts';
 
 /** A benchmark with its command-line options and its entry point. */
-export interface Bench {
+export interface Benchmark {
   readonly usage: string;
   readonly options: readonly string[];
   /** Options without a value. */
   readonly flags?: readonly string[];
   /** Allowed positional arguments after the benchmark name. The given one is available as the option `word`. */
-  readonly words?: readonly string[];
-  readonly run: (choices: Choices, report: (line: string) => void) => Promise<object>;
+  readonly positionals?: readonly string[];
+  readonly run: (args: BenchmarkArgs, report: (line: string) => void) => Promise<object>;
 }
 
 const secondsMax = 3_600;
 const nodesMax = 9;
 
-export const benches: { readonly [name: string]: Bench } = {
-  ...vaultBenches,
+export const benchmarks: { readonly [name: string]: Benchmark } = {
+  ...vaultApiBenchmarks,
   'database-users': {
     usage: `  database-users
               leased PostgreSQL users issued per second by a local three-node cluster
@@ -35,12 +35,12 @@ export const benches: { readonly [name: string]: Bench } = {
     --door grpc       transport: grpc or http
 `,
     options: ['seconds', 'concurrency', 'door'],
-    run: (choices, report) =>
+    run: (args, report) =>
       benchAccounts(
         {
-          seconds: choices.count('seconds', 20, secondsMax),
-          concurrency: choices.count('concurrency', 32, 1_024),
-          door: choices.oneOf('door', doors),
+          seconds: args.count('seconds', 20, secondsMax),
+          concurrency: args.count('concurrency', 32, 1_024),
+          door: args.oneOf('door', transports),
         },
         report,
       ),
@@ -51,11 +51,11 @@ export const benches: { readonly [name: string]: Bench } = {
     --concurrency 32  concurrent requests per node while the leases are issued
 `,
     options: ['leases', 'concurrency'],
-    run: (choices, report) =>
+    run: (args, report) =>
       benchLeases(
         {
-          leases: choices.count('leases', 100_000, 10_000_000),
-          concurrency: choices.count('concurrency', 32, 1_024),
+          leases: args.count('leases', 100_000, 10_000_000),
+          concurrency: args.count('concurrency', 32, 1_024),
         },
         report,
       ),
@@ -84,14 +84,14 @@ export const benches: { readonly [name: string]: Bench } = {
     --dir FOLDER      directory on the disk to measure (default: the system's temporary directory)
 `,
     options: ['nodes', 'entries', 'bytes', 'snapshot-mib', 'dir'],
-    run: (choices, report) =>
+    run: (args, report) =>
       benchCatchUp(
         {
-          nodes: choices.count('nodes', 3, nodesMax),
-          entries: choices.count('entries', 1_000_000, 100_000_000),
-          bytes: choices.count('bytes', 256, 1024 * 1024),
-          snapshotMiB: choices.count('snapshot-mib', 64, 4_096),
-          directory: choices.text('dir', tmpdir()),
+          nodes: args.count('nodes', 3, nodesMax),
+          entries: args.count('entries', 1_000_000, 100_000_000),
+          bytes: args.count('bytes', 256, 1024 * 1024),
+          snapshotMiB: args.count('snapshot-mib', 64, 4_096),
+          directory: args.text('dir', tmpdir()),
         },
         report,
       ),
@@ -104,41 +104,44 @@ export const benches: { readonly [name: string]: Bench } = {
     --dir FOLDER      directory on the disk to measure (default: the system's temporary directory)
 `,
     options: ['seconds', 'rounds', 'dir'],
-    run: (choices, report) =>
+    run: (args, report) =>
       benchStorage(
         {
           times: {
             diskMs: 500,
             warmUpMs: 300,
-            measureMs: choices.count('seconds', 1, secondsMax) * 1_000,
+            measureMs: args.count('seconds', 1, secondsMax) * 1_000,
             settleMs: 60,
           },
-          rounds: choices.count('rounds', 3, 100),
-          directory: choices.text('dir', tmpdir()),
+          rounds: args.count('rounds', 3, 100),
+          directory: args.text('dir', tmpdir()),
         },
         report,
       ),
   },
 };
 
-function runRaft(choices: Choices, report: (line: string) => void): Promise<object> {
-  const nodes = choices.count('nodes', 3, nodesMax);
-  const bytes = choices.count('bytes', 256, 1024 * 1024);
-  const directory = choices.text('dir', tmpdir());
-  const rounds = choices.count('rounds', 3, 100);
-  const times = { diskMs: 300, warmUpMs: 1_000, measureMs: choices.count('seconds', 4, secondsMax) * 1_000 };
-  choices.requireAtMostOne(['against-nodes', 'kills', 'minutes']);
-  if (choices.has('kills'))
-    return benchFailover({ nodes, bytes, directory, kills: choices.count('kills', 20, 10_000) }, report);
-  if (choices.has('minutes')) {
-    const minutes = choices.count('minutes', 20, 24 * 60);
-    const inFlight = choices.count('in-flight', 64, 16_384);
+function runRaft(args: BenchmarkArgs, report: (line: string) => void): Promise<object> {
+  const nodes = args.count('nodes', 3, nodesMax);
+  const bytes = args.count('bytes', 256, 1024 * 1024);
+  const directory = args.text('dir', tmpdir());
+  const rounds = args.count('rounds', 3, 100);
+  const times = { diskMs: 300, warmUpMs: 1_000, measureMs: args.count('seconds', 4, secondsMax) * 1_000 };
+  args.requireAtMostOne(['against-nodes', 'kills', 'minutes']);
+  if (args.has('kills'))
+    return benchFailover({ nodes, bytes, directory, kills: args.count('kills', 20, 10_000) }, report);
+  if (args.has('minutes')) {
+    const minutes = args.count('minutes', 20, 24 * 60);
+    const inFlight = args.count('in-flight', 64, 16_384);
     return benchEndurance({ nodes, bytes, directory, minutes, inFlight }, report);
   }
-  if (choices.has('against-nodes')) {
-    const width = { nodes, againstNodes: choices.otherWidth(nodes, nodesMax), bytes, directory };
-    const measureMs = choices.count('seconds', 2, secondsMax) * 1_000;
-    return benchWidth({ ...width, times: { ...times, measureMs }, rounds: choices.count('rounds', 9, 100) }, report);
+  if (args.has('against-nodes')) {
+    const width = { nodes, againstNodes: args.comparisonClusterSize(nodes, nodesMax), bytes, directory };
+    const measureMs = args.count('seconds', 2, secondsMax) * 1_000;
+    return benchRaftClusterSize(
+      { ...width, times: { ...times, measureMs }, rounds: args.count('rounds', 9, 100) },
+      report,
+    );
   }
   return benchRaft({ nodes, times, rounds, bytes, directory }, report);
 }

@@ -3,14 +3,14 @@ import { expect, test } from 'vitest';
 import { runLoad } from './load.ts';
 
 test('keeps one request in flight per worker in a closed loop', async () => {
-  let [underWay, most] = [0, 0];
+  let [inFlight, most] = [0, 0];
   const { counts, latencies } = await runLoad({
     workers: 3,
     ms: 40,
     send: async () => {
-      most = Math.max(most, ++underWay);
+      most = Math.max(most, ++inFlight);
       await pause(1);
-      underWay--;
+      inFlight--;
       return 'applied';
     },
   });

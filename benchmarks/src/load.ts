@@ -13,11 +13,11 @@ export interface LoadResult {
   readonly elapsedMs: number;
   /** The longest time between two acknowledged requests, from the start of the load to its end. */
   readonly longestGapMs: number;
-  readonly slices: readonly Slice[];
+  readonly slices: readonly TimeSlice[];
 }
 
 /** Results for one interval of the run. */
-export interface Slice {
+export interface TimeSlice {
   readonly fromMs: number;
   readonly latencies: Histogram;
   readonly failed: number;
@@ -63,7 +63,7 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
   };
   await Promise.all(Array.from({ length: workers }, (_, worker) => work(worker)));
   const due = perSecond === undefined ? begun : Math.ceil((ms * perSecond) / 1000);
-  for (let request = begun; request < due; request++) tally.leaveOut(ms - (request * 1000) / (perSecond ?? 1));
+  for (let request = begun; request < due; request++) tally.recordUnsent(ms - (request * 1000) / (perSecond ?? 1));
   return tally.end();
 }
 
@@ -100,7 +100,7 @@ class Tally {
   /**
    * Records an unsent request as having waited until the end of the run. Omitting it would hide the worst latencies.
    */
-  leaveOut(waitedMs: number): void {
+  recordUnsent(waitedMs: number): void {
     this.#unsent += 1;
     this.#latencies.add(waitedMs);
   }

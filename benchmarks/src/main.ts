@@ -1,12 +1,12 @@
 // The load harness: npm run bench -- NAME [options]
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { type Bench, benches } from './benches.ts';
-import { Choices, UsageError } from '@lockstep/test/support/choices';
+import { type Benchmark, benchmarks } from './benches.ts';
+import { BenchmarkArgs, UsageError } from '@lockstep/test/support/choices';
 
 const usage = `usage: npm run bench -- NAME [options]
 
-${[...new Set(Object.values(benches))].map(({ usage: text }) => text).join('\n')}
+${[...new Set(Object.values(benchmarks))].map(({ usage: text }) => text).join('\n')}
   --json FILE       (every benchmark) write the result there, too
 `;
 
@@ -20,30 +20,40 @@ if (name === '--help' || name === '-h') {
   process.stdout.write(usage);
   process.exit(0);
 }
-const bench: Bench | undefined = name === undefined ? undefined : benches[name];
+const bench: Benchmark | undefined = name === undefined ? undefined : benchmarks[name];
 if (bench === undefined) fail(name === undefined ? 'missing benchmark name' : `unknown benchmark ${name}`);
 
-function chosen(of: Bench): { readonly choices: Choices; readonly json: string | undefined } {
+function parseCommandLine(benchmark: Benchmark): {
+  readonly choices: BenchmarkArgs;
+  readonly json: string | undefined;
+} {
   const options = Object.fromEntries<{ readonly type: 'string' | 'boolean' }>([
-    ...[...of.options, 'json'].map((option) => [option, { type: 'string' }] as const),
-    ...(of.flags ?? []).map((flag) => [flag, { type: 'boolean' }] as const),
+    ...[...benchmark.options, 'json'].map((option) => [option, { type: 'string' }] as const),
+    ...(benchmark.flags ?? []).map((flag) => [flag, { type: 'boolean' }] as const),
   ]);
   try {
-    const { values, positionals } = parseArgs({ args: rest, options, allowPositionals: of.words !== undefined });
+    const { values, positionals } = parseArgs({
+      args: rest,
+      options,
+      allowPositionals: benchmark.positionals !== undefined,
+    });
     const [word, ...more] = positionals;
-    if (of.words !== undefined && (more.length > 0 || word === undefined || !of.words.includes(word)))
-      return fail(`expected ${name} ${of.words.join(' or ')}`);
+    if (
+      benchmark.positionals !== undefined &&
+      (more.length > 0 || word === undefined || !benchmark.positionals.includes(word))
+    )
+      return fail(`expected ${name} ${benchmark.positionals.join(' or ')}`);
     const json = values['json'];
-    return { choices: new Choices({ ...values, name, word }), json: typeof json === 'string' ? json : undefined };
+    return { choices: new BenchmarkArgs({ ...values, name, word }), json: typeof json === 'string' ? json : undefined };
   } catch (error) {
     return fail(error instanceof Error ? error.message : String(error));
   }
 }
 
-const { choices, json } = chosen(bench);
+const { choices: args, json } = parseCommandLine(bench);
 const report = (line: string): void => void process.stderr.write(`bench: ${line}\n`);
 try {
-  const result = await bench.run(choices, report);
+  const result = await bench.run(args, report);
   const text = `${JSON.stringify(result, null, 2)}\n`;
   process.stdout.write(text);
   if (json !== undefined) writeFileSync(json, text);

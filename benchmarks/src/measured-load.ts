@@ -1,10 +1,10 @@
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { cpuSeconds, threadSeconds } from '@lockstep/test/support/cpu-time';
+import { readCpuSeconds, readThreadCpuSeconds } from '@lockstep/test/support/cpu-time';
 import type { LoadResult } from './load.ts';
-import { nodeMetrics } from '@lockstep/test/support/node-metrics';
-import { sumByPart } from './profile/sum-by-part.ts';
-import { startProfiles, type TakenProfiles } from './profile/take-profiles.ts';
-import { whereTimeGoes } from './profile/where-time-goes.ts';
+import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
+import { sumByCategory } from './profile/sum-by-part.ts';
+import { startProfiles, type CpuProfiles } from './profile/take-profiles.ts';
+import { computeCpuBreakdown } from './profile/where-time-goes.ts';
 
 export interface MeasuredLoad {
   readonly result: LoadResult;
@@ -20,14 +20,14 @@ export async function measureLoad(
 ): Promise<MeasuredLoad> {
   const pids = [...cluster.nodes.map((node) => node.process.pid ?? 0), process.pid];
   const names = [...cluster.nodes.map((node) => node.name), 'client'];
-  const countersBefore = await counters(cluster);
+  const countersBefore = await readCounters(cluster);
   const stopProfiles =
     options.profileInto === undefined ? undefined : await startProfiles(options.profileInto, pids.slice(0, -1));
-  const before = pids.map(processorTime);
+  const before = pids.map(readProcessorTime);
   const result = await load();
-  const spent = pids.map((pid, at) => difference(processorTime(pid), before[at]));
+  const spent = pids.map((pid, at) => difference(readProcessorTime(pid), before[at]));
   const profiles = await stopProfiles?.();
-  const countersAfter = await counters(cluster);
+  const countersAfter = await readCounters(cluster);
   const requests = Math.max(1, result.counts.applied);
   return {
     result,
@@ -38,10 +38,10 @@ export async function measureLoad(
       log: Object.fromEntries(
         cluster.nodes.map((node, at) => [
           node.name,
-          logCosts(countersBefore[at], countersAfter[at], { requests, seconds: result.elapsedMs / 1000 }),
+          computeLogCosts(countersBefore[at], countersAfter[at], { requests, seconds: result.elapsedMs / 1000 }),
         ]),
       ),
-      ...(profiles === undefined ? {} : { where_time_goes: account({ names, spent, profiles, requests }) }),
+      ...(profiles === undefined ? {} : { where_time_goes: attributeCpuTime({ names, spent, profiles, requests }) }),
     },
   };
 }
@@ -51,8 +51,8 @@ interface ProcessorTime {
   readonly threads: ReadonlyMap<string, number>;
 }
 
-function processorTime(pid: number): ProcessorTime {
-  return { all: cpuSeconds(pid) ?? Number.NaN, threads: threadSeconds(pid) };
+function readProcessorTime(pid: number): ProcessorTime {
+  return { all: readCpuSeconds(pid) ?? Number.NaN, threads: readThreadCpuSeconds(pid) };
 }
 
 function difference(after: ProcessorTime, before: ProcessorTime | undefined): ProcessorTime {
@@ -62,41 +62,41 @@ function difference(after: ProcessorTime, before: ProcessorTime | undefined): Pr
   };
 }
 
-function account(of: {
+function attributeCpuTime(options: {
   readonly names: readonly string[];
   readonly spent: readonly ProcessorTime[];
-  readonly profiles: TakenProfiles;
+  readonly profiles: CpuProfiles;
   readonly requests: number;
 }): object {
-  const shares = [...of.profiles.nodes, of.profiles.own].map(sumByPart);
-  return whereTimeGoes(
-    of.names.map((name, at) => ({
+  const shares = [...options.profiles.nodes, options.profiles.own].map(sumByCategory);
+  return computeCpuBreakdown(
+    options.names.map((name, at) => ({
       name,
-      threads: of.spent[at]?.threads ?? new Map(),
+      threads: options.spent[at]?.threads ?? new Map(),
       shares: shares[at] ?? new Map(),
     })),
-    of.requests,
+    options.requests,
   );
 }
 
 type Counters = ReadonlyMap<string, number>;
 
-async function counters(cluster: DevCluster): Promise<readonly Counters[]> {
-  return await Promise.all(cluster.nodes.map((node) => nodeMetrics(cluster, node)));
+async function readCounters(cluster: DevCluster): Promise<readonly Counters[]> {
+  return await Promise.all(cluster.nodes.map((node) => fetchNodeMetrics(cluster, node)));
 }
 
-function logCosts(
+function computeLogCosts(
   before: Counters | undefined,
   after: Counters | undefined,
   per: { readonly requests: number; readonly seconds: number },
 ): object {
   const counted = (name: string): number => (after?.get(name) ?? Number.NaN) - (before?.get(name) ?? Number.NaN);
   const entries = counted('lockstep_raft_committed_entries_total');
-  const aSecond = (count: number): number => Math.round(count / per.seconds);
+  const perSecond = (count: number): number => Math.round(count / per.seconds);
   return {
-    entries_per_second: aSecond(entries),
+    entries_per_second: perSecond(entries),
     requests_per_entry: Math.round((per.requests * 10) / Math.max(1, entries)) / 10,
-    writes_per_second: aSecond(counted('lockstep_log_writes_total')),
-    fsyncs_per_second: aSecond(counted('lockstep_log_syncs_total')),
+    writes_per_second: perSecond(counted('lockstep_log_writes_total')),
+    fsyncs_per_second: perSecond(counted('lockstep_log_syncs_total')),
   };
 }

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { ratioReport, ratiosOf } from './width-ratio.ts';
+import { compareRatioToTarget, computeRoundRatios } from './width-ratio.ts';
 
 test('computes per-round ratios and reports their median', () => {
   const wide = [{ cpu: 30 }, { cpu: 12 }, { cpu: 16 }];
   const small = [{ cpu: 10 }, { cpu: 10 }, { cpu: 10 }];
-  const ratios = ratiosOf(wide, small, ({ cpu }) => cpu);
+  const ratios = computeRoundRatios(wide, small, ({ cpu }) => cpu);
   expect(ratios).toEqual([3, 1.2, 1.6]);
-  expect(ratioReport('cpu', ratios)).toEqual({
+  expect(compareRatioToTarget('cpu', ratios)).toEqual({
     figure: 'cpu',
     most: 1.5,
     measured: 1.6,
@@ -15,11 +15,13 @@ test('computes per-round ratios and reports their median', () => {
     rounds_to: 3,
     is_met: false,
   });
-  expect(ratioReport('cpu', [1.5])).toMatchObject({ measured: 1.5, is_met: true });
+  expect(compareRatioToTarget('cpu', [1.5])).toMatchObject({ measured: 1.5, is_met: true });
 });
 
 test('skips incomplete rounds and misses the target if none remain', () => {
-  expect(ratiosOf([{ cpu: 2 }, { cpu: 3 }], [{ cpu: Number.NaN }, { cpu: 1 }], ({ cpu }) => cpu)).toEqual([3]);
-  expect(ratiosOf([{ cpu: 2 }, { cpu: 3 }], [{ cpu: 1 }], ({ cpu }) => cpu)).toEqual([2]);
-  expect(ratioReport('cpu', [])).toMatchObject({ is_met: false });
+  expect(computeRoundRatios([{ cpu: 2 }, { cpu: 3 }], [{ cpu: Number.NaN }, { cpu: 1 }], ({ cpu }) => cpu)).toEqual([
+    3,
+  ]);
+  expect(computeRoundRatios([{ cpu: 2 }, { cpu: 3 }], [{ cpu: 1 }], ({ cpu }) => cpu)).toEqual([2]);
+  expect(compareRatioToTarget('cpu', [])).toMatchObject({ is_met: false });
 });

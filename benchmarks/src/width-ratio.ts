@@ -2,19 +2,19 @@
 const ratioMax = 1.5;
 
 /** Returns the ratio of two clusters' measurements for each round in which both have a value. */
-export function ratiosOf<T>(
-  wide: readonly T[] = [],
-  small: readonly T[] = [],
-  figure: (of: T) => number,
+export function computeRoundRatios<T>(
+  numerators: readonly T[] = [],
+  denominators: readonly T[] = [],
+  figure: (round: T) => number,
 ): readonly number[] {
-  return wide.flatMap((one, at) => {
-    const other = small[at];
+  return numerators.flatMap((one, at) => {
+    const other = denominators[at];
     const ratio = other === undefined ? Number.NaN : figure(one) / figure(other);
     return Number.isFinite(ratio) ? [ratio] : [];
   });
 }
 
-export interface Ratio {
+export interface RatioSummary {
   readonly figure: string;
   readonly measured: number;
   readonly rounds: number;
@@ -23,7 +23,7 @@ export interface Ratio {
 }
 
 /** Returns the median, minimum and maximum ratio. The range shows the noise of a shared machine. */
-export function ratioOf(figure: string, ratios: readonly number[]): Ratio {
+export function summarizeRatios(figure: string, ratios: readonly number[]): RatioSummary {
   const sorted = ratios.toSorted((a, b) => a - b);
   const median = sorted[Math.floor((sorted.length - 1) / 2)];
   return {
@@ -36,11 +36,11 @@ export function ratioOf(figure: string, ratios: readonly number[]): Ratio {
 }
 
 /** Summarizes the ratios and reports whether the median is within `ratioMax`. */
-export function ratioReport(
+export function compareRatioToTarget(
   figure: string,
   ratios: readonly number[],
-): Ratio & { readonly most: number; readonly is_met: boolean } {
-  const ratio = ratioOf(figure, ratios);
+): RatioSummary & { readonly most: number; readonly is_met: boolean } {
+  const ratio = summarizeRatios(figure, ratios);
   return { ...ratio, most: ratioMax, is_met: ratio.measured <= ratioMax };
 }
 

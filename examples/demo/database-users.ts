@@ -3,12 +3,12 @@ import type { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { AccountLoad } from '@lockstep/test/faults/database/account-load';
 import { checkAccounts } from '@lockstep/test/faults/database/check-accounts';
 import { enableAccounts } from '@lockstep/test/faults/database/enable-accounts';
-import { devDatabase } from '@lockstep/test/faults/database/outside-database';
+import { wrapDevPostgresql } from '@lockstep/test/faults/database/outside-database';
 
 /** Pause between account requests, so that they do not slow down the certificate load. */
-const restMs = 250;
+const thinkTimeMs = 250;
 /** Short enough that unrenewed users expire before the certificates are verified. */
-const briefSeconds = 3;
+const shortTtlSeconds = 3;
 
 export interface DatabaseUsers {
   readonly stop: () => Promise<void>;
@@ -33,20 +33,20 @@ export async function startDatabaseUsers(
     const rows = [['PostgreSQL users', 'none: it could not be started here']] as const;
     return { stop: () => Promise.resolve(), check: () => Promise.resolve({ rows, failures: [] }) };
   }
-  const login = await enableAccounts(cluster, postgresql, briefSeconds);
-  const databases = [devDatabase(postgresql)];
-  const load = new AccountLoad(cluster, { login, databases, random, restMs, briefSeconds });
+  const login = await enableAccounts(cluster, postgresql, shortTtlSeconds);
+  const databases = [wrapDevPostgresql(postgresql)];
+  const load = new AccountLoad(cluster, { login, databases, random, thinkTimeMs, shortTtlSeconds });
   return {
     stop: () => load.stop(),
     check: async () => {
       const { violations, alive, ended } = await checkAccounts({ cluster, databases }, load.accounts);
-      const isRight = violations.length === 0;
+      const isValid = violations.length === 0;
       return {
         failures: [...load.violations, ...violations].slice(0, 5),
         rows: [
           ['PostgreSQL users', `${load.accounts.length} given to services, each its own`],
-          ['users whose lease ended', isRight ? `${ended}: every one is gone, and no other` : `${ended}: see below`],
-          ['users whose lease lives', isRight ? `${alive}: every one logs in` : `${alive}: see below`],
+          ['users whose lease ended', isValid ? `${ended}: every one is gone, and no other` : `${ended}: see below`],
+          ['users whose lease lives', isValid ? `${alive}: every one logs in` : `${alive}: see below`],
         ],
       };
     },

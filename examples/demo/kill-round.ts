@@ -1,6 +1,6 @@
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nodeMetrics } from '@lockstep/test/support/node-metrics';
-import type { Ledger } from '@lockstep/test/faults/chaos/ledger';
+import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
+import type { CertificateLedger } from '@lockstep/test/faults/chaos/ledger';
 
 export interface KillRound {
   readonly leaderBefore: string;
@@ -12,15 +12,15 @@ export interface KillRound {
 }
 
 /** Maximum time from the kill to the next successful write. */
-export const writeWithinMs = 5_000;
-const lookEveryMs = 5;
+export const failoverTimeoutMs = 5_000;
+const pollIntervalMs = 5;
 /** Minimum writes to acknowledge before the killed node is restarted. */
 const acknowledgedAfterKillMin = 500;
 /**
  * Catch-up timeout. After twenty kills, a snapshot of 100,000 certificates must be created, sent and installed under
  * full load.
  */
-const catchUpWithinMs = 60_000;
+const catchUpTimeoutMs = 60_000;
 
 /**
  * Kills the leader with SIGKILL under load, waits for failover and compacts the other nodes' logs. Then restarts the
@@ -28,7 +28,7 @@ const catchUpWithinMs = 60_000;
  */
 export async function killLeader(
   cluster: DevCluster,
-  ledger: Ledger,
+  ledger: CertificateLedger,
   report: (line: string) => void,
 ): Promise<KillRound> {
   const leader = await cluster.waitForLeader();
@@ -37,17 +37,20 @@ export async function killLeader(
   const killedMs = performance.now();
   report(`killed ${leader.name}, the leader, with SIGKILL after ${ledger.certificates.size} certificates`);
   // In-flight writes that were committed can still be acknowledged. New writes need a new leader.
-  const wrote = await until(writeWithinMs, () => ledger.sinceKill > 0);
+  const wrote = await waitUntil(failoverTimeoutMs, () => ledger.sinceKill > 0);
   const writeGapMs = wrote ? performance.now() - killedMs : undefined;
   const after = await cluster.waitForLeader();
   report(
-    `${after.name} leads; first write ${writeGapMs === undefined ? `did not come within ${writeWithinMs} ms` : `after ${Math.round(writeGapMs)} ms`}`,
+    `${after.name} leads; first write ${writeGapMs === undefined ? `did not come within ${failoverTimeoutMs} ms` : `after ${Math.round(writeGapMs)} ms`}`,
   );
-  if (wrote) await until(catchUpWithinMs, () => ledger.sinceKill >= acknowledgedAfterKillMin);
+  if (wrote) await waitUntil(catchUpTimeoutMs, () => ledger.sinceKill >= acknowledgedAfterKillMin);
   for (const node of cluster.nodes) if (node.process.isRunning) await compactPast(cluster, node);
   leader.process.start({ nodeArguments: cluster.nodeArguments });
   await cluster.waitUntilReady(leader);
-  const installedSnapshot = await until(catchUpWithinMs, async () => (await snapshotsInstalled(cluster, leader)) > 0);
+  const installedSnapshot = await waitUntil(
+    catchUpTimeoutMs,
+    async () => (await countInstalledSnapshots(cluster, leader)) > 0,
+  );
   report(`${leader.name} is back${installedSnapshot ? ', by a snapshot' : ''}`);
   return { leaderBefore: leader.name, leaderAfter: after.name, writeGapMs, installedSnapshot };
 }
@@ -57,9 +60,9 @@ export async function killLeader(
  * follower.
  */
 async function compactPast(cluster: DevCluster, node: DevNode): Promise<void> {
-  const commit = (await nodeMetrics(cluster, node)).get('lockstep_raft_commit_index') ?? 0;
+  const commit = (await fetchNodeMetrics(cluster, node)).get('lockstep_raft_commit_index') ?? 0;
   let floor = 0;
-  const isDone = await until(catchUpWithinMs, async () => {
+  const isDone = await waitUntil(catchUpTimeoutMs, async () => {
     const { body } = await cluster.call(node, 'POST', 'sys/storage/raft/compact', {});
     const { data } = body;
     floor = typeof data === 'object' && data !== null && 'compacted_index' in data ? Number(data.compacted_index) : 0;
@@ -68,15 +71,15 @@ async function compactPast(cluster: DevCluster, node: DevNode): Promise<void> {
   if (!isDone) throw new Error(`the log of ${node.name} still begins at ${floor}, though ${commit} was committed`);
 }
 
-async function snapshotsInstalled(cluster: DevCluster, node: DevNode): Promise<number> {
-  return (await nodeMetrics(cluster, node)).get('lockstep_raft_snapshots_installed_total') ?? 0;
+async function countInstalledSnapshots(cluster: DevCluster, node: DevNode): Promise<number> {
+  return (await fetchNodeMetrics(cluster, node)).get('lockstep_raft_snapshots_installed_total') ?? 0;
 }
 
-async function until(withinMs: number, holds: () => boolean | Promise<boolean>): Promise<boolean> {
+async function waitUntil(withinMs: number, condition: () => boolean | Promise<boolean>): Promise<boolean> {
   const deadline = performance.now() + withinMs;
   while (performance.now() < deadline) {
-    if (await holds()) return true;
-    await new Promise((resolve) => setTimeout(resolve, lookEveryMs));
+    if (await condition()) return true;
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
   }
   return false;
 }

@@ -2,13 +2,13 @@ import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { Histogram } from '@lockstep/test/support/histogram';
 import { setUpPki } from '@lockstep/test/support/pki-cluster';
-import { seededRandom } from '@lockstep/test/support/random';
-import { temporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { createSeededRandom } from '@lockstep/test/support/random';
+import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { startDatabaseUsers } from './database-users.ts';
-import { Demand } from './demand.ts';
-import { type KillRound, killLeader, writeWithinMs } from './kill-round.ts';
-import { Ledger } from '@lockstep/test/faults/chaos/ledger';
-import { missingFrom } from '@lockstep/test/faults/chaos/read-back';
+import { IssuanceLoad } from './demand.ts';
+import { type KillRound, killLeader, failoverTimeoutMs } from './kill-round.ts';
+import { CertificateLedger } from '@lockstep/test/faults/chaos/ledger';
+import { findLostCertificates } from '@lockstep/test/faults/chaos/read-back';
 import { verifyCertificates } from './verify-certificates.ts';
 
 export interface DemoOptions {
@@ -33,8 +33,8 @@ const sabotageUrl = new URL('../../test/faults/chaos/ack-before-quorum.mjs', imp
 
 /** Starts three nodes, kills the leader while issuing certificates, and verifies every acknowledged certificate. */
 export async function runDemo(options: DemoOptions, report: (line: string) => void): Promise<DemoResult> {
-  const folder = temporaryFolder('lockstep-demo-');
-  const random = seededRandom(options.seed);
+  const folder = createTemporaryFolder('lockstep-demo-');
+  const random = createSeededRandom(options.seed);
   const nodeArguments = options.sabotage ? ['--import', sabotageUrl] : [];
   // Start PostgreSQL concurrently with the nodes, which take longer.
   const postgresql = startDevPostgresql(28_400);
@@ -43,14 +43,14 @@ export async function runDemo(options: DemoOptions, report: (line: string) => vo
     { report, nodeArguments },
   );
   try {
-    const [authority, users] = await Promise.all([
+    const [caCertificate, users] = await Promise.all([
       setUpPki(cluster),
-      startDatabaseUsers(cluster, postgresql, { random: seededRandom(options.seed + 1), report }),
+      startDatabaseUsers(cluster, postgresql, { random: createSeededRandom(options.seed + 1), report }),
     ]);
-    const ledger = new Ledger();
+    const ledger = new CertificateLedger();
     const latencies = new Histogram();
     const started = performance.now();
-    const demand = new Demand(cluster, { ledger, latencies });
+    const load = new IssuanceLoad(cluster, { ledger, latencies });
     let steadyRate: number | undefined;
     const rounds: KillRound[] = [];
     const afterKill: number[] = [];
@@ -63,25 +63,30 @@ export async function runDemo(options: DemoOptions, report: (line: string) => vo
       afterKill.push(ledger.sinceKill);
     }
     await users.stop();
-    while (ledger.certificates.size < acknowledgedMin && ledger.msSinceAcknowledged < writeWithinMs) await pause(100);
-    await demand.stop();
+    while (ledger.certificates.size < acknowledgedMin && ledger.msSinceAcknowledged < failoverTimeoutMs)
+      await pause(100);
+    await load.stop();
     report(`${ledger.certificates.size} certificates acknowledged; reading each from each node`);
     const [lost, verified, database] = await Promise.all([
-      missingFrom(cluster, ledger.certificates),
-      verifyCertificates(authority, [...ledger.certificates.values()]),
+      findLostCertificates(cluster, ledger.certificates),
+      verifyCertificates(caCertificate, [...ledger.certificates.values()]),
       users.check(),
     ]);
-    report(`verified ${verified.accepted} certificates with ${verified.by}`);
+    report(`verified ${verified.accepted} certificates with ${verified.verifier}`);
     return {
-      failures: [...failuresOf(ledger, rounds, afterKill), ...complaints(lost, verified, ledger), ...database.failures],
+      failures: [
+        ...listFailoverFailures(ledger, rounds, afterKill),
+        ...listCertificateFailures(lost, verified, ledger),
+        ...database.failures,
+      ],
       lost: lost.length,
-      rows: rowsOf({
+      rows: formatRows({
         ledger,
         latencies,
         rounds,
         steadyRate: steadyRate ?? 0,
         lost: lost.length,
-        verifiedBy: verified.by,
+        verifiedBy: verified.verifier,
         nodes: cluster.nodes.length,
         databaseRows: database.rows,
       }),
@@ -94,12 +99,17 @@ export async function runDemo(options: DemoOptions, report: (line: string) => vo
   }
 }
 
-function failuresOf(ledger: Ledger, rounds: readonly KillRound[], afterKill: readonly number[]): readonly string[] {
+function listFailoverFailures(
+  ledger: CertificateLedger,
+  rounds: readonly KillRound[],
+  afterKill: readonly number[],
+): readonly string[] {
   const failures: string[] = [];
   if (ledger.certificates.size < acknowledgedMin)
     failures.push(`only ${ledger.certificates.size} requests were acknowledged, of at least ${acknowledgedMin}`);
   rounds.forEach((round, at) => {
-    if (round.writeGapMs === undefined) failures.push(`kill ${at + 1}: no write succeeded within ${writeWithinMs} ms`);
+    if (round.writeGapMs === undefined)
+      failures.push(`kill ${at + 1}: no write succeeded within ${failoverTimeoutMs} ms`);
     if ((afterKill[at] ?? 0) < acknowledgedAfterKillMin)
       failures.push(
         `kill ${at + 1}: only ${afterKill[at]} acknowledged after it, of at least ${acknowledgedAfterKillMin}`,
@@ -109,22 +119,22 @@ function failuresOf(ledger: Ledger, rounds: readonly KillRound[], afterKill: rea
   return failures;
 }
 
-function complaints(
+function listCertificateFailures(
   lost: readonly string[],
-  verified: { readonly accepted: number; readonly complaints: readonly string[] },
-  ledger: Ledger,
+  verified: { readonly accepted: number; readonly errors: readonly string[] },
+  ledger: CertificateLedger,
 ): readonly string[] {
   const failures = lost.slice(0, 5).map((serial) => `lost: ${serial}`);
   if (lost.length > failures.length) failures.push(`lost: ${lost.length - failures.length} more`);
   if (verified.accepted !== ledger.certificates.size)
     failures.push(
-      `${ledger.certificates.size - verified.accepted} certificates do not verify: ${verified.complaints.join('; ')}`,
+      `${ledger.certificates.size - verified.accepted} certificates do not verify: ${verified.errors.join('; ')}`,
     );
   return failures;
 }
 
-interface Measured {
-  readonly ledger: Ledger;
+interface Measurements {
+  readonly ledger: CertificateLedger;
   readonly latencies: Histogram;
   readonly rounds: readonly KillRound[];
   /** Certificates per second before the first kill. */
@@ -135,7 +145,7 @@ interface Measured {
   readonly databaseRows: DemoResult['rows'];
 }
 
-function rowsOf(measured: Measured): readonly (readonly [string, string])[] {
+function formatRows(measured: Measurements): readonly (readonly [string, string])[] {
   const { ledger, latencies, rounds, steadyRate, lost } = measured;
   const last = rounds.at(-1);
   return [

@@ -5,11 +5,11 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-export interface Verified {
-  readonly by: 'openssl' | 'node';
+export interface VerificationResult {
+  readonly verifier: 'openssl' | 'node';
   readonly accepted: number;
   /** The first few verification errors. */
-  readonly complaints: readonly string[];
+  readonly errors: readonly string[];
 }
 
 /** Files per openssl invocation: well below the argument limit, but enough to amortize process startup. */
@@ -18,17 +18,20 @@ const filesPerCall = 500;
 const verifiersMax = 2;
 
 /** Verifies PEM certificates against the CA, using openssl if it is installed and `node:crypto` otherwise. */
-export async function verifyCertificates(authority: string, certificates: readonly string[]): Promise<Verified> {
+export async function verifyCertificates(
+  caCertificate: string,
+  certificates: readonly string[],
+): Promise<VerificationResult> {
   return spawnSync('openssl', ['version']).status === 0
-    ? await withOpenssl(authority, certificates)
-    : withNode(authority, certificates);
+    ? await verifyWithOpenssl(caCertificate, certificates)
+    : verifyWithNode(caCertificate, certificates);
 }
 
-async function withOpenssl(authority: string, certificates: readonly string[]): Promise<Verified> {
+async function verifyWithOpenssl(caCertificate: string, certificates: readonly string[]): Promise<VerificationResult> {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-verify-'));
   try {
-    await writeFile(join(folder, 'ca.pem'), authority);
-    const waiting = chunksOf(certificates).entries();
+    await writeFile(join(folder, 'ca.pem'), caCertificate);
+    const waiting = splitIntoChunks(certificates).entries();
     const lines: string[] = [];
     const verifier = async (): Promise<void> => {
       for (const [at, chunk] of waiting) lines.push(...(await opensslVerify(folder, { at, chunk })));
@@ -36,16 +39,16 @@ async function withOpenssl(authority: string, certificates: readonly string[]): 
     await Promise.all(Array.from({ length: verifiersMax }, verifier));
     const accepted = lines.filter((line) => line.endsWith(': OK')).length;
     return {
-      by: 'openssl',
+      verifier: 'openssl',
       accepted,
-      complaints: lines.filter((line) => line !== '' && !line.endsWith(': OK')).slice(0, 5),
+      errors: lines.filter((line) => line !== '' && !line.endsWith(': OK')).slice(0, 5),
     };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-function chunksOf(certificates: readonly string[]): readonly (readonly string[])[] {
+function splitIntoChunks(certificates: readonly string[]): readonly (readonly string[])[] {
   return Array.from({ length: Math.ceil(certificates.length / filesPerCall) }, (_, at) =>
     certificates.slice(at * filesPerCall, (at + 1) * filesPerCall),
   );
@@ -54,10 +57,10 @@ function chunksOf(certificates: readonly string[]): readonly (readonly string[])
 /** Runs `openssl verify` on one chunk and returns its output lines. */
 async function opensslVerify(
   folder: string,
-  of: { readonly at: number; readonly chunk: readonly string[] },
+  options: { readonly at: number; readonly chunk: readonly string[] },
 ): Promise<readonly string[]> {
-  const files = of.chunk.map((_, at) => `${of.at}-${at}.pem`);
-  for (const [at, certificate] of of.chunk.entries()) await writeFile(join(folder, files[at] ?? ''), certificate);
+  const files = options.chunk.map((_, at) => `${options.at}-${at}.pem`);
+  for (const [at, certificate] of options.chunk.entries()) await writeFile(join(folder, files[at] ?? ''), certificate);
   return (await runOpenssl(folder, files)).split('\n');
 }
 
@@ -78,14 +81,14 @@ function runOpenssl(folder: string, files: readonly string[]): Promise<string> {
   });
 }
 
-function withNode(authority: string, certificates: readonly string[]): Verified {
-  const issuer = new X509Certificate(authority);
-  const complaints: string[] = [];
+function verifyWithNode(caCertificate: string, certificates: readonly string[]): VerificationResult {
+  const issuer = new X509Certificate(caCertificate);
+  const errors: string[] = [];
   let accepted = 0;
   for (const pem of certificates) {
     const certificate = new X509Certificate(pem);
     if (certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)) accepted += 1;
-    else complaints.push(`certificate ${certificate.serialNumber} does not verify`);
+    else errors.push(`certificate ${certificate.serialNumber} does not verify`);
   }
-  return { by: 'node', accepted, complaints: complaints.slice(0, 5) };
+  return { verifier: 'node', accepted, errors: errors.slice(0, 5) };
 }

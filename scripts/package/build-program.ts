@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { findPackageJSON, stripTypeScriptTypes } from 'node:module';
 import { dirname, join } from 'node:path';
-import { filesWith, importsOf, isTest, root, sourceFile } from '../source-tree.ts';
-import { installedIn, readManifest, type Versions, writeManifest } from './manifests.ts';
+import { listFilesByExtension, listImports, isTestFile, repositoryRoot, parseSourceFile } from '../source-tree.ts';
+import { listInstalledPackages, readManifest, type DependencyVersions, writeManifest } from './manifests.ts';
 
 const pnpm = ['--yes', '--prefer-offline', 'pnpm@12.21.0'];
 /** `lockstep plugin new` copies an example from these packages and points editors at their types. */
@@ -18,17 +18,17 @@ export function buildProgram(folder: string, isMinimal: boolean): void {
   const workspace = join(folder, 'workspace');
   installDependencies(workspace, isMinimal);
   renameSync(join(workspace, 'node_modules'), join(folder, 'node_modules'));
-  for (const member of membersNeeded()) {
-    const target = join(folder, 'node_modules', readManifest(join(root, member)).name);
+  for (const member of listRequiredPackages()) {
+    const target = join(folder, 'node_modules', readManifest(join(repositoryRoot, member)).name);
     cpSync(join(workspace, member), target, { recursive: true });
     copyCode(member, target);
   }
   rmSync(workspace, { recursive: true });
-  for (const installed of installedIn(folder)) adaptManifest(installed, isMinimal);
+  for (const installed of listInstalledPackages(folder)) adaptManifest(installed, isMinimal);
   cpSync(join(import.meta.dirname, 'lockstep.sh'), join(folder, 'bin/lockstep'));
-  cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
-  const { name, license, description } = readManifest(root);
-  const { version } = readManifest(join(root, 'packages/cli'));
+  cpSync(join(repositoryRoot, 'LICENSE'), join(folder, 'LICENSE'));
+  const { name, license, description } = readManifest(repositoryRoot);
+  const { version } = readManifest(join(repositoryRoot, 'packages/cli'));
   writeManifest(folder, {
     name,
     version,
@@ -46,9 +46,9 @@ export function buildProgram(folder: string, isMinimal: boolean): void {
 
 function installDependencies(workspace: string, isMinimal: boolean): void {
   const manifests = globSync(['package.json', 'pnpm-*.yaml', '{packages/*,protos,benchmarks,test}/package.json'], {
-    cwd: root,
+    cwd: repositoryRoot,
   });
-  for (const file of manifests) cpSync(join(root, file), join(workspace, file));
+  for (const file of manifests) cpSync(join(repositoryRoot, file), join(workspace, file));
   const install = ['install', '--prod', '--frozen-lockfile', '--ignore-scripts', '--prefer-offline'];
   // Copies, not hard links: manifests are edited afterwards, and pnpm's store must not change.
   const layout = ['--config.node-linker=hoisted', '--config.package-import-method=copy'];
@@ -61,10 +61,10 @@ function installDependencies(workspace: string, isMinimal: boolean): void {
 }
 
 /** Returns the directories of the CLI package and its transitive workspace dependencies. */
-function membersNeeded(): ReadonlySet<string> {
+function listRequiredPackages(): ReadonlySet<string> {
   const members = new Set(['packages/cli']);
   for (const member of members) {
-    for (const name of Object.keys(readManifest(join(root, member)).dependencies ?? {})) {
+    for (const name of Object.keys(readManifest(join(repositoryRoot, member)).dependencies ?? {})) {
       if (name === '@lockstep/protos') members.add('protos');
       else if (name.startsWith('@lockstep/')) members.add(name.replace('@lockstep', 'packages'));
     }
@@ -73,21 +73,21 @@ function membersNeeded(): ReadonlySet<string> {
 }
 
 function copyCode(member: string, target: string): void {
-  for (const path of filesWith(['.ts', '.proto'], [member]).filter((file) => !isTest(file))) {
-    const text = readFileSync(join(root, path), 'utf8');
+  for (const path of listFilesByExtension(['.ts', '.proto'], [member]).filter((file) => !isTestFile(file))) {
+    const text = readFileSync(join(repositoryRoot, path), 'utf8');
     const copy = join(target, path.slice(member.length));
     mkdirSync(dirname(copy), { recursive: true });
     if (path.endsWith('.ts')) writeFileSync(copy.replace(/\.ts$/, '.js'), toJavaScript(path, text));
     if (path.endsWith('.proto') || withTypes.includes(member)) writeFileSync(copy, text);
   }
-  const site = join(root, member, 'dist/site');
+  const site = join(repositoryRoot, member, 'dist/site');
   if (existsSync(site)) cpSync(site, join(target, 'dist/site'), { recursive: true });
 }
 
 /** Strips types, which Node does not do inside node_modules. Preserves positions, so stack traces match the source. */
 function toJavaScript(path: string, text: string): string {
   let code = stripTypeScriptTypes(text);
-  for (const { specifier } of importsOf(sourceFile(path, text)))
+  for (const { specifier } of listImports(parseSourceFile(path, text)))
     code = code.replaceAll(`'${specifier}'`, `'${specifier.replace(/\.ts$/, '.js')}'`);
   return code;
 }
@@ -106,10 +106,10 @@ function adaptManifest(folder: string, isMinimal: boolean): void {
     description,
     exports: Object.fromEntries(
       Object.entries(manifest.exports ?? {})
-        .filter(([, file]) => !isTest(file))
+        .filter(([, file]) => !isTestFile(file))
         .map(([subpath, file]) => [subpath, file.replace(/\.ts$/, '.js')]),
     ),
-    dependencies: installedVersions(folder, {
+    dependencies: resolveVersions(folder, {
       ...manifest.dependencies,
       ...(isMinimal ? {} : manifest.optionalDependencies),
     }),
@@ -117,8 +117,8 @@ function adaptManifest(folder: string, isMinimal: boolean): void {
 }
 
 /** Resolves dependencies to their installed versions, because npm does not support `workspace:` and `catalog:`. */
-function installedVersions(folder: string, wanted: Versions): Versions {
-  const versions = Object.keys(wanted).map((name) => {
+function resolveVersions(folder: string, dependencies: DependencyVersions): DependencyVersions {
+  const versions = Object.keys(dependencies).map((name) => {
     const file = findPackageJSON(name, join(folder, 'package.json'));
     if (file === undefined) throw new Error(`${name} is not installed for ${folder}`);
     return [name, readManifest(dirname(file)).version];

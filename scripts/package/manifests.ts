@@ -1,30 +1,30 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export type Versions = { readonly [name: string]: string };
+export type DependencyVersions = { readonly [name: string]: string };
 
 /** The parts of a package.json that packaging reads or writes. */
-export interface Manifest {
+export interface PackageManifest {
   readonly name: string;
   readonly version: string;
   readonly exports?: { readonly [subpath: string]: string };
-  readonly dependencies?: Versions;
-  readonly optionalDependencies?: Versions;
+  readonly dependencies?: DependencyVersions;
+  readonly optionalDependencies?: DependencyVersions;
   readonly scripts?: { readonly [name: string]: string | undefined };
   readonly [other: string]: unknown;
 }
 
-export function readManifest(folder: string): Manifest {
+export function readManifest(folder: string): PackageManifest {
   return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
 }
 
-export function writeManifest(folder: string, manifest: Manifest): void {
+export function writeManifest(folder: string, manifest: PackageManifest): void {
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
 }
 
 /** Returns the directories of all packages installed under `folder`, recursively. */
-export function installedIn(folder: string): readonly string[] {
+export function listInstalledPackages(folder: string): readonly string[] {
   return globSync('node_modules/{*,@*/*}/package.json', { cwd: folder })
     .map((file) => join(folder, file, '..'))
-    .flatMap((found) => [found, ...installedIn(found)]);
+    .flatMap((found) => [found, ...listInstalledPackages(found)]);
 }

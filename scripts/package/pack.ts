@@ -11,20 +11,23 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { root } from '../source-tree.ts';
+import { repositoryRoot } from '../source-tree.ts';
 import { buildProgram } from './build-program.ts';
 import { readManifest, writeManifest } from './manifests.ts';
 
 /** Writes the npm package and the archive to `out`, each with its checksum, and returns their paths. */
-export function pack(out: string, isMinimal: boolean): { readonly npm: string; readonly archive: string } {
+export function buildReleasePackages(
+  out: string,
+  isMinimal: boolean,
+): { readonly npm: string; readonly archive: string } {
   using work = mkdtempDisposableSync(join(tmpdir(), 'lockstep-package-'));
   const built = join(work.path, 'lockstep');
   buildProgram(built, isMinimal);
   const pages = execFileSync('git', ['ls-files', 'docs', 'deploy', 'examples/python', ':(glob)*.md'], {
-    cwd: root,
+    cwd: repositoryRoot,
     encoding: 'utf8',
   });
-  for (const file of pages.trim().split('\n')) cpSync(realpathSync(join(root, file)), join(built, file));
+  for (const file of pages.trim().split('\n')) cpSync(realpathSync(join(repositoryRoot, file)), join(built, file));
   mkdirSync(out, { recursive: true });
   const manifest = readManifest(built);
   const suffix = isMinimal ? '-minimal' : '';
@@ -32,7 +35,7 @@ export function pack(out: string, isMinimal: boolean): { readonly npm: string; r
   const forNpm = join(work.path, 'package');
   renameSync(built, forNpm);
   // Add Node 24 as an optional dependency, for machines with an older version.
-  writeManifest(forNpm, { ...manifest, optionalDependencies: readManifest(root).optionalDependencies ?? {} });
+  writeManifest(forNpm, { ...manifest, optionalDependencies: readManifest(repositoryRoot).optionalDependencies ?? {} });
   const npm = compress(forNpm, join(out, `lockstep-${manifest.version}${suffix}.tgz`));
 
   const name = `lockstep-${manifest.version}-${process.platform}-${process.arch}${suffix}`;

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
 
-const places = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
+const chromiumPaths = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 
 /** Returns the path of Chromium or Chrome, or undefined if neither is installed. */
-export function chromiumPath(): string | undefined {
-  return places.find((path) => existsSync(path));
+export function findChromium(): string | undefined {
+  return chromiumPaths.find((path) => existsSync(path));
 }
 
 export async function openBrowser(executablePath: string): Promise<Browser> {
@@ -13,21 +13,21 @@ export async function openBrowser(executablePath: string): Promise<Browser> {
   return await chromium.launch({ executablePath, args: ['--no-sandbox'] });
 }
 
-export interface Visit {
+export interface ConsolePage {
   readonly page: Page;
   /** Uncaught exceptions and console errors, excluding failed HTTP requests. */
-  readonly faults: readonly string[];
+  readonly errors: readonly string[];
 }
 
-export async function visit(context: BrowserContext, address: string): Promise<Visit> {
+export async function openConsolePage(context: BrowserContext, address: string): Promise<ConsolePage> {
   const page = await context.newPage();
-  const faults: string[] = [];
-  page.on('pageerror', (error) => faults.push(error.message));
+  const errors: string[] = [];
+  page.on('pageerror', (error) => errors.push(error.message));
   page.on('console', (line) => {
-    if (line.type() === 'error' && !line.text().startsWith('Failed to load resource')) faults.push(line.text());
+    if (line.type() === 'error' && !line.text().startsWith('Failed to load resource')) errors.push(line.text());
   });
   await page.goto(`${address}/ui/`);
-  return { page, faults };
+  return { page, errors };
 }
 
 export async function logIn(page: Page, token: string): Promise<void> {

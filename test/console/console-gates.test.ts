@@ -1,22 +1,22 @@
-import { client, startProvider, type TestProvider } from '@lockstep/auth/jwt/provider.fixture';
+import { testClient, startProvider, type TestProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { RealNode } from '../support/real-node.fixture.ts';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { chromiumPath, logIn, openBrowser, type Visit, visit } from './browser.ts';
+import { findChromium, logIn, openBrowser, type ConsolePage, openConsolePage } from './browser.ts';
 
 // Tests the console's initialization, unseal and OIDC login screens.
-const executable = chromiumPath();
-const patienceMs = 120_000;
+const executable = findChromium();
+const timeoutMs = 120_000;
 let node: RealNode;
 let provider: TestProvider | undefined;
 let browser: Browser;
-let seen: Visit;
+let session: ConsolePage;
 let shares: readonly unknown[] = [];
 
 beforeAll(async () => {
@@ -24,15 +24,15 @@ beforeAll(async () => {
   const files = await openClusterFiles({
     directory: mkdtempSync(join(tmpdir(), 'lockstep-gates-')),
     nodes: 1,
-    basePort: anyBasePort(),
+    basePort: nextBasePort(),
     plainHttp: true,
   });
   node = new RealNode(files, { change: (config) => ({ ...config, seals: [] }) });
   await node.open();
   browser = await openBrowser(executable);
   const context = await browser.newContext({ ignoreHTTPSErrors: true, locale: 'en-GB' });
-  context.setDefaultTimeout(patienceMs);
-  seen = await visit(context, node.files.http);
+  context.setDefaultTimeout(timeoutMs);
+  session = await openConsolePage(context, node.files.http);
 }, 300_000);
 afterAll(async () => {
   await browser?.close();
@@ -40,54 +40,54 @@ afterAll(async () => {
   await node?.close();
 }, 60_000);
 
-function inBrowser(claim: string, test: (page: Page) => Promise<void>): void {
-  it(claim, { timeout: 2 * patienceMs }, async (context) => {
+function browserTest(name: string, test: (page: Page) => Promise<void>): void {
+  it(name, { timeout: 2 * timeoutMs }, async (context) => {
     if (executable === undefined) context.skip('chromium is not installed');
-    await test(seen.page);
-    expect(seen.faults).toEqual([]);
+    await test(session.page);
+    expect(session.errors).toEqual([]);
   });
 }
 
-inBrowser('shows the init command for an uninitialized cluster', async (page) => {
+browserTest('shows the init command for an uninitialized cluster', async (page) => {
   await page.getByText('lockstep operator init').waitFor();
-  const made = await node.call('PUT', 'sys/init', { body: { secret_shares: 3, secret_threshold: 2 } });
-  expect(made.status).toBe(200);
-  node.rootToken = String(made.body['root_token']);
-  shares = Array.isArray(made.body['keys']) ? made.body['keys'] : [];
+  const created = await node.call('PUT', 'sys/init', { body: { secret_shares: 3, secret_threshold: 2 } });
+  expect(created.status).toBe(200);
+  node.rootToken = String(created.body['root_token']);
+  shares = Array.isArray(created.body['keys']) ? created.body['keys'] : [];
 });
 
-inBrowser('unseals with valid key shares and rejects a malformed share', async (page) => {
+browserTest('unseals with valid key shares and rejects a malformed share', async (page) => {
   await node.call('PUT', 'sys/seal');
   await page.getByRole('heading', { name: 'This node is sealed' }).waitFor();
   const share = page.getByLabel('Key share', { exact: true });
-  const give = page.getByRole('button', { name: 'Submit share' });
+  const submit = page.getByRole('button', { name: 'Submit share' });
   await share.fill('no share');
-  await give.click();
+  await submit.click();
   await page.getByRole('alert').waitFor();
   await share.fill(String(shares[0]));
-  await give.click();
+  await submit.click();
   await page.getByText('1 of 2').waitFor();
   await share.fill(String(shares[1]));
-  await give.click();
+  await submit.click();
   await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
 });
 
-inBrowser('logs in with OIDC in a popup window', async (page) => {
-  const returnTo = `${new URL(node.files.http).origin}/ui/vault/auth/oidc/oidc/callback`;
-  provider = await startProvider({}, [returnTo]);
+browserTest('logs in with OIDC in a popup window', async (page) => {
+  const redirectUri = `${new URL(node.files.http).origin}/ui/vault/auth/oidc/oidc/callback`;
+  provider = await startProvider({}, [redirectUri]);
   const write = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> =>
     expect((await node.call('POST', path, { body })).status, path).toBeLessThan(300);
   await write('sys/auth/oidc', { type: 'oidc' });
   await write('auth/oidc/config', {
     oidc_discovery_url: provider.url,
     oidc_discovery_ca_pem: certificate,
-    oidc_client_id: client.id,
-    oidc_client_secret: client.secret,
+    oidc_client_id: testClient.id,
+    oidc_client_secret: testClient.secret,
     default_role: 'people',
   });
   await write('auth/oidc/role/people', {
     user_claim: 'sub',
-    allowed_redirect_uris: returnTo,
+    allowed_redirect_uris: redirectUri,
     token_policies: 'default',
   });
   // Simulate callbacks from an unrelated login in another window.
@@ -105,7 +105,7 @@ inBrowser('logs in with OIDC in a popup window', async (page) => {
   await other.close();
 });
 
-inBrowser('pages and filters a folder of 10,000 secrets', async (page) => {
+browserTest('pages and filters a folder of 10,000 secrets', async (page) => {
   await node.call('POST', 'sys/mounts/team', { body: { type: 'kv', options: { version: '2' } } });
   await fillFolder('team/data/devices', 10_000);
   await page.reload();
@@ -123,12 +123,12 @@ async function fillFolder(folder: string, count: number): Promise<void> {
   const write = async (): Promise<void> => {
     for (const name of names) {
       // fetch reuses connections. Opening one per request would take minutes.
-      const answer = await fetch(`${node.files.http}/v1/${folder}/${name}`, {
+      const response = await fetch(`${node.files.http}/v1/${folder}/${name}`, {
         method: 'POST',
         headers: { 'X-Vault-Token': node.rootToken },
         body: JSON.stringify({ data: { key: name } }),
       });
-      expect(answer.status, await answer.text()).toBe(200);
+      expect(response.status, await response.text()).toBe(200);
     }
   };
   await Promise.all(Array.from({ length: 100 }, write));

@@ -3,48 +3,48 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { type DevPostgresql, enableDatabase, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { chromiumPath, logIn, openBrowser, type Visit, visit } from './browser.ts';
-import { fillCluster } from './made-up.ts';
+import { findChromium, logIn, openBrowser, type ConsolePage, openConsolePage } from './browser.ts';
+import { seedCluster } from './made-up.ts';
 
 // Tests the console in a real browser against real nodes. Elements are located by their visible text and role.
-const executable = chromiumPath();
+const executable = findChromium();
 let cluster: DevCluster;
 let browser: Browser;
 let context: BrowserContext;
 let folder = '';
-let seen: Visit;
-let served: DevNode;
+let session: ConsolePage;
+let consoleNode: DevNode;
 let database: DevPostgresql | undefined;
-const patienceMs = 120_000;
+const timeoutMs = 120_000;
 
 beforeAll(async () => {
   if (executable === undefined) return;
   folder = mkdtempSync(join(tmpdir(), 'lockstep-console-'));
   cluster = await DevCluster.start(
-    { directory: folder, nodes: 3, basePort: anyBasePort(), plainHttp: false },
+    { directory: folder, nodes: 3, basePort: nextBasePort(), plainHttp: false },
     { report: () => undefined },
   );
-  await fillCluster(cluster);
-  const started = await startDevPostgresql(anyBasePort());
+  await seedCluster(cluster);
+  const started = await startDevPostgresql(nextBasePort());
   // The database test is skipped if PostgreSQL cannot start, for example because of directory permissions.
   if (!('missing' in started)) {
     database = started;
     await enableDatabase(cluster, started);
   }
   const leader = await cluster.waitForLeader();
-  served = cluster.nodes.find((node) => node !== leader) ?? leader;
+  consoleNode = cluster.nodes.find((node) => node !== leader) ?? leader;
   browser = await openBrowser(executable);
   context = await browser.newContext({
     ignoreHTTPSErrors: true,
     locale: 'en-GB',
     permissions: ['clipboard-read', 'clipboard-write'],
   });
-  context.setDefaultTimeout(patienceMs);
-  seen = await visit(context, served.http);
-  await logIn(seen.page, cluster.rootToken);
+  context.setDefaultTimeout(timeoutMs);
+  session = await openConsolePage(context, consoleNode.http);
+  await logIn(session.page, cluster.rootToken);
 }, 300_000);
 afterAll(async () => {
   if (executable === undefined) return;
@@ -54,34 +54,34 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 }, 60_000);
 
-function inBrowser(claim: string, test: (page: Page) => Promise<void>): void {
-  it(claim, { timeout: 2 * patienceMs }, async (context) => {
+function browserTest(name: string, test: (page: Page) => Promise<void>): void {
+  it(name, { timeout: 2 * timeoutMs }, async (context) => {
     if (executable === undefined) context.skip('chromium is not installed');
-    if (claim.includes('database') && database === undefined) context.skip('PostgreSQL can not run here');
-    await test(seen.page);
-    expect(seen.faults).toEqual([]);
+    if (name.includes('database') && database === undefined) context.skip('PostgreSQL can not run here');
+    await test(session.page);
+    expect(session.errors).toEqual([]);
   });
 }
 
 const open = async (page: Page, hash: string): Promise<void> => {
   await page.evaluate(`location.hash = ${JSON.stringify(hash)}`);
 };
-const heading = (page: Page, name: string | RegExp): Promise<void> =>
+const waitForHeading = (page: Page, name: string | RegExp): Promise<void> =>
   page.getByRole('heading', { level: 1, name }).waitFor();
 
 describe('secrets', () => {
-  inBrowser('are found by name and by custom metadata', async (page) => {
+  browserTest('are found by name and by custom metadata', async (page) => {
     await page.keyboard.press('/');
     await page.keyboard.type('finance');
     await page.keyboard.press('Enter');
     await page.getByText('2 found among 7 secrets').waitFor();
     await page.getByRole('link', { name: /billing\/stripe/ }).click();
-    await heading(page, 'stripe');
+    await waitForHeading(page, 'stripe');
   });
 
-  inBrowser('can be copied while masked and revealed on request', async (page) => {
+  browserTest('can be copied while masked and revealed on request', async (page) => {
     await open(page, '#/secrets/secret/web/session-key');
-    await heading(page, 'session-key');
+    await waitForHeading(page, 'session-key');
     expect(await page.getByText('made-up-4').count()).toBe(0);
     await page.locator('.fields > div', { hasText: 'key' }).getByRole('button', { name: 'Copy' }).first().click();
     expect(await page.evaluate('navigator.clipboard.readText()')).toBe('made-up-4');
@@ -90,7 +90,7 @@ describe('secrets', () => {
     await page.getByText('made-up-4').waitFor();
   });
 
-  inBrowser('can be edited, compared, deleted and undeleted', async (page) => {
+  browserTest('can be edited, compared, deleted and undeleted', async (page) => {
     await open(page, '#/secrets/secret/web/session-key?edit=yes');
     await page.getByRole('button', { name: 'Edit as JSON' }).click();
     const json = page.getByLabel('The secret as JSON');
@@ -111,10 +111,10 @@ describe('secrets', () => {
     await page.getByRole('button', { name: 'Show key' }).waitFor();
   });
 
-  inBrowser('are protected from concurrent edits by check-and-set', async (page) => {
+  browserTest('are protected from concurrent edits by check-and-set', async (page) => {
     await open(page, '#/secrets/secret/orders/db?edit=yes');
     await page.getByLabel('Value of user').fill('mine');
-    await cluster.call(served, 'POST', 'secret/data/orders/db', { data: { user: 'theirs' } });
+    await cluster.call(consoleNode, 'POST', 'secret/data/orders/db', { data: { user: 'theirs' } });
     await page.getByRole('button', { name: 'Save as version 4' }).click();
     await page
       .getByRole('alert')
@@ -122,36 +122,37 @@ describe('secrets', () => {
       .waitFor();
   });
 
-  inBrowser('are escaped if their names or values contain HTML', async (page) => {
+  browserTest('are escaped if their names or values contain HTML', async (page) => {
     const name = '<img src=x onerror=alert(1)>';
-    await cluster.call(served, 'POST', `team/data/${encodeURIComponent(name)}`, {
+    await cluster.call(consoleNode, 'POST', `team/data/${encodeURIComponent(name)}`, {
       data: { '<script>alert(1)</script>': '<b>bold</b>' },
     });
     await open(page, '#/secrets/team/');
     await page.getByRole('link', { name }).click();
-    await heading(page, name);
+    await waitForHeading(page, name);
     await page.getByText('<script>alert(1)</script>').waitFor();
     expect(await page.locator('main img, main script, main b').count()).toBe(0);
   });
 });
 
 describe('secret page', () => {
-  const versionsOf = async (name: string): Promise<string> =>
-    (await cluster.call(served, 'GET', `secret/metadata/${name}`)).text;
+  const readMetadata = async (name: string): Promise<string> =>
+    (await cluster.call(consoleNode, 'GET', `secret/metadata/${name}`)).text;
 
-  inBrowser('keeps the secret when Delete is clicked on an already deleted version', async (page) => {
-    for (const key of ['first', 'second']) await cluster.call(served, 'POST', 'secret/data/kept', { data: { key } });
-    await cluster.call(served, 'POST', 'secret/delete/kept', { versions: [1] });
+  browserTest('keeps the secret when Delete is clicked on an already deleted version', async (page) => {
+    for (const key of ['first', 'second'])
+      await cluster.call(consoleNode, 'POST', 'secret/data/kept', { data: { key } });
+    await cluster.call(consoleNode, 'POST', 'secret/delete/kept', { versions: [1] });
     await open(page, '#/secrets/secret/kept?version=1');
     await page.getByText('Version 1 is deleted').waitFor();
     await page.getByRole('button', { name: 'Delete', exact: true }).click();
     const dialog = page.getByRole('dialog', { name: 'Delete kept?' });
     await dialog.getByRole('button', { name: 'Delete' }).click();
     await dialog.waitFor({ state: 'detached' });
-    expect(await versionsOf('kept')).toContain('"current_version":2');
+    expect(await readMetadata('kept')).toContain('"current_version":2');
   });
 
-  inBrowser('returns focus to the button that opened a dialog', async (page) => {
+  browserTest('returns focus to the button that opened a dialog', async (page) => {
     await open(page, '#/secrets/secret/orders/queue');
     const button = page.getByRole('button', { name: 'Delete', exact: true });
     await button.press('Enter');
@@ -160,43 +161,43 @@ describe('secret page', () => {
     await expect.poll(() => button.evaluate((one) => one.matches(':focus'))).toBe(true);
   });
 
-  inBrowser('sends no request for a path that escapes the mount', async (page) => {
-    const asked: string[] = [];
-    page.on('request', (request) => asked.push(request.url()));
+  browserTest('sends no request for a path that escapes the mount', async (page) => {
+    const requestedUrls: string[] = [];
+    page.on('request', (request) => requestedUrls.push(request.url()));
     await open(page, '#/secrets/secret/../../database/creds/app');
     await page.getByRole('alert').getByText('paths must not contain').first().waitFor();
-    expect(asked.filter((url) => url.includes('/creds/'))).toEqual([]);
+    expect(requestedUrls.filter((url) => url.includes('/creds/'))).toEqual([]);
   });
 
-  inBrowser('allows editing without access to metadata or token lookup', async () => {
+  browserTest('allows editing without access to metadata or token lookup', async () => {
     const policy = 'path "secret/data/orders/*" { capabilities = ["read", "update"] }';
-    await cluster.call(served, 'POST', 'sys/policies/acl/clerk', { policy });
-    const made = await cluster.call(served, 'POST', 'auth/token/create', {
+    await cluster.call(consoleNode, 'POST', 'sys/policies/acl/clerk', { policy });
+    const created = await cluster.call(consoleNode, 'POST', 'auth/token/create', {
       policies: ['clerk'],
       no_default_policy: true,
     });
-    const token = /"client_token":"([^"]+)"/.exec(made.text)?.[1] ?? '';
-    const { page } = await visit(context, served.http);
+    const token = /"client_token":"([^"]+)"/.exec(created.text)?.[1] ?? '';
+    const { page } = await openConsolePage(context, consoleNode.http);
     await logIn(page, token);
     await open(page, '#/secrets/secret/orders/queue?edit=yes');
     await page.getByLabel('Value of user').fill('clerk');
     await page.getByRole('button', { name: 'Save as version 4' }).click();
     await page.getByRole('button', { name: 'Show user' }).waitFor();
     await page.close();
-    expect(await versionsOf('orders/queue')).toContain('"current_version":4');
+    expect(await readMetadata('orders/queue')).toContain('"current_version":4');
   });
 });
 
 describe('folders', () => {
-  inBrowser('show a message when empty', async (page) => {
-    await cluster.call(served, 'POST', 'sys/mounts/nothing', { type: 'kv', options: { version: '2' } });
+  browserTest('show a message when empty', async (page) => {
+    await cluster.call(consoleNode, 'POST', 'sys/mounts/nothing', { type: 'kv', options: { version: '2' } });
     await open(page, '#/secrets/nothing/');
     await page.getByText('This folder is empty').waitFor();
   });
 });
 
 describe('other pages', () => {
-  inBrowser('issues, renews and revokes database credentials', async (page) => {
+  browserTest('issues, renews and revokes database credentials', async (page) => {
     await open(page, '#/credentials');
     await page.getByRole('button', { name: 'Get credentials' }).click();
     await page.getByRole('button', { name: 'Show the password' }).waitFor();
@@ -207,8 +208,8 @@ describe('other pages', () => {
     await page.getByText('No active leases').waitFor();
   });
 
-  inBrowser('searches the audit log', async (page) => {
-    await cluster.call(served, 'GET', 'secret/data/monitoring/pagerduty');
+  browserTest('searches the audit log', async (page) => {
+    await cluster.call(consoleNode, 'GET', 'secret/data/monitoring/pagerduty');
     await open(page, '#/audit');
     await page.getByLabel('Path').fill('secret/data/monitoring/*');
     await page.getByLabel('Operation').selectOption('read');
@@ -222,7 +223,7 @@ describe('other pages', () => {
     await page.getByText('must be like').waitFor();
   });
 
-  inBrowser('shows certificate expiry, and issues and revokes certificates', async (page) => {
+  browserTest('shows certificate expiry, and issues and revokes certificates', async (page) => {
     await open(page, '#/certificates');
     await page.getByRole('group', { name: /Certificates expiring in the next 30 days/ }).waitFor();
     await page.getByRole('button', { name: 'Issue' }).click();
@@ -239,7 +240,7 @@ describe('other pages', () => {
     await page.getByRole('row', { name: /shop\.example\.com .* revoked/ }).waitFor();
   });
 
-  inBrowser('explains access and rejects an invalid policy', async (page) => {
+  browserTest('explains access and rejects an invalid policy', async (page) => {
     await open(page, '#/access');
     await page.getByLabel('Path').fill('secret/data/web/app');
     await page.getByRole('button', { name: 'Check' }).click();
@@ -252,72 +253,69 @@ describe('other pages', () => {
 });
 
 describe('cluster failures', () => {
-  inBrowser('keeps working after the leader is killed', async (page) => {
+  browserTest('keeps working after the leader is killed', async (page) => {
     await open(page, '#/cluster');
     await page.getByText('3 of 3 voters are reachable').waitFor();
     const leader = await cluster.waitForLeader();
     await leader.process.kill();
     await page.getByText('2 of 3 voters are reachable').waitFor();
     await open(page, '#/secrets/secret/billing/stripe');
-    await heading(page, 'stripe');
+    await waitForHeading(page, 'stripe');
     leader.process.start({ nodeArguments: cluster.nodeArguments });
     await cluster.waitUntilReady(leader);
   });
 
-  inBrowser('reports an unreachable node and reconnects', async (page) => {
-    await served.process.kill();
+  browserTest('reports an unreachable node and reconnects', async (page) => {
+    await consoleNode.process.kill();
     await page.getByText('this node is unreachable').waitFor();
-    served.process.start({ nodeArguments: cluster.nodeArguments });
-    await cluster.waitUntilReady(served);
+    consoleNode.process.start({ nodeArguments: cluster.nodeArguments });
+    await cluster.waitUntilReady(consoleNode);
     await page.getByText('this node is unreachable').waitFor({ state: 'detached' });
     await open(page, '#/secrets/secret/orders/queue');
-    await heading(page, 'queue');
+    await waitForHeading(page, 'queue');
   });
 });
 
 describe('session', () => {
-  inBrowser(
-    'enforces policies and ends when the token is revoked',
-    async () => {
-      const { page } = await visit(context, served.http);
-      await page.getByRole('tab', { name: 'User name' }).click();
-      await page.getByLabel('User name', { exact: true }).last().fill('ada');
-      await page.getByLabel('Password').fill('lovelace-1815');
-      await page.getByRole('button', { name: 'Log in', exact: true }).click();
-      await page.getByText('userpass-ada').waitFor();
-      await open(page, '#/secrets/secret/billing/stripe');
-      await page.getByText('You do not have access to this value').waitFor();
-      await open(page, '#/secrets/secret/web/cdn-token');
-      await heading(page, 'cdn-token');
-      await cluster.call(served, 'POST', 'sys/leases/revoke-prefix/auth/userpass', {});
-      await open(page, '#/access');
-      await page.getByText('Your token has expired or was revoked. Log in again.').waitFor();
-      await page.close();
-    },
-  );
-
-  inBrowser('is isolated from a cross-origin opener', async () => {
-    const stranger = await context.newPage();
-    await stranger.goto('data:text/html,<p>A cross-origin page');
-    const opened = context.waitForEvent('page');
-    await stranger.evaluate(`void (globalThis.console_ = open(${JSON.stringify(`${served.http}/ui/`)}))`);
-    const page = await opened;
-    await heading(page, /^Log in to/);
-    expect(await stranger.evaluate('console_.closed')).toBe(true);
-    expect(await page.evaluate('opener')).toBe(null);
+  browserTest('enforces policies and ends when the token is revoked', async () => {
+    const { page } = await openConsolePage(context, consoleNode.http);
+    await page.getByRole('tab', { name: 'User name' }).click();
+    await page.getByLabel('User name', { exact: true }).last().fill('ada');
+    await page.getByLabel('Password').fill('lovelace-1815');
+    await page.getByRole('button', { name: 'Log in', exact: true }).click();
+    await page.getByText('userpass-ada').waitFor();
+    await open(page, '#/secrets/secret/billing/stripe');
+    await page.getByText('You do not have access to this value').waitFor();
+    await open(page, '#/secrets/secret/web/cdn-token');
+    await waitForHeading(page, 'cdn-token');
+    await cluster.call(consoleNode, 'POST', 'sys/leases/revoke-prefix/auth/userpass', {});
+    await open(page, '#/access');
+    await page.getByText('Your token has expired or was revoked. Log in again.').waitFor();
     await page.close();
-    await stranger.close();
   });
 
-  inBrowser('stores nothing in the browser', async (page) => {
+  browserTest('is isolated from a cross-origin opener', async () => {
+    const foreignPage = await context.newPage();
+    await foreignPage.goto('data:text/html,<p>A cross-origin page');
+    const opened = context.waitForEvent('page');
+    await foreignPage.evaluate(`void (globalThis.console_ = open(${JSON.stringify(`${consoleNode.http}/ui/`)}))`);
+    const page = await opened;
+    await waitForHeading(page, /^Log in to/);
+    expect(await foreignPage.evaluate('console_.closed')).toBe(true);
+    expect(await page.evaluate('opener')).toBe(null);
+    await page.close();
+    await foreignPage.close();
+  });
+
+  browserTest('stores nothing in the browser', async (page) => {
     expect(await page.evaluate('[localStorage.length, sessionStorage.length, document.cookie]')).toEqual([0, 0, '']);
     expect(page.url()).not.toContain(cluster.rootToken);
     await page.getByRole('button', { name: 'Log out' }).press('Enter');
-    await heading(page, /^Log in to/);
+    await waitForHeading(page, /^Log in to/);
     await expect
       .poll(() => page.getByLabel('Token', { exact: true }).evaluate((one) => one.matches(':focus')))
       .toBe(true);
     await page.reload();
-    await heading(page, /^Log in to/);
+    await waitForHeading(page, /^Log in to/);
   });
 });

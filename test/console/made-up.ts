@@ -4,20 +4,20 @@ type Body = { readonly [name: string]: unknown };
 
 type Write = (path: string, body: Body) => Promise<void>;
 
-function writerTo(cluster: DevCluster): Write {
+function createWriter(cluster: DevCluster): Write {
   return async (path, body) => {
     const [node] = cluster.nodes;
     if (node === undefined) throw new Error('the cluster has no node');
-    const answer = await cluster.call(node, 'POST', path, body);
-    if (answer.status >= 300) throw new Error(`${path} returned ${answer.status}: ${answer.text}`);
+    const response = await cluster.call(node, 'POST', path, body);
+    if (response.status >= 300) throw new Error(`${path} returned ${response.status}: ${response.text}`);
   };
 }
 
 /** Writes sample secrets and certificates for console tests and screenshots. */
-export async function fillCluster(cluster: DevCluster): Promise<void> {
-  const write = writerTo(cluster);
-  await fillSecrets(write);
-  await fillCertificates(write);
+export async function seedCluster(cluster: DevCluster): Promise<void> {
+  const write = createWriter(cluster);
+  await seedSecrets(write);
+  await seedCertificates(write);
   await write('sys/policies/acl/web', { policy });
   await write('sys/auth/userpass', { type: 'userpass', description: 'Employee logins' });
   await write('auth/userpass/users/ada', { password: 'lovelace-1815', token_policies: 'web', token_ttl: '1h' });
@@ -45,11 +45,11 @@ const secrets: { readonly [name: string]: string } = {
   'web/session-key': 'shop',
 };
 
-async function fillSecrets(write: Write): Promise<void> {
+async function seedSecrets(write: Write): Promise<void> {
   for (const [name, owner] of Object.entries(secrets)) {
-    for (const turn of [1, 2, 3])
+    for (const version of [1, 2, 3])
       await write(`secret/data/${name}`, {
-        data: { user: `service-${turn}`, password: `made-up-${turn}`, retries: 3 },
+        data: { user: `service-${version}`, password: `made-up-${version}`, retries: 3 },
       });
     await write(`secret/metadata/${name}`, { custom_metadata: { owner, environment: 'production' } });
   }
@@ -61,7 +61,7 @@ async function fillSecrets(write: Write): Promise<void> {
   });
 }
 
-async function fillCertificates(write: Write): Promise<void> {
+async function seedCertificates(write: Write): Promise<void> {
   await write('sys/mounts/pki', { type: 'pki', config: { max_lease_ttl: '87600h' } });
   await write('pki/root/generate/internal', { common_name: 'Example Root', key_type: 'ec', ttl: '87600h' });
   await write('pki/roles/web', {
@@ -70,6 +70,9 @@ async function fillCertificates(write: Write): Promise<void> {
     key_type: 'ec',
     max_ttl: '9000h',
   });
-  for (let at = 1; at <= 40; at += 1)
-    await write('pki/issue/web', { common_name: `node-${at}.example.com`, ttl: `${((at * at * 7) % 700) + 5}h` });
+  for (let index = 1; index <= 40; index += 1)
+    await write('pki/issue/web', {
+      common_name: `node-${index}.example.com`,
+      ttl: `${((index * index * 7) % 700) + 5}h`,
+    });
 }

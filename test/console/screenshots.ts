@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { enableDatabase, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, Page } from 'playwright-core';
-import { root } from '../../scripts/source-tree.ts';
-import { chromiumPath, logIn, openBrowser, visit } from './browser.ts';
-import { fillCluster } from './made-up.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { findChromium, logIn, openBrowser, openConsolePage } from './browser.ts';
+import { seedCluster } from './made-up.ts';
 
-const folder = join(root, 'docs', 'images');
+const folder = join(repositoryRoot, 'docs', 'images');
 const shots: readonly { readonly name: string; readonly hash: string; readonly ready: string }[] = [
   { name: 'find', hash: '#/find?q=shop', ready: 'found among' },
   { name: 'secret', hash: '#/secrets/secret/web/session-key', ready: 'Versions' },
@@ -21,23 +21,23 @@ const shots: readonly { readonly name: string; readonly hash: string; readonly r
   { name: 'cluster', hash: '#/cluster', ready: 'voters are reachable' },
 ];
 /** Duration of the load that populates the graphs. */
-const workMs = 20_000;
+const loadDurationMs = 20_000;
 
-const executable = chromiumPath();
+const executable = findChromium();
 if (executable === undefined) throw new Error('Chromium is not installed; install the Debian package chromium');
 const data = mkdtempSync(join(tmpdir(), 'lockstep-pictures-'));
 const cluster = await DevCluster.start(
-  { directory: data, nodes: 3, basePort: anyBasePort(), plainHttp: false },
+  { directory: data, nodes: 3, basePort: nextBasePort(), plainHttp: false },
   { report: (line) => console.log(line) },
 );
-const database = await startDevPostgresql(anyBasePort());
+const database = await startDevPostgresql(nextBasePort());
 const browser = await openBrowser(executable);
 try {
-  await fillCluster(cluster);
+  await seedCluster(cluster);
   if ('missing' in database) throw new Error(database.missing);
   await enableDatabase(cluster, database);
   mkdirSync(folder, { recursive: true });
-  for (const colorScheme of ['light', 'dark'] as const) await take(browser, colorScheme);
+  for (const colorScheme of ['light', 'dark'] as const) await takeScreenshots(browser, colorScheme);
 } finally {
   await browser.close();
   await cluster.stop();
@@ -45,14 +45,14 @@ try {
   rmSync(data, { recursive: true, force: true });
 }
 
-async function take(browser: Browser, colorScheme: 'light' | 'dark'): Promise<void> {
+async function takeScreenshots(browser: Browser, colorScheme: 'light' | 'dark'): Promise<void> {
   const context = await browser.newContext({
     ignoreHTTPSErrors: true,
     locale: 'en-GB',
     colorScheme,
     viewport: { width: 1180, height: 760 },
   });
-  const { page } = await visit(context, cluster.nodes[0]?.http ?? '');
+  const { page } = await openConsolePage(context, cluster.nodes[0]?.http ?? '');
   await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
   await page.screenshot({ path: join(folder, `console-login-${colorScheme}.png`) });
   await logIn(page, cluster.rootToken);
@@ -63,7 +63,7 @@ async function take(browser: Browser, colorScheme: 'light' | 'dark'): Promise<vo
       await page.getByRole('button', { name: 'Get credentials' }).click();
       await page.getByText('database/creds/app/').first().waitFor();
     }
-    if (name === 'cluster') await work(page);
+    if (name === 'cluster') await generateLoad(page);
     await page.waitForLoadState('networkidle');
     await page.screenshot({ path: join(folder, `console-${name}-${colorScheme}.png`) });
     console.log(`${name}, ${colorScheme}`);
@@ -71,8 +71,8 @@ async function take(browser: Browser, colorScheme: 'light' | 'dark'): Promise<vo
   await context.close();
 }
 
-async function work(page: Page): Promise<void> {
-  const until = performance.now() + workMs;
+async function generateLoad(page: Page): Promise<void> {
+  const until = performance.now() + loadDurationMs;
   const [node] = cluster.nodes;
   while (node !== undefined && performance.now() < until) {
     await cluster.call(node, 'POST', 'pki/issue/web', { common_name: 'node-1.example.com', ttl: '24h' });

@@ -2,12 +2,12 @@ import { isObject } from '@lockstep/contract/fields';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { root } from '../../scripts/source-tree.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Checks docs/reference/api.md against a node's OpenAPI document. `npm run generate -- api-docs` regenerates it.
 const engines = ['kv-v1', 'kv-v2', 'pki', 'transit', 'database', 'ssh', 'totp'];
 const logins = ['approle', 'cert', 'jwt', 'kubernetes', 'ldap', 'userpass'];
-const withinMs = 120_000;
+const timeoutMs = 120_000;
 let node: RealNode;
 
 beforeAll(async () => {
@@ -16,21 +16,21 @@ beforeAll(async () => {
     expect((await node.call('POST', path, { body: { type } })).status, path).toBe(204);
   for (const kind of engines) await enable(`sys/mounts/${kind}`, kind);
   for (const kind of logins) await enable(`sys/auth/${kind}`, kind);
-}, withinMs);
-afterAll(async () => await node?.close(), withinMs);
+}, timeoutMs);
+afterAll(async () => await node?.close(), timeoutMs);
 
-it('docs/reference/api.md lists every API path', { timeout: withinMs }, async () => {
+it('docs/reference/api.md lists every API path', { timeout: timeoutMs }, async () => {
   const { body } = await node.call('GET', 'sys/internal/specs/openapi');
   const paths = Object.entries(isObject(body['paths']) ? body['paths'] : {}).filter(
     ([path]) => !path.startsWith('/secret/') && !path.startsWith('/sys/internal/help'),
   );
-  await expect(pageOf(paths)).toMatchFileSnapshot(join(root, 'docs/reference/api.md'));
+  await expect(renderPage(paths)).toMatchFileSnapshot(join(repositoryRoot, 'docs/reference/api.md'));
 });
 
-function pageOf(paths: readonly (readonly [string, unknown])[]): string {
+function renderPage(paths: readonly (readonly [string, unknown])[]): string {
   const byMount = Map.groupBy(paths, ([path]) => (/^\/(auth\/[^/]+|[^/]+)\//.exec(path) ?? [])[1] ?? '');
   const sections = [...byMount].map(([mount, rows]) =>
-    [`## ${mount}/`, '', '| path | | |', '| --- | --- | --- |', ...rows.flatMap(rowsOf)].join('\n'),
+    [`## ${mount}/`, '', '| path | | |', '| --- | --- | --- |', ...rows.flatMap(renderRows)].join('\n'),
   );
   return `# API reference
 
@@ -41,7 +41,7 @@ ${sections.join('\n\n')}
 `;
 }
 
-function rowsOf([path, item]: readonly [string, unknown]): readonly string[] {
+function renderRows([path, item]: readonly [string, unknown]): readonly string[] {
   return Object.entries(isObject(item) ? item : {}).flatMap(([method, operation]) => {
     if (!isObject(operation)) return [];
     const row = (verb: string, summary: unknown): string =>

@@ -5,42 +5,42 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { aroundCommands, commandsOf } from './page-commands.ts';
-import { root } from '../../scripts/source-tree.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of docs/operations/audit.md on a node that allows audit devices in one directory.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-audit-page-'));
 const devices = join(directory, 'devices');
-const withinMs = 180_000;
+const timeoutMs = 180_000;
 let node: RealNode;
 
 beforeAll(async () => {
   mkdirSync(devices);
   const auditBounds = { directory: devices, addresses: [], allowsPrefix: false, rotation: undefined };
   node = await openRealNode({ change: (config) => ({ ...config, auditBounds }) });
-}, withinMs);
+}, timeoutMs);
 
 afterAll(async () => {
   await node?.close();
   rmSync(directory, { recursive: true, force: true });
-}, withinMs);
+}, timeoutMs);
 
 test(
   'every command of docs/operations/audit.md does what the page says',
   async () => {
-    const script = commandsOf(readFileSync(join(root, 'docs/operations/audit.md'), 'utf8'));
+    const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/audit.md'), 'utf8'));
     const env = {
-      ...aroundCommands,
+      ...docCommandEnv,
       HOME: directory,
-      COMMAND_LINE: join(root, 'packages', 'cli', 'src', 'main.ts'),
+      COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
       LOCKSTEP_ADDR: node.files.http,
       LOCKSTEP_TOKEN: node.rootToken,
       DEVICES: devices,
       AUDIT: node.auditFile,
     };
     const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
-    const ran = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
-    const { stdout, stderr } = await ran.catch((error: unknown) => {
+    const execution = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
+    const { stdout, stderr } = await execution.catch((error: unknown) => {
       throw new Error(`the commands of the page failed: ${JSON.stringify(error, undefined, 2)}`);
     });
     expect(stdout).toContain('Success! Enabled the file audit device at: second/');
@@ -53,5 +53,5 @@ test(
     expect(stdout).toMatch(/^hash +hmac-sha256:/m);
     expect(stderr).not.toContain('WARNING');
   },
-  withinMs,
+  timeoutMs,
 );

@@ -1,17 +1,17 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { layers } from '../repository/layers.ts';
-import { filesWith, root } from '../../scripts/source-tree.ts';
+import { allowedImports } from '../repository/layers.ts';
+import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
 import { generators, systemTests } from '../../scripts/tasks.ts';
 
 const rootPages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md'];
 const pages = [
   ...rootPages,
-  ...filesWith(['README.md'], ['packages', 'protos', 'benchmarks', 'deploy', 'test', 'examples']),
-  ...filesWith(['.md'], ['docs']),
+  ...listFilesByExtension(['README.md'], ['packages', 'protos', 'benchmarks', 'deploy', 'test', 'examples']),
+  ...listFilesByExtension(['.md'], ['docs']),
 ];
-const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const read = (path: string): string => readFileSync(join(repositoryRoot, path), 'utf8');
 const manifest: { readonly scripts: { readonly [name: string]: string } } = JSON.parse(read('package.json'));
 
 const architectureLinesMax = 250;
@@ -19,7 +19,7 @@ const architectureLinesMax = 250;
 const npmVerbs = new Set(['test', 'start']);
 
 /** Extracts the repository paths that a page mentions, such as `packages/core` or `.ci/run`. */
-function pathsIn(text: string): readonly string[] {
+function extractPaths(text: string): readonly string[] {
   const found = text.matchAll(
     /(?<![\w/@.-])((?:packages|scripts|protos|deploy|benchmarks|test|examples|docs|\.ci)\/[\w./*<>-]*\w)/g,
   );
@@ -27,7 +27,8 @@ function pathsIn(text: string): readonly string[] {
 }
 
 /** Reports whether a repository path exists, with or without a `.ts` extension. */
-const isThere = (path: string): boolean => existsSync(join(root, path)) || existsSync(join(root, `${path}.ts`));
+const pathExists = (path: string): boolean =>
+  existsSync(join(repositoryRoot, path)) || existsSync(join(repositoryRoot, `${path}.ts`));
 
 describe.each(pages)('%s', (page) => {
   const text = read(page);
@@ -42,13 +43,13 @@ describe.each(pages)('%s', (page) => {
   });
 
   it('names only paths that exist', () => {
-    expect(pathsIn(text).filter((path) => !isThere(path))).toEqual([]);
+    expect(extractPaths(text).filter((path) => !pathExists(path))).toEqual([]);
   });
 
   it('has no broken relative links', () => {
     const links = [...text.matchAll(/\]\((?!https?:|#)([^)#]+)/g)].map(([, target = '']) => target);
     const folder = join(page, '..');
-    expect(links.filter((target) => !existsSync(join(root, folder, target)))).toEqual([]);
+    expect(links.filter((target) => !existsSync(join(repositoryRoot, folder, target)))).toEqual([]);
   });
 });
 
@@ -58,8 +59,8 @@ describe('the figures in README.md', () => {
   it('match the stored benchmark results and commands', () => {
     expect(rows.length).toBeGreaterThanOrEqual(2);
     for (const [, rate = '', p99 = '', command = ''] of rows) {
-      const { bench, door, seconds, ...result } = resultOf(command);
-      expect(`${bench} --seconds ${seconds} --door ${door}`).toBe(command);
+      const { bench, door: transport, seconds, ...result } = readBenchResult(command);
+      expect(`${bench} --seconds ${seconds} --door ${transport}`).toBe(command);
       expect([rate, p99]).toEqual([String(result.rate_per_second), String(Math.round(result.p99_ms))]);
     }
   });
@@ -73,22 +74,24 @@ interface BenchResult {
   readonly p99_ms: number;
 }
 
-function resultOf(command: string): BenchResult {
-  const [name = '', , , , door = ''] = command.split(' ');
-  return JSON.parse(read(`benchmarks/results/${name}-${door}.json`));
+function readBenchResult(command: string): BenchResult {
+  const [name = '', , , , transport = ''] = command.split(' ');
+  return JSON.parse(read(`benchmarks/results/${name}-${transport}.json`));
 }
 
 describe('package.json', () => {
   it('starts only files that exist', () => {
     const files = Object.values(manifest.scripts).flatMap((command) => command.match(/\S+\.(?:ts|mjs)/g) ?? []);
     files.push(...[systemTests, generators].flatMap((tasks) => Object.values(tasks).map(({ file }) => file)));
-    expect(files.filter((file) => !existsSync(join(root, file)))).toEqual([]);
+    expect(files.filter((file) => !existsSync(join(repositoryRoot, file)))).toEqual([]);
   });
 });
 
 it('docs/README.md links to every page', () => {
   const index = read('docs/README.md');
-  const unlisted = filesWith(['.md'], ['docs']).filter((page) => !index.includes(`](${page.slice('docs/'.length)})`));
+  const unlisted = listFilesByExtension(['.md'], ['docs']).filter(
+    (page) => !index.includes(`](${page.slice('docs/'.length)})`),
+  );
   expect(unlisted).toEqual(['docs/README.md']);
 });
 
@@ -101,14 +104,14 @@ describe('ARCHITECTURE.md', () => {
 
   it('has every package in its map', () => {
     const map = text.slice(text.indexOf('## Code map'), text.indexOf('## Invariants'));
-    expect(Object.keys(layers).filter((member) => !map.includes(`**${member}**`))).toEqual([]);
+    expect(Object.keys(allowedImports).filter((member) => !map.includes(`**${member}**`))).toEqual([]);
   });
 });
 
 describe('docs/design/decisions.md', () => {
   it('gives a reason for every runtime dependency', () => {
     const decisions = read('docs/design/decisions.md');
-    const names = filesWith(['package.json'], ['packages']).flatMap((path) => {
+    const names = listFilesByExtension(['package.json'], ['packages']).flatMap((path) => {
       const { dependencies = {} }: { readonly dependencies?: { readonly [name: string]: string } } = JSON.parse(
         read(path),
       );

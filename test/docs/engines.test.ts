@@ -5,17 +5,17 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { aroundCommands, commandsOf } from './page-commands.ts';
-import { root } from '../../scripts/source-tree.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of the engine documentation against one node.
-const withinMs = 120_000;
+const timeoutMs = 120_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-engines-'));
 let node: RealNode;
 
 beforeAll(async () => {
   node = await openRealNode();
-}, withinMs);
+}, timeoutMs);
 afterAll(async () => {
   await node.close();
   rmSync(folder, { recursive: true });
@@ -30,14 +30,14 @@ test.for([
   ['engines/ssh.md', 'Type: ssh-ed25519-cert-v01@openssh.com user certificate'],
 ])(
   'every command of docs/%s does what the page says',
-  { timeout: withinMs },
-  async ([page = '', says = ''], context) => {
-    const script = commandsOf(readFileSync(join(root, 'docs', page), 'utf8'));
-    const standIn = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';
+  { timeout: timeoutMs },
+  async ([page = '', expected = ''], context) => {
+    const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs', page), 'utf8'));
+    const shellWrapper = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';
     const env = {
-      ...aroundCommands,
+      ...docCommandEnv,
       HOME: folder,
-      LOCKSTEP_PROGRAM: join(root, 'packages', 'cli', 'src', 'main.ts'),
+      LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
       LOCKSTEP_ADDR: node.files.http,
       LOCKSTEP_TOKEN: node.rootToken,
     };
@@ -47,10 +47,10 @@ test.for([
       (await run('bash', ['-c', 'command -v ssh-keygen'], { env }).catch(() => undefined)) === undefined
     )
       return context.skip('ssh-keygen is not installed');
-    const ran = run('bash', ['-c', `${standIn}${script}`], { cwd: folder, env, timeout: withinMs - 5_000 });
-    const { stdout } = await ran.catch((error: unknown) => {
+    const execution = run('bash', ['-c', `${shellWrapper}${script}`], { cwd: folder, env, timeout: timeoutMs - 5_000 });
+    const { stdout } = await execution.catch((error: unknown) => {
       throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
     });
-    expect(stdout).toContain(says);
+    expect(stdout).toContain(expected);
   },
 );

@@ -5,10 +5,10 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { aroundCommands, commandsOf } from './page-commands.ts';
-import { root } from '../../scripts/source-tree.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
 
-const withinMs = 120_000;
+const timeoutMs = 120_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-grpc-'));
 let node: RealNode;
 
@@ -21,26 +21,31 @@ beforeAll(async () => {
     }),
   });
   // Link the client's dependencies instead of running npm install.
-  symlinkSync(join(root, 'packages/client/node_modules'), join(folder, 'node_modules'));
-}, withinMs);
+  symlinkSync(join(repositoryRoot, 'packages/client/node_modules'), join(folder, 'node_modules'));
+}, timeoutMs);
 afterAll(async () => {
   await node.close();
   rmSync(folder, { recursive: true });
 });
 
-test('every command of docs/reference/grpc.md does what the page says', { timeout: withinMs }, async () => {
-  const standIn = `lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n`;
+test('every command of docs/reference/grpc.md does what the page says', { timeout: timeoutMs }, async () => {
+  const shellWrapper = `lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n`;
   const env = {
-    ...aroundCommands,
+    ...docCommandEnv,
     HOME: folder,
-    LOCKSTEP_PROGRAM: join(root, 'packages/cli/src/main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
     LOCKSTEP_ADDR: node.files.http,
     LOCKSTEP_TOKEN: node.rootToken,
     NODE: node.files.grpc,
     CA: join(dirname(dirname(node.files.configFile)), 'ca.pem'),
-    PROTOS: join(root, 'protos'),
+    PROTOS: join(repositoryRoot, 'protos'),
   };
-  const script = standIn + commandsOf(readFileSync(join(root, 'docs/reference/grpc.md'), 'utf8'));
-  const { stdout } = await promisify(execFile)('bash', ['-c', script], { cwd: folder, env, timeout: withinMs - 5_000 });
+  const script =
+    shellWrapper + extractShellScript(readFileSync(join(repositoryRoot, 'docs/reference/grpc.md'), 'utf8'));
+  const { stdout } = await promisify(execFile)('bash', ['-c', script], {
+    cwd: folder,
+    env,
+    timeout: timeoutMs - 5_000,
+  });
   expect(stdout.trim().split('\n').slice(-2)).toEqual(['sk_test_1', '1200 s more']);
 });

@@ -4,17 +4,17 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { client, startProvider } from '@lockstep/auth/jwt/provider.fixture';
-import { startDirectory } from '@lockstep/auth/ldap/slapd.fixture';
+import { testClient, startProvider } from '@lockstep/auth/jwt/provider.fixture';
+import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { aroundCommands, commandsOf } from './page-commands.ts';
-import { root } from '../../scripts/source-tree.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of the auth documentation with a simulated pod, Kubernetes API server, OIDC provider and browser.
-const withinMs = 120_000;
+const timeoutMs = 120_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-logins-'));
 const podFiles = join(folder, 'pod');
 let node: RealNode;
@@ -34,8 +34,8 @@ beforeAll(async () => {
     'issuer-token': await api.accounts.token('cert-manager/lockstep-issuer', { audience: 'vault://lockstep' }),
     kubectl: '#!/bin/sh\ncat issuer-token\n',
     'provider-ca.pem': certificate,
-    'client-secret': client.secret,
-    ...pipeline(),
+    'client-secret': testClient.secret,
+    ...createCiCredentials(),
     // Replace the browser with curl, which follows the OIDC redirects.
     'xdg-open': '#!/bin/sh\nexec curl -sSkL -o /dev/null --cookie-jar jar "$1"\n',
   };
@@ -44,10 +44,10 @@ beforeAll(async () => {
   const pod = { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port, LOCKSTEP_POD_FILES: podFiles };
   node = await openRealNode({ change: (config) => ({ ...config, environment: pod }) });
   environment = {
-    ...aroundCommands,
-    PATH: `${folder}:${aroundCommands.PATH}`,
+    ...docCommandEnv,
+    PATH: `${folder}:${docCommandEnv.PATH}`,
     HOME: folder,
-    LOCKSTEP_PROGRAM: join(root, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
     LOCKSTEP_ADDR: node.files.http,
     LOCKSTEP_TOKEN: node.rootToken,
     OTHER_CLUSTER: api.url,
@@ -56,14 +56,14 @@ beforeAll(async () => {
   closeAll = async () => {
     await Promise.all([node.close(), api.close(), provider.close()]);
   };
-}, withinMs);
+}, timeoutMs);
 afterAll(async () => {
   await closeAll();
   rmSync(folder, { recursive: true });
 });
 
 /** Returns a signed JWT and its public key, as a CI platform would provide them. */
-function pipeline(): { readonly [file: string]: string } {
+function createCiCredentials(): { readonly [file: string]: string } {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const seconds = Math.floor(Date.now() / 1000);
   const claims = {
@@ -75,13 +75,13 @@ function pipeline(): { readonly [file: string]: string } {
     iat: seconds,
     exp: seconds + 600,
   };
-  const said = [{ alg: 'ES256' }, claims]
+  const payload = [{ alg: 'ES256' }, claims]
     .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
     .join('.');
-  const signature = sign('sha256', Buffer.from(said), { key: privateKey, dsaEncoding: 'ieee-p1363' });
+  const signature = sign('sha256', Buffer.from(payload), { key: privateKey, dsaEncoding: 'ieee-p1363' });
   return {
     'issuer.pem': publicKey.export({ type: 'spki', format: 'pem' }).toString(),
-    'ci-token': `${said}.${signature.toString('base64url')}`,
+    'ci-token': `${payload}.${signature.toString('base64url')}`,
   };
 }
 
@@ -91,32 +91,32 @@ afterEach(async () => {
   await node.call('DELETE', 'sys/auth/kubernetes');
 });
 
-async function run(page: string, more: { readonly [name: string]: string } = {}): Promise<string> {
-  const script = commandsOf(readFileSync(join(root, 'docs', page), 'utf8')).replaceAll(
+async function run(page: string, extraEnv: { readonly [name: string]: string } = {}): Promise<string> {
+  const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs', page), 'utf8')).replaceAll(
     '/var/run/secrets/kubernetes.io/serviceaccount/token',
     join(folder, 'pod-of-web', 'token'),
   );
-  const standIn = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';
-  const options = { cwd: folder, env: { ...environment, ...more }, timeout: withinMs - 5_000 };
-  const { stdout } = await promisify(execFile)('bash', ['-c', standIn + script], options);
+  const shellWrapper = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';
+  const options = { cwd: folder, env: { ...environment, ...extraEnv }, timeout: timeoutMs - 5_000 };
+  const { stdout } = await promisify(execFile)('bash', ['-c', shellWrapper + script], options);
   return stdout;
 }
 
-test('docs/auth/approle.md', { timeout: withinMs }, async () => {
+test('docs/auth/approle.md', { timeout: timeoutMs }, async () => {
   const printed = await run('auth/approle.md');
   expect(printed).toMatch(/^token_policies +\[build default\]$/m);
   expect(printed).toMatch(/"client_token":"hvs\./);
   expect(printed).toContain('Success! Data deleted');
 });
 
-test('docs/auth/tokens.md', { timeout: withinMs }, async () => {
+test('docs/auth/tokens.md', { timeout: timeoutMs }, async () => {
   const printed = await run('auth/tokens.md');
   expect(printed).toMatch(/^display_name +token-nightly$/m);
   expect(printed).toMatch(/^creation_path +auth\/token\/create$/m);
   expect(printed).toMatch(/^seen +yesterday$/m);
 });
 
-test('docs/auth/kubernetes.md', { timeout: withinMs }, async () => {
+test('docs/auth/kubernetes.md', { timeout: timeoutMs }, async () => {
   mkdirSync(join(folder, 'pod-of-web'));
   writeFileSync(join(folder, 'pod-of-web', 'token'), readFileSync(join(folder, 'web-token')));
   const printed = await run('auth/kubernetes.md', { LOCKSTEP_POD_FILES: join(folder, 'pod-of-web') });
@@ -124,22 +124,22 @@ test('docs/auth/kubernetes.md', { timeout: withinMs }, async () => {
   expect(printed).toMatch(/"client_token":"hvs\./);
 });
 
-test('docs/engines/cert-manager.md', { timeout: withinMs }, async () => {
+test('docs/engines/cert-manager.md', { timeout: timeoutMs }, async () => {
   await run('engines/cert-manager.md');
   expect(readFileSync(join(folder, 'shop.pem'), 'utf8')).toContain('BEGIN CERTIFICATE');
 });
 
-test('docs/auth/jwt.md', { timeout: withinMs }, async () => {
+test('docs/auth/jwt.md', { timeout: timeoutMs }, async () => {
   const printed = await run('auth/jwt.md');
   expect(printed).toMatch(/^token_policies +\[default people\]$/m);
   expect(printed).toMatch(/^token_policies +\[default deploy\]$/m);
 });
 
-test('docs/auth/ldap.md', { timeout: withinMs }, async ({ skip }) => {
-  const directory = await startDirectory();
+test('docs/auth/ldap.md', { timeout: timeoutMs }, async ({ skip }) => {
+  const directory = await startLdapServer();
   if (directory === undefined) return skip('slapd is not installed');
   const files = {
-    'directory-ca.pem': directory.authority,
+    'directory-ca.pem': directory.caPem,
     'bind-password': directory.admin.bindpass,
     'ann-password': 'ann-password',
   };
@@ -152,16 +152,16 @@ test('docs/auth/ldap.md', { timeout: withinMs }, async ({ skip }) => {
   }
 });
 
-test('docs/auth/identity.md', { timeout: withinMs }, async () => {
+test('docs/auth/identity.md', { timeout: timeoutMs }, async () => {
   const printed = await run('auth/identity.md');
   expect(printed).toContain(`"issuer":"${node.files.http}/v1/identity/oidc"`);
   expect(printed).toMatch(/^active +true$/m);
   const [, claims = ''] = readFileSync(join(folder, 'signed-token'), 'utf8').split('.');
-  const said = JSON.parse(Buffer.from(claims, 'base64url').toString());
-  expect(said).toMatchObject({ aud: 'shop', name: 'ann', groups: ['web'] });
+  const payload = JSON.parse(Buffer.from(claims, 'base64url').toString());
+  expect(payload).toMatchObject({ aud: 'shop', name: 'ann', groups: ['web'] });
 });
 
-test('docs/auth/userpass.md', { timeout: withinMs }, async () => {
+test('docs/auth/userpass.md', { timeout: timeoutMs }, async () => {
   const printed = await run('auth/userpass.md');
   expect(printed).toMatch(/^token_policies +\[default web\]$/m);
 });

@@ -2,30 +2,30 @@ import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { readStart } from '@lockstep/server/node/config';
-import { type KeptNode, KeptNodes } from '../support/kept-nodes.fixture.ts';
+import { readStartConfig } from '@lockstep/server/node/config';
+import { type DynamicTestNode, DynamicTestCluster } from '../support/kept-nodes.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { aroundCommands, commandsOf } from './page-commands.ts';
-import { pageMachines } from './page-machines.ts';
-import { root } from '../../scripts/source-tree.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
+import { startNodeControlServer } from './page-machines.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of docs/operations/membership.md on four nodes. The first bootstraps the cluster and later leaves.
-const cluster = new KeptNodes();
-const withinMs = 300_000;
-const page = readFileSync(join(root, 'docs/operations/membership.md'), 'utf8');
+const cluster = new DynamicTestCluster();
+const timeoutMs = 300_000;
+const page = readFileSync(join(repositoryRoot, 'docs/operations/membership.md'), 'utf8');
 
 beforeAll(async () => {
   for (const name of ['node-1', 'node-2', 'node-3', 'node-4']) {
-    const node = await cluster.make(name);
+    const node = await cluster.createNode(name);
     if (name === 'node-2' || name === 'node-4') node.configure({ join_token_file: 'join-token' });
   }
 });
-afterAll(() => cluster.close(), withinMs);
+afterAll(() => cluster.close(), timeoutMs);
 
-const named = (name: string): KeptNode =>
+const getNode = (name: string): DynamicTestNode =>
   cluster.nodes.find((node) => node.name === name) ?? expect.unreachable(`there is no ${name}`);
 
-const standIns = `
+const shellStubs = `
 lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }
 systemctl() { curl -sSf "$MACHINES/$1/node-1"; }
 scp() { cp "$1" "$NODES/\${2%%.*}/join-token"; }
@@ -41,30 +41,34 @@ test('the example configuration is valid', () => {
   const [, json = ''] = /^```json\n(.*?)^```$/ms.exec(page) ?? [];
   const file = join(cluster.directory, 'page.json');
   writeFileSync(file, json);
-  const start = readStart(file);
+  const start = readStartConfig(file);
   expect(start).toMatchObject({ kind: 'kept', config: { advertised: { peer: 'node-1.example.com:8201' } } });
 });
 
 test('every command of docs/operations/membership.md and docs/operations/upgrade.md works', {
-  timeout: withinMs,
+  timeout: timeoutMs,
 }, async () => {
-  const first = named('node-1');
-  let script = commandsOf(page + readFileSync(join(root, 'docs/operations/upgrade.md'), 'utf8'))
+  const first = getNode('node-1');
+  let script = extractShellScript(page + readFileSync(join(repositoryRoot, 'docs/operations/upgrade.md'), 'utf8'))
     .replaceAll('/etc/lockstep/node.json', first.configFile)
     .replaceAll('/var/lib/lockstep', join(first.folder, 'data'));
   for (const { name, address } of cluster.nodes)
     script = script.replaceAll(`https://${name}.example.com:8200`, address);
-  const control = await pageMachines(named);
+  const control = await startNodeControlServer(getNode);
   const env = {
-    ...aroundCommands,
+    ...docCommandEnv,
     HOME: cluster.directory,
-    LOCKSTEP_PROGRAM: join(root, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
     MACHINES: control.address,
     NODES: cluster.directory,
   };
-  const timeout = withinMs - 20_000;
-  const ran = promisify(execFile)('bash', ['-c', `${standIns}${script}`], { cwd: cluster.directory, env, timeout });
-  const { stdout } = await ran
+  const timeout = timeoutMs - 20_000;
+  const execution = promisify(execFile)('bash', ['-c', `${shellStubs}${script}`], {
+    cwd: cluster.directory,
+    env,
+    timeout,
+  });
+  const { stdout } = await execution
     .catch((error: unknown) => {
       // The output is safe to print: it can only contain a test token.
       const logs = cluster.nodes.map(({ logged }) => logged.slice(-2_000)).join('\n\n');
@@ -86,6 +90,6 @@ test('every command of docs/operations/membership.md and docs/operations/upgrade
     readFileSync(join(cluster.directory, 'init.json'), 'utf8'),
   );
   cluster.rootToken = token;
-  expect(await named('node-3').membersSeen()).toEqual(['node-2 voter', 'node-3 voter', 'node-4 voter']);
-  expect((await named('node-4').data('GET', 'sys/cluster/members'))['removed']).toHaveLength(2);
+  expect(await getNode('node-3').listMembers()).toEqual(['node-2 voter', 'node-3 voter', 'node-4 voter']);
+  expect((await getNode('node-4').data('GET', 'sys/cluster/members'))['removed']).toHaveLength(2);
 });

@@ -2,28 +2,28 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { anyBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { KeptNodes } from '../support/kept-nodes.fixture.ts';
+import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { DynamicTestCluster } from '../support/kept-nodes.fixture.ts';
 import { expect, test } from 'vitest';
-import { commandsOf } from './page-commands.ts';
-import { root } from '../../scripts/source-tree.ts';
+import { extractShellScript } from './page-commands.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 interface Query {
   readonly expr: string;
   readonly legendFormat?: string;
 }
 
-const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const read = (path: string): string => readFileSync(join(repositoryRoot, path), 'utf8');
 const page = read('docs/operations/monitoring.md');
 const dashboard: { panels: { targets: Query[] }[] } = JSON.parse(read('deploy/monitoring/dashboard.json'));
-const named = `${page}${read('deploy/monitoring/alerts.yaml')}`.match(/\b(vault|lockstep)_(?!traces)\w+/g) ?? [];
-const queries = [...dashboard.panels.flatMap(({ targets }) => targets), ...named.map((expr) => ({ expr }))];
+const metricNames = `${page}${read('deploy/monitoring/alerts.yaml')}`.match(/\b(vault|lockstep)_(?!traces)\w+/g) ?? [];
+const queries = [...dashboard.panels.flatMap(({ targets }) => targets), ...metricNames.map((expr) => ({ expr }))];
 
 /** Whether the query returns a series that has the labels of its legend. */
 async function hasData(address: string, { expr, legendFormat = '' }: Query): Promise<boolean> {
   const query = encodeURIComponent(expr.replaceAll('$job', 'vault'));
-  const answer = await fetch(`http://${address}/api/v1/query?query=${query}`);
-  const { data }: { data?: { result: { metric: object }[] } } = JSON.parse(await answer.text());
+  const response = await fetch(`http://${address}/api/v1/query?query=${query}`);
+  const { data }: { data?: { result: { metric: object }[] } } = JSON.parse(await response.text());
   const labels = legendFormat.match(/(?<=\{\{)\w+/g) ?? [];
   return data?.result.some(({ metric }) => labels.every((label) => label in metric)) ?? false;
 }
@@ -33,13 +33,13 @@ test('Prometheus, set up as in docs/operations/monitoring.md, has data for every
 }, async ({ skip }) => {
   for (const tool of ['prometheus', 'promtool'])
     if (spawnSync(tool, ['--version']).status !== 0) skip(`${tool} is not installed`);
-  await using opened = new AsyncDisposableStack();
-  const cluster = opened.adopt(new KeptNodes(), (nodes) => nodes.close());
-  const node = await cluster.found('node-1');
+  await using resources = new AsyncDisposableStack();
+  const cluster = resources.adopt(new DynamicTestCluster(), (nodes) => nodes.close());
+  const node = await cluster.bootstrap('node-1');
   const cwd = cluster.directory;
   copyFileSync(node.caFile, join(cwd, 'ca.pem'));
-  copyFileSync(join(root, 'deploy/monitoring/alerts.yaml'), join(cwd, 'alerts.yaml'));
-  const script = commandsOf(page)
+  copyFileSync(join(repositoryRoot, 'deploy/monitoring/alerts.yaml'), join(cwd, 'alerts.yaml'));
+  const script = extractShellScript(page)
     .replace(/targets: .*/, `targets: ['${new URL(node.address).host}']`)
     .replace('15s', '1s');
   const [hash] = execFileSync('bash', ['-c', script], { cwd, encoding: 'utf8' }).split('\n');
@@ -47,7 +47,7 @@ test('Prometheus, set up as in docs/operations/monitoring.md, has data for every
   node.configure({ metrics_token_sha256: hash });
   node.process.start();
 
-  const [ports] = await pickPorts(1, anyBasePort());
+  const [ports] = await pickPorts(1, nextBasePort());
   const address = `127.0.0.1:${ports?.http}`;
   const prometheus = spawn(
     'prometheus',
@@ -55,15 +55,15 @@ test('Prometheus, set up as in docs/operations/monitoring.md, has data for every
     { cwd, stdio: 'ignore' },
   );
   const exited = once(prometheus, 'exit');
-  opened.defer(async () => {
+  resources.defer(async () => {
     prometheus.kill('SIGKILL');
     await exited;
   });
-  await node.untilServing();
+  await node.waitUntilServing();
   await node.call('GET', 'no/such/mount');
-  const empty = async (): Promise<readonly Query[]> => {
+  const findEmptyQueries = async (): Promise<readonly Query[]> => {
     const found = await Promise.all(queries.map((query) => hasData(address, query)));
     return queries.filter((_query, at) => found[at] !== true);
   };
-  await expect.poll(empty, { timeout: 60_000, interval: 500 }).toEqual([]);
+  await expect.poll(findEmptyQueries, { timeout: 60_000, interval: 500 }).toEqual([]);
 });

@@ -1,12 +1,12 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { commandsOf } from './page-commands.ts';
+import { extractShellScript } from './page-commands.ts';
 
 const fence = '```';
 const page = (block: string): string =>
   `text\n\n${fence}sh\n${block}\n${fence}\n\n${fence}text\nnot a command\n${fence}\n`;
 const run = (block: string): ReturnType<typeof spawnSync> =>
-  spawnSync('bash', ['-c', commandsOf(page(block))], { encoding: 'utf8' });
+  spawnSync('bash', ['-c', extractShellScript(page(block))], { encoding: 'utf8' });
 
 describe('documentation commands', () => {
   it('fail when any of them does', () => {

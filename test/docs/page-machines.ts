@@ -1,22 +1,22 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { KeptNode } from '../support/kept-nodes.fixture.ts';
+import type { DynamicTestNode } from '../support/kept-nodes.fixture.ts';
 
 /** An HTTP server that replaces `systemctl` in documentation tests: /start/NAME, /stop/NAME and /restart/NAME. */
-export interface PageMachines {
+export interface NodeControlServer {
   readonly address: string;
   readonly close: () => void;
 }
 
 /** Starts a server through which documentation commands start and stop test nodes. */
-export async function pageMachines(named: (name: string) => KeptNode): Promise<PageMachines> {
-  const act = async (verb: string | undefined, { process }: KeptNode): Promise<void> => {
+export async function startNodeControlServer(getNode: (name: string) => DynamicTestNode): Promise<NodeControlServer> {
+  const act = async (verb: string | undefined, { process }: DynamicTestNode): Promise<void> => {
     if (verb !== 'start') await process.stop();
     if (verb !== 'stop') process.start();
   };
   const server = createServer((request, response) => {
     const [, verb, name = ''] = (request.url ?? '').split('/');
-    void act(verb, named(name)).then(() => response.end());
+    void act(verb, getNode(name)).then(() => response.end());
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

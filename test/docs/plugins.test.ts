@@ -4,51 +4,55 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type Ledger, startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
+import { type LedgerServer, startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { aroundCommands, commandsOf } from './page-commands.ts';
-import { root } from '../../scripts/source-tree.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the database plugin tutorial, from scaffolding a plugin to creating an account with it.
-const withinMs = 120_000;
+const timeoutMs = 120_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-plugins-'));
-const example = join(root, 'packages/database-plugin/src/example/ledger.ts');
+const example = join(repositoryRoot, 'packages/database-plugin/src/example/ledger.ts');
 let node: RealNode;
-let ledger: Ledger;
+let ledger: LedgerServer;
 
 beforeAll(async () => {
   const sha256 = createHash('sha256').update(readFileSync(example)).digest('hex');
   const databasePlugins = [{ name: 'ledger', path: join(folder, 'ledger', 'plugin.ts'), sha256 }];
   ledger = await startLedger({ username: 'admin', password: 'change-me' });
   node = await openRealNode({ change: (config) => ({ ...config, databasePlugins }) });
-}, withinMs);
+}, timeoutMs);
 afterAll(async () => {
   await node.close();
   await ledger.stop();
   rmSync(folder, { recursive: true });
 });
 
-test('every command of docs/engines/database-plugins.md does what the page says', { timeout: withinMs }, async () => {
-  const standIn = `lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n`;
-  const script = commandsOf(readFileSync(join(root, 'docs/engines/database-plugins.md'), 'utf8'))
+test('every command of docs/engines/database-plugins.md does what the page says', { timeout: timeoutMs }, async () => {
+  const shellWrapper = `lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n`;
+  const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/engines/database-plugins.md'), 'utf8'))
     .replace('lockstep plugin check', `sed -i s/127.0.0.1:7070/${ledger.address}/ ledger/check.json\n$&`)
     .replace('address=127.0.0.1:7070', `address=${ledger.address}`);
   const env = {
-    ...aroundCommands,
+    ...docCommandEnv,
     HOME: folder,
-    LOCKSTEP_PROGRAM: join(root, 'packages/cli/src/main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
     LOCKSTEP_ADDR: node.files.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };
-  const ran = promisify(execFile)('bash', ['-c', standIn + script], { cwd: folder, env, timeout: withinMs - 5_000 });
-  const { stdout } = await ran.catch((error: unknown) => {
+  const execution = promisify(execFile)('bash', ['-c', shellWrapper + script], {
+    cwd: folder,
+    env,
+    timeout: timeoutMs - 5_000,
+  });
+  const { stdout } = await execution.catch((error: unknown) => {
     throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
   });
   expect(stdout).toContain('ok    twenty accounts can be created concurrently');
   expect(stdout).toContain('"database_plugins": [{"name":"ledger"');
   const username = /^username\s+(\S+)$/m.exec(stdout)?.[1] ?? '';
   expect(ledger.accounts.get(username)?.rights).toEqual(['read:orders']);
-  const tsc = join(root, 'node_modules/.bin/tsc');
+  const tsc = join(repositoryRoot, 'node_modules/.bin/tsc');
   await promisify(execFile)(tsc, ['-p', join(folder, 'ledger')], { env });
 });

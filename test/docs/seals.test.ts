@@ -3,27 +3,27 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openVaultSealedNode, type VaultSealedNode } from '../support/vault-sealed-node.fixture.ts';
+import { openAzureSealedNode, type AzureSealedNode } from '../support/vault-sealed-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { aroundCommands, commandsOf } from './page-commands.ts';
-import { root } from '../../scripts/source-tree.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the seal and key rotation pages, in order, on one node with an Azure Key Vault seal. Recovery shares are files
 // in the working directory.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-seal-pages-'));
-const withinMs = 180_000;
-let sealed: VaultSealedNode;
+const timeoutMs = 180_000;
+let sealed: AzureSealedNode;
 
 beforeAll(async () => {
-  sealed = await openVaultSealedNode({ recovery_shares: 3, recovery_threshold: 2 });
+  sealed = await openAzureSealedNode({ recovery_shares: 3, recovery_threshold: 2 });
   writeFileSync(join(directory, 'ann.pub'), annsKey);
   sealed.recoveryKeys.forEach((share, at) => writeFileSync(join(directory, `share-${at + 1}`), `${share}\n`));
-}, withinMs);
+}, timeoutMs);
 
 afterAll(async () => {
   await sealed?.close();
   rmSync(directory, { recursive: true, force: true });
-}, withinMs);
+}, timeoutMs);
 
 /** Ann's public key, as `gpg --export ann | base64` gives it. */
 const annsKey =
@@ -36,18 +36,18 @@ const annsKey =
   'AAAwqAD9Gxy/aCgOii5CZCvHXTphi8ZQLKJfwbqAXjWTRAXGM0cBALwpe49wK/KxSBb5R8k2qnViYnfyhdJIbNERVHTuG5AE';
 
 async function run(page: string): Promise<string> {
-  const script = commandsOf(readFileSync(join(root, 'docs', page), 'utf8'));
+  const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs', page), 'utf8'));
   const { node } = sealed;
   const env = {
-    ...aroundCommands,
+    ...docCommandEnv,
     HOME: directory,
-    COMMAND_LINE: join(root, 'packages', 'cli', 'src', 'main.ts'),
+    COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
     LOCKSTEP_ADDR: node.files.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };
   const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
-  const ran = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
-  const { stdout } = await ran.catch((error: unknown) => {
+  const execution = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
+  const { stdout } = await execution.catch((error: unknown) => {
     throw new Error(`the commands of ${page} failed: ${JSON.stringify(error, undefined, 2)}`);
   });
   return stdout;
@@ -61,7 +61,7 @@ test(
     expect(printed).toContain('Success! static can no longer unseal the cluster.');
     expect(printed).toMatch(/^Sealed +false$/m);
   },
-  withinMs,
+  timeoutMs,
 );
 
 test(
@@ -73,5 +73,5 @@ test(
     expect(printed).toMatch(/policies +\[root\]/);
     expect(printed).toMatch(/"keys_base64": \{\s+"[0-9a-f]{40}": \[/);
   },
-  withinMs,
+  timeoutMs,
 );

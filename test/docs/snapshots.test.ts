@@ -6,35 +6,35 @@ import { promisify } from 'node:util';
 import { readConfig } from '@lockstep/server/node/config';
 import { adminCall } from '@lockstep/dev-cluster/admin-call';
 import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { openLog } from '@lockstep/server/telemetry/log';
-import { type OpenNode, openNode } from '@lockstep/server/node/open-node';
+import { createLogger } from '@lockstep/server/telemetry/log';
+import { type RunningNode, openNode } from '@lockstep/server/node/open-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { aroundCommands, commandsOf } from './page-commands.ts';
-import { root } from '../../scripts/source-tree.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of docs/operations/snapshots.md on two single-node clusters with Shamir seals.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-docs-'));
-const readyWithinMs = 60_000;
+const readyTimeoutMs = 60_000;
 /** Timeout for the whole page, which starts about twenty CLI processes and a temporary node. */
-const pageWithinMs = 240_000;
-const askEveryMs = 20;
-const nodes: OpenNode[] = [];
+const pageTimeoutMs = 240_000;
+const pollIntervalMs = 20;
+const nodes: RunningNode[] = [];
 let old: ClusterFiles;
 let fresh: ClusterFiles;
 let rootToken: string;
 
 async function start(name: string, basePort: number): Promise<ClusterFiles> {
   const files = await openClusterFiles({ directory: join(directory, name), nodes: 1, basePort, plainHttp: false });
-  const log = openLog({ node: name, wallMs: () => Date.now(), write: () => undefined });
-  const fails = (error: unknown): never => {
+  const log = createLogger({ node: name, wallMs: () => Date.now(), write: () => undefined });
+  const rethrow = (error: unknown): never => {
     throw error;
   };
   const config = readConfig(files.nodes[0]?.configFile ?? '');
-  nodes.push(await openNode({ ...config, seals: [] }, log, fails));
-  const deadline = performance.now() + readyWithinMs;
+  nodes.push(await openNode({ ...config, seals: [] }, log, rethrow));
+  const deadline = performance.now() + readyTimeoutMs;
   while ((await call(files, 'GET', 'sys/leader'))['is_self'] !== true) {
     if (performance.now() > deadline) throw new Error(`${name} has no leader`);
-    await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
   }
   return files;
 }
@@ -47,9 +47,9 @@ async function call(
 ): Promise<{ readonly [name: string]: unknown }> {
   const address = files.nodes[0]?.http ?? '';
   const token = rootToken === undefined ? {} : { token: rootToken };
-  const answer = await adminCall({ address, caFile: files.caFile, method, path, ...token, ...(body && { body }) });
-  if (answer.status > 204) throw new Error(`${method} ${path}: ${answer.status} ${answer.text}`);
-  return answer.body;
+  const response = await adminCall({ address, caFile: files.caFile, method, path, ...token, ...(body && { body }) });
+  if (response.status > 204) throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
+  return response.body;
 }
 
 beforeAll(async () => {
@@ -66,33 +66,33 @@ beforeAll(async () => {
     await call(old, 'PUT', 'sys/unseal', { key: share });
   }
   await call(old, 'POST', 'sys/mounts/secret', { type: 'kv', options: { version: '2' } });
-}, readyWithinMs);
+}, readyTimeoutMs);
 
 afterAll(async () => {
   for (const node of nodes) await node.close();
   rmSync(directory, { recursive: true, force: true });
-}, readyWithinMs);
+}, readyTimeoutMs);
 
 test(
   'every command of docs/operations/snapshots.md does what the page says',
   async () => {
-    const authorities = join(directory, 'authorities.pem');
-    writeFileSync(authorities, `${readFileSync(old.caFile, 'utf8')}\n${readFileSync(fresh.caFile, 'utf8')}`);
-    const script = commandsOf(readFileSync(join(root, 'docs/operations/snapshots.md'), 'utf8'))
+    const caBundle = join(directory, 'authorities.pem');
+    writeFileSync(caBundle, `${readFileSync(old.caFile, 'utf8')}\n${readFileSync(fresh.caFile, 'utf8')}`);
+    const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/snapshots.md'), 'utf8'))
       .replaceAll('https://old.example.com:8200', old.nodes[0]?.http ?? '')
       .replaceAll('https://new.example.com:8200', fresh.nodes[0]?.http ?? '');
     // Pass the CLI path in a variable, because it may contain shell metacharacters.
     const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
     const env = {
-      ...aroundCommands,
+      ...docCommandEnv,
       HOME: directory,
-      COMMAND_LINE: join(root, 'packages', 'cli', 'src', 'main.ts'),
-      LOCKSTEP_CACERT: authorities,
+      COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+      LOCKSTEP_CACERT: caBundle,
       LOCKSTEP_TOKEN: rootToken,
       TOKEN_OF_THE_OLD_CLUSTER: rootToken,
     };
-    const ran = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
-    const { stdout } = await ran.catch((error: unknown) => {
+    const execution = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
+    const { stdout } = await execution.catch((error: unknown) => {
       // The output is safe to print: it can only contain a test token.
       throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
     });
@@ -100,5 +100,5 @@ test(
     expect(stdout).toMatch(/sealed\s+true/);
     expect(stdout).toContain('Every node is sealed now.');
   },
-  pageWithinMs,
+  pageTimeoutMs,
 );

@@ -2,7 +2,7 @@ import { generateKeyPairSync, type KeyObject, randomUUID, sign } from 'node:cryp
 import type { JsonObject } from '@lockstep/client/client';
 
 /** Placeholder CA certificate. The configuration requires one, although the API server is never called. */
-const authority = `-----BEGIN CERTIFICATE-----
+const caCertificate = `-----BEGIN CERTIFICATE-----
 MIIBtzCCAV2gAwIBAgIUFx2iyBoC46CUksM07mMFh7epUZYwCgYIKoZIzj0EAwIw
 GjEYMBYGA1UEAwwPdGVzdCBhcGkgc2VydmVyMCAXDTI2MTIxNzE1NDUzMloYDzIx
 MjYxMTIzMTU0NTMyWjAaMRgwFgYDVQQDDA90ZXN0IGFwaSBzZXJ2ZXIwWTATBgcq
@@ -18,10 +18,10 @@ RIirvCCNdgi7Mtk=
 
 const issuer = 'https://kubernetes.default.svc.cluster.local';
 /** Token TTL, longer than any injected clock skew. */
-const livesSeconds = 30 * 86_400;
+const ttlSeconds = 30 * 86_400;
 
 /** Signs service account tokens for a simulated Kubernetes cluster. */
-export class PodTokens {
+export class PodTokenSigner {
   readonly audience = 'lockstep';
   readonly publicKey: string;
   readonly #key: KeyObject;
@@ -35,22 +35,32 @@ export class PodTokens {
 
   /** Kubernetes auth configuration that trusts this signer's key. */
   get config(): JsonObject {
-    return { kubernetes_host: 'https://127.0.0.1:1', kubernetes_ca_cert: authority, pem_keys: this.publicKey, issuer };
+    return {
+      kubernetes_host: 'https://127.0.0.1:1',
+      kubernetes_ca_cert: caCertificate,
+      pem_keys: this.publicKey,
+      issuer,
+    };
   }
 
   /** Signs a token for a service account in the namespace `shop`. */
-  tokenOf(service: string): string {
+  signToken(service: string): string {
     const seconds = Math.floor(Date.now() / 1_000);
     const claims = {
       iss: issuer,
       aud: [this.audience],
       sub: `system:serviceaccount:shop:${service}`,
       iat: seconds,
-      exp: seconds + livesSeconds,
+      exp: seconds + ttlSeconds,
       'kubernetes.io': { namespace: 'shop', serviceaccount: { name: service, uid: this.#uid } },
     };
-    const said = [{ alg: 'ES256' }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'));
-    const signature = sign('sha256', Buffer.from(said.join('.')), { key: this.#key, dsaEncoding: 'ieee-p1363' });
-    return [...said, signature.toString('base64url')].join('.');
+    const encodedParts = [{ alg: 'ES256' }, claims].map((part) =>
+      Buffer.from(JSON.stringify(part)).toString('base64url'),
+    );
+    const signature = sign('sha256', Buffer.from(encodedParts.join('.')), {
+      key: this.#key,
+      dsaEncoding: 'ieee-p1363',
+    });
+    return [...encodedParts, signature.toString('base64url')].join('.');
   }
 }

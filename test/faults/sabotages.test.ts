@@ -13,8 +13,11 @@ test('finds the sabotage modules', () => {
   expect(sabotages).toContain('chaos/ack-before-quorum.mjs');
 });
 
-const load = (of: readonly string[]): { readonly status: number | null; readonly stderr: string } =>
-  spawnSync(process.execPath, [...of, '--input-type=module', '--eval', loadNode], { cwd: folder, encoding: 'utf8' });
+const load = (nodeArguments: readonly string[]): { readonly status: number | null; readonly stderr: string } =>
+  spawnSync(process.execPath, [...nodeArguments, '--input-type=module', '--eval', loadNode], {
+    cwd: folder,
+    encoding: 'utf8',
+  });
 
 /** Loading takes about 500 ms, but much longer on a busy machine. */
 const loadWithinMs = 60_000;

@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { machineReport } from '../support/machine.ts';
+import { describeMachine } from '../support/machine.ts';
 
 export interface RunReport {
   readonly run: string;
@@ -15,7 +15,7 @@ export function writeReport(file: string, { run, options, rows, violations, faul
   const report = {
     run,
     ...options,
-    machine: machineReport(),
+    machine: describeMachine(),
     violations,
     figures: rows.map(([name, value]) => (name === '' ? value : `${name}: ${value}`)),
     ...(faults === undefined

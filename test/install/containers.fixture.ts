@@ -4,7 +4,7 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { anyBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { parse, parseAllDocuments } from 'yaml';
 
 interface Container {
@@ -16,47 +16,47 @@ interface Container {
   readonly probes: { readonly [name: string]: string };
 }
 
-const [ports] = await pickPorts(1, anyBasePort());
-const addressOf = (name: string): string => `127.0.77.1${name.at(-1)}`;
-const quoted = (words: readonly string[]): string =>
+const [ports] = await pickPorts(1, nextBasePort());
+const getAddress = (name: string): string => `127.0.77.1${name.at(-1)}`;
+const shellQuote = (words: readonly string[]): string =>
   words.map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(' ');
 
-function localized(name: string, content: string): string {
+function rewriteAddresses(name: string, content: string): string {
   return content
-    .replaceAll(/0\.0\.0\.0|127\.0\.0\.1/g, addressOf(name))
+    .replaceAll(/0\.0\.0\.0|127\.0\.0\.1/g, getAddress(name))
     .replaceAll(/:820([012])\b/g, (_all, last) => `:${[ports?.http, ports?.peer, ports?.grpc][Number(last)]}`);
 }
 
 function write(name: string, file: string, content: string): string {
   const path = resolve('containers', name, file);
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, localized(name, content), { mode: 0o600 });
+  writeFileSync(path, rewriteAddresses(name, content), { mode: 0o600 });
   return path;
 }
 
-function volume(name: string, volumeName: string): string {
+function createVolume(name: string, volumeName: string): string {
   const path = resolve('containers', name, volumeName);
   mkdirSync(path, { recursive: true });
   return path;
 }
 
-function pods(manifest: string): readonly Container[] {
+function preparePods(manifest: string): readonly Container[] {
   const objects = parseAllDocuments(manifest).map((one) => one.toJS());
   const find = (kind: string, name: string) => objects.find((one) => one.kind === kind && one.metadata.name === name);
   const { spec } = find('StatefulSet', 'vault');
   const [container] = spec.template.spec.containers;
-  const named = (wanted: string) => (one: { name: string }) => one.name === wanted;
+  const hasName = (expected: string) => (one: { name: string }) => one.name === expected;
   const mount = (pod: string, { name, mountPath }: { name: string; mountPath: string }): readonly string[] => {
-    const { configMap, secret } = spec.template.spec.volumes.find(named(name)) ?? {};
-    if (configMap === undefined && secret === undefined) return ['--bind', volume(pod, name), mountPath];
+    const { configMap, secret } = spec.template.spec.volumes.find(hasName(name)) ?? {};
+    if (configMap === undefined && secret === undefined) return ['--bind', createVolume(pod, name), mountPath];
     const rendered = secret === undefined ? find('ConfigMap', configMap.name) : find('Secret', secret.secretName);
-    if (rendered === undefined) cpSync(`secrets/${secret.secretName}`, volume(pod, name), { recursive: true });
+    if (rendered === undefined) cpSync(`secrets/${secret.secretName}`, createVolume(pod, name), { recursive: true });
     for (const [key, value] of Object.entries<string>(rendered?.data ?? {}))
       write(pod, `${name}/${key}`, secret === undefined ? value : atob(value));
-    return ['--ro-bind', volume(pod, name), mountPath];
+    return ['--ro-bind', createVolume(pod, name), mountPath];
   };
   const probe = ({ scheme, port, path }: { scheme: string; port: string; path: string }): string =>
-    `${scheme}://127.0.0.1:${container.ports.find(named(port)).containerPort}${path}`;
+    `${scheme}://127.0.0.1:${container.ports.find(hasName(port)).containerPort}${path}`;
   return Array.from({ length: spec.replicas }, (_none, at) => `vault-${at}`).map((name) => ({
     name,
     host: `${name}.${spec.serviceName}.vault.svc`,
@@ -68,7 +68,7 @@ function pods(manifest: string): readonly Container[] {
   }));
 }
 
-function services(manifest: string): readonly Container[] {
+function prepareServices(manifest: string): readonly Container[] {
   const project = parse(manifest);
   const image = readFileSync('deploy/container/Dockerfile', 'utf8');
   const command = (image.match(/(?<=^(ENTRYPOINT|CMD) ).*/gm) ?? []).flatMap((list): string[] => JSON.parse(list));
@@ -77,15 +77,15 @@ function services(manifest: string): readonly Container[] {
     const mounts = tmpfs.map((path: string) => ['--tmpfs', path]);
     for (const { source, target } of secrets) mounts.push(['--ro-bind', project.secrets[source].file, target]);
     for (const { type, source, target } of volumes) {
-      if (type === 'volume') mounts.push(['--bind', volume(name, source), target]);
+      if (type === 'volume') mounts.push(['--bind', createVolume(name, source), target]);
       else mounts.push(['--ro-bind', write(name, basename(source), readFileSync(source, 'utf8')), target]);
     }
     return { name, host: name, command, environment: Object.entries<string>(environment), mounts, probes: {} };
   });
 }
 
-const containers = (process.argv[2] === 'helm' ? pods : services)(await text(process.stdin));
-const hosts = containers.map(({ name, host }) => `${addressOf(name)} ${host}\n`).join('');
+const containers = (process.argv[2] === 'helm' ? preparePods : prepareServices)(await text(process.stdin));
+const hosts = containers.map(({ name, host }) => `${getAddress(name)} ${host}\n`).join('');
 for (const { name, command, environment, mounts, probes } of containers) {
   const sandbox = [
     ...'bwrap --unshare-user --uid 1000 --gid 1000 --cap-drop ALL --die-with-parent --dev /dev --clearenv'.split(' '),
@@ -100,7 +100,7 @@ for (const { name, command, environment, mounts, probes } of containers) {
       ...pair,
     ]),
   ];
-  const exec = write(name, 'exec', `exec ${quoted(sandbox)} --remount-ro / "$@"`);
-  write(name, 'start', `exec ${quoted(['sh', exec, '--info-fd', '3', ...command])}`);
+  const exec = write(name, 'exec', `exec ${shellQuote(sandbox)} --remount-ro / "$@"`);
+  write(name, 'start', `exec ${shellQuote(['sh', exec, '--info-fd', '3', ...command])}`);
   for (const [file, url] of Object.entries(probes)) write(name, file, `curl -fsk --noproxy '*' -o /dev/null '${url}'`);
 }

@@ -5,17 +5,17 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
-import { KeptNodes } from '../support/kept-nodes.fixture.ts';
+import { DynamicTestCluster } from '../support/kept-nodes.fixture.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { commandsOf } from '../docs/page-commands.ts';
-import { root } from '../../scripts/source-tree.ts';
-import { installedIn, readManifest } from '../../scripts/package/manifests.ts';
-import { pack } from '../../scripts/package/pack.ts';
+import { extractShellScript } from '../docs/page-commands.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { listInstalledPackages, readManifest } from '../../scripts/package/manifests.ts';
+import { buildReleasePackages } from '../../scripts/package/pack.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-install-'));
-const read = (page: string): string => readFileSync(join(root, 'docs', page), 'utf8');
+const read = (page: string): string => readFileSync(join(repositoryRoot, 'docs', page), 'utf8');
 const section = (title: string): string =>
-  commandsOf(
+  extractShellScript(
     read('operations/install.md')
       .split('\n## ')
       .find((text) => text.startsWith(title)) ?? expect.unreachable(title),
@@ -27,7 +27,7 @@ async function bash(script: string, cwd: string, env: NodeJS.ProcessEnv = {}): P
 }
 
 beforeAll(async () => {
-  pack(folder, true);
+  buildReleasePackages(folder, true);
   await bash(section('From the archive').replaceAll('/opt/', 'opt/'), folder);
   const prefix = join(folder, 'npm');
   await bash(section('With npm'), folder, { npm_config_prefix: prefix, PATH: `${prefix}/bin:${process.env['PATH']}` });
@@ -43,17 +43,17 @@ describe.each([
   const env = { PATH: `${join(folder, bin)}:/usr/bin:/bin` };
 
   test('runs a node with workers, gRPC and the console, which exits with 0 on SIGTERM', async () => {
-    await using opened = new AsyncDisposableStack();
-    const cluster = opened.adopt(new KeptNodes(), (nodes) => nodes.close());
-    const node = await cluster.make('node-1');
+    await using resources = new AsyncDisposableStack();
+    const cluster = resources.adopt(new DynamicTestCluster(), (nodes) => nodes.close());
+    const node = await cluster.createNode('node-1');
     node.configure({ dev: false, disk: { ballast_bytes: 0 } });
     await bash('lockstep cluster found --config node.json', node.folder, env);
     const server = spawn('lockstep', ['server', '--config', node.configFile], { env, stdio: 'ignore' });
-    opened.defer(() => void server.kill('SIGKILL'));
-    const patiently = { timeout: 60_000 };
-    await expect.poll(() => node.data('GET', 'sys/leader'), patiently).toMatchObject({ is_self: true });
+    resources.defer(() => void server.kill('SIGKILL'));
+    const pollOptions = { timeout: 60_000 };
+    await expect.poll(() => node.data('GET', 'sys/leader'), pollOptions).toMatchObject({ is_self: true });
     cluster.rootToken = String((await node.data('PUT', 'sys/init', {}))['root_token']);
-    await expect.poll(() => node.call('GET', 'sys/mounts'), patiently).toMatchObject({ status: 200 });
+    await expect.poll(() => node.call('GET', 'sys/mounts'), pollOptions).toMatchObject({ status: 200 });
 
     // Exercise the worker threads, which generate RSA keys and hash passwords.
     await node.data('POST', 'sys/mounts/pki', { type: 'pki' });
@@ -69,8 +69,10 @@ describe.each([
   });
 
   test('writes a database plugin in TypeScript, and runs it', async () => {
-    await using opened = new AsyncDisposableStack();
-    const ledger = opened.adopt(await startLedger({ username: 'admin', password: 'change-me' }), (one) => one.stop());
+    await using resources = new AsyncDisposableStack();
+    const ledger = resources.adopt(await startLedger({ username: 'admin', password: 'change-me' }), (one) =>
+      one.stop(),
+    );
     const cwd = mkdtempSync(join(folder, 'plugin-'));
     await bash(
       `lockstep plugin new x; sed -i s/127.0.0.1:7070/${ledger.address}/ x/check.json; lockstep plugin check x`,
@@ -78,7 +80,7 @@ describe.each([
       env,
     );
     expect(readFileSync(join(cwd, 'x/plugin.ts'), 'utf8')).toBe(
-      readFileSync(join(root, 'packages/database-plugin/src/example/ledger.ts'), 'utf8'),
+      readFileSync(join(repositoryRoot, 'packages/database-plugin/src/example/ledger.ts'), 'utf8'),
     );
   });
 
@@ -97,24 +99,24 @@ describe.each([
 
   test('has an SBOM that lists exactly the packages in it, at locked versions', async ({ annotate }) => {
     const id = ({ name, version }: { name: string; version: string }): string => `${name}@${version}`;
-    const found = installedIn(installed)
+    const found = listInstalledPackages(installed)
       .map(readManifest)
       .map(id)
       .filter((name) => !name.startsWith('node-linux-'));
     const node = existsSync(join(installed, 'node/bin/node')) ? [`node@${process.versions.node}`] : [];
     const { components } = JSON.parse(readFileSync(join(installed, 'sbom.cdx.json'), 'utf8'));
     expect(new Set(components.map(id))).toEqual(new Set([...found, ...node]));
-    const foreign = found.filter((name) => !name.startsWith('@lockstep/'));
-    const lock = readFileSync(join(root, 'pnpm-lock.yaml'), 'utf8').replaceAll("'", '');
-    expect(foreign.filter((name) => !lock.includes(`  ${name}:`))).toEqual([]);
-    expect(foreign.filter((name) => /^@(aws-sdk|azure|google-cloud)\/|^google-auth-library/.test(name))).toEqual([]);
-    await annotate(`${foreign.length} third-party packages`);
+    const thirdParty = found.filter((name) => !name.startsWith('@lockstep/'));
+    const lock = readFileSync(join(repositoryRoot, 'pnpm-lock.yaml'), 'utf8').replaceAll("'", '');
+    expect(thirdParty.filter((name) => !lock.includes(`  ${name}:`))).toEqual([]);
+    expect(thirdParty.filter((name) => /^@(aws-sdk|azure|google-cloud)\/|^google-auth-library/.test(name))).toEqual([]);
+    await annotate(`${thirdParty.length} third-party packages`);
   });
 
   test("has no install script but the one that selects LevelDB's prebuild", () => {
-    const scripts = installedIn(installed).flatMap((at) => {
-      const { name, scripts: { preinstall, install, postinstall } = {} } = readManifest(at);
-      const implied = existsSync(join(at, 'binding.gyp')) ? 'node-gyp rebuild' : undefined;
+    const scripts = listInstalledPackages(installed).flatMap((directory) => {
+      const { name, scripts: { preinstall, install, postinstall } = {} } = readManifest(directory);
+      const implied = existsSync(join(directory, 'binding.gyp')) ? 'node-gyp rebuild' : undefined;
       return [preinstall, install ?? implied, postinstall].filter(Boolean).map((script) => `${name}: ${script}`);
     });
     expect(scripts).toEqual(['classic-level: node-gyp-build']);
@@ -124,14 +126,18 @@ describe.each([
 
 test('the minimal server has no high or critical advisory', ({ skip }) => {
   const audit = ['--yes', '--prefer-offline', 'pnpm@12.21.0', 'audit', '--prod', '--no-optional', '--audit-level=high'];
-  const { status, stdout, stderr } = spawnSync('npx', audit, { cwd: root, encoding: 'utf8', timeout: 120_000 });
+  const { status, stdout, stderr } = spawnSync('npx', audit, {
+    cwd: repositoryRoot,
+    encoding: 'utf8',
+    timeout: 120_000,
+  });
   if (/ERR_PNPM_AUDIT_(BAD_RESPONSE|ENDPOINT_NOT_EXISTS)/.test(stdout + stderr))
     skip("NOT CHECKED: the registry's audit endpoint is not available");
   expect(status, stdout + stderr).toBe(0);
 });
 
 test.for([
-  { tool: 'helm', script: commandsOf(read('operations/kubernetes.md')), prints: /first-start-done/ },
+  { tool: 'helm', script: extractShellScript(read('operations/kubernetes.md')), prints: /first-start-done/ },
   { tool: 'docker-compose', script: section('As a container'), prints: /Sealed +false/ },
 ])(
   'the containers that $tool describes form a cluster, as the docs say',
@@ -140,7 +146,7 @@ test.for([
     if (spawnSync('bwrap', ['--unshare-user', '--ro-bind', '/', '/', 'true']).status !== 0)
       skip('bubblewrap cannot run here');
     const cwd = join(folder, tool);
-    cpSync(join(root, 'deploy'), join(cwd, 'deploy'), { recursive: true });
+    cpSync(join(repositoryRoot, 'deploy'), join(cwd, 'deploy'), { recursive: true });
     const env = { HOME: cwd, STAND_INS: join(import.meta.dirname, 'containers.sh') };
     expect(await bash(`. "$STAND_INS"\n${script}`, cwd, env)).toMatch(prints);
   },

@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, type TestContext } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { filesWith, root } from '../../scripts/source-tree.ts';
+import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Validates each file in deploy/ with its native tool. `npm run test:system -- install` also runs the containers.
-const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const read = (path: string): string => readFileSync(join(repositoryRoot, path), 'utf8');
 const unit = 'deploy/systemd/lockstep.service';
 const snapshots = 'deploy/systemd/lockstep-snapshot';
 const chart = 'deploy/helm/lockstep';
@@ -17,10 +17,10 @@ function run(
   input = '',
 ): { status: number | null; stdout: string; stderr: string } {
   const [tool = '', ...args] = command.split(' ');
-  const ran = spawnSync(tool, args, { cwd: root, encoding: 'utf8', input });
-  if (ran.error !== undefined && 'code' in ran.error && ran.error.code === 'ENOENT')
+  const result = spawnSync(tool, args, { cwd: repositoryRoot, encoding: 'utf8', input });
+  if (result.error !== undefined && 'code' in result.error && result.error.code === 'ENOENT')
     context.skip(`${tool} is not installed`);
-  return ran;
+  return result;
 }
 
 it.for([
@@ -82,9 +82,10 @@ describe('the chart', () => {
   it('scrapes each pod once, with the values of docs/operations/monitoring.md', (context) => {
     const values = /```yaml\n(.*?)```/s.exec(read('docs/operations/monitoring.md'))?.[1];
     const objects = parseAllDocuments(run(context, `${template} -f -`, values).stdout).map((one) => one.toJS());
-    const wanted = Object.entries(objects.find(({ kind }) => kind === 'ServiceMonitor').spec.selector.matchLabels);
+    const expected = Object.entries(objects.find(({ kind }) => kind === 'ServiceMonitor').spec.selector.matchLabels);
     const scraped = objects.filter(
-      ({ kind, metadata }) => kind === 'Service' && wanted.every(([label, value]) => metadata.labels[label] === value),
+      ({ kind, metadata }) =>
+        kind === 'Service' && expected.every(([label, value]) => metadata.labels[label] === value),
     );
     expect(scraped.map(({ metadata }) => metadata.name)).toEqual(['x-internal']);
   });
@@ -93,10 +94,13 @@ describe('the chart', () => {
 it.each(['deploy/monitoring/alerts.yaml', 'deploy/monitoring/dashboard.json'])(
   '%s queries only metrics that exist',
   (path) => {
-    const code = filesWith(['.ts'], ['packages/server/src/telemetry/metrics', 'packages/server/src/features/usage'])
+    const code = listFilesByExtension(
+      ['.ts'],
+      ['packages/server/src/telemetry/metrics', 'packages/server/src/features/usage'],
+    )
       .map(read)
       .join('\n');
-    const asked = new Set(read(path).match(/lockstep_[a-z_]+/g));
-    expect([...asked].filter((name) => !code.includes(name.replace(/_(bucket|sum|count)$/, '')))).toEqual([]);
+    const queried = new Set(read(path).match(/lockstep_[a-z_]+/g));
+    expect([...queried].filter((name) => !code.includes(name.replace(/_(bucket|sum|count)$/, '')))).toEqual([]);
   },
 );

@@ -2,13 +2,13 @@
 export function findCycle(graph: ReadonlyMap<string, readonly string[]>): readonly string[] | undefined {
   const done = new Set<string>();
   for (const start of graph.keys()) {
-    const cycle = cycleFrom(graph, start, { path: [], done });
+    const cycle = findCycleFrom(graph, start, { path: [], done });
     if (cycle !== undefined) return cycle;
   }
   return undefined;
 }
 
-function cycleFrom(
+function findCycleFrom(
   graph: ReadonlyMap<string, readonly string[]>,
   name: string,
   walk: { readonly path: string[]; readonly done: Set<string> },
@@ -18,7 +18,7 @@ function cycleFrom(
   if (done.has(name)) return undefined;
   path.push(name);
   for (const next of graph.get(name) ?? []) {
-    const cycle = cycleFrom(graph, next, walk);
+    const cycle = findCycleFrom(graph, next, walk);
     if (cycle !== undefined) return cycle;
   }
   path.pop();

@@ -2,8 +2,23 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { findCycle } from './find-cycle.ts';
-import { builtMembers, folderRules, layers, serverImportersInCli, serverLayers, testPackages } from './layers.ts';
-import { filesWith, importsOf, isTest, memberOf, resolveImport, root, sourceFiles } from '../../scripts/source-tree.ts';
+import {
+  bundledPackages,
+  folderRules,
+  allowedImports,
+  serverImportersInCli,
+  serverLayers,
+  testPackages,
+} from './layers.ts';
+import {
+  listFilesByExtension,
+  listImports,
+  isTestFile,
+  getWorkspaceMember,
+  resolveImport,
+  repositoryRoot,
+  readSourceFiles,
+} from '../../scripts/source-tree.ts';
 
 interface Edge {
   readonly from: string;
@@ -15,16 +30,16 @@ interface Edge {
   readonly isLazy: boolean;
 }
 
-const files = sourceFiles();
-const paths = new Set([...files.map((file) => file.path), ...filesWith(['.proto', '.json'], ['protos'])]);
+const files = readSourceFiles();
+const paths = new Set([...files.map((file) => file.path), ...listFilesByExtension(['.proto', '.json'], ['protos'])]);
 const edges: readonly Edge[] = files.flatMap((file) =>
-  importsOf(file).map(({ specifier, line, isType, isLazy }) => {
+  listImports(file).map(({ specifier, line, isType, isLazy }) => {
     return { from: file.path, line, specifier, to: resolveImport(file.path, specifier) ?? specifier, isType, isLazy };
   }),
 );
-const ours = edges.filter((edge) => edge.to !== edge.specifier);
-const foreign = edges.filter((edge) => edge.to === edge.specifier && !edge.specifier.startsWith('node:'));
-const members = Object.keys(layers);
+const internalEdges = edges.filter((edge) => edge.to !== edge.specifier);
+const externalEdges = edges.filter((edge) => edge.to === edge.specifier && !edge.specifier.startsWith('node:'));
+const members = Object.keys(allowedImports);
 
 interface Manifest {
   readonly name: string;
@@ -33,20 +48,20 @@ interface Manifest {
   /** Dependencies that are loaded only if configured and can be omitted from an install. */
   readonly optionalDependencies?: { readonly [name: string]: string };
 }
-function manifestOf(member: string): Manifest {
+function readManifest(member: string): Manifest {
   const folder = ['protos', 'benchmarks', 'test'].includes(member) ? member : join('packages', member);
-  return JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'));
+  return JSON.parse(readFileSync(join(repositoryRoot, folder, 'package.json'), 'utf8'));
 }
 /** Folders that use the root's package.json. */
 const withoutManifest = ['scripts', 'examples'];
 const withManifest = members.filter((member) => !withoutManifest.includes(member));
 
-function say(wrong: readonly Edge[]): readonly string[] {
-  return wrong.map((edge) => `${edge.from}:${edge.line} imports ${edge.specifier}`);
+function formatEdges(violations: readonly Edge[]): readonly string[] {
+  return violations.map((edge) => `${edge.from}:${edge.line} imports ${edge.specifier}`);
 }
 
 /** Returns a specifier's package name: `@a/b` for `@a/b/c`, and `d` for `d/e`. */
-function packageOf(specifier: string): string {
+function getPackageName(specifier: string): string {
   return specifier
     .split('/')
     .slice(0, specifier.startsWith('@') ? 2 : 1)
@@ -54,23 +69,27 @@ function packageOf(specifier: string): string {
 }
 
 function mayImport(from: string, to: string): boolean {
-  const member = memberOf(to);
+  const member = getWorkspaceMember(to);
   const module = to.replace(/^packages\/[^/]+\/src\//, '').replace(/\.ts$/, '');
   return (
-    memberOf(from) === member ||
-    (layers[memberOf(from)] ?? []).some((entry) => entry === member || entry === `${member}/${module}`)
+    getWorkspaceMember(from) === member ||
+    (allowedImports[getWorkspaceMember(from)] ?? []).some(
+      (entry) => entry === member || entry === `${member}/${module}`,
+    )
   );
 }
 
 describe('the table of layers', () => {
   it('has every package, and only packages that exist', () => {
-    const found = new Set(filesWith(['package.json'], ['packages', 'protos', 'benchmarks', 'test']).map(memberOf));
+    const found = new Set(
+      listFilesByExtension(['package.json'], ['packages', 'protos', 'benchmarks', 'test']).map(getWorkspaceMember),
+    );
     expect([...found, ...withoutManifest].sort()).toEqual(members.toSorted());
   });
 
   it('has no cycle', () => {
     const graph = new Map(
-      members.map((name) => [name, (layers[name] ?? []).map((entry) => entry.split('/')[0] ?? '')]),
+      members.map((name) => [name, (allowedImports[name] ?? []).map((entry) => entry.split('/')[0] ?? '')]),
     );
     expect(findCycle(graph)).toBeUndefined();
   });
@@ -78,63 +97,80 @@ describe('the table of layers', () => {
 
 describe('imports', () => {
   it('resolve to existing files', () => {
-    expect(say(ours.filter((edge) => !paths.has(edge.to) && !existsSync(join(root, edge.to))))).toEqual([]);
+    expect(
+      formatEdges(internalEdges.filter((edge) => !paths.has(edge.to) && !existsSync(join(repositoryRoot, edge.to)))),
+    ).toEqual([]);
   });
 
   it('between packages follow the layer table', () => {
-    expect(say(ours.filter((edge) => !mayImport(edge.from, edge.to)))).toEqual([]);
+    expect(formatEdges(internalEdges.filter((edge) => !mayImport(edge.from, edge.to)))).toEqual([]);
   });
 
   it('between packages use package names, not relative paths', () => {
-    const crossing = ours.filter((edge) => edge.specifier.startsWith('.') && memberOf(edge.from) !== memberOf(edge.to));
+    const crossing = internalEdges.filter(
+      (edge) => edge.specifier.startsWith('.') && getWorkspaceMember(edge.from) !== getWorkspaceMember(edge.to),
+    );
     const exempt = (edge: Edge): boolean =>
-      [edge.from, edge.to].some((path) => withoutManifest.includes(memberOf(path)));
-    expect(say(crossing.filter((edge) => !exempt(edge)))).toEqual([]);
+      [edge.from, edge.to].some((path) => withoutManifest.includes(getWorkspaceMember(path)));
+    expect(formatEdges(crossing.filter((edge) => !exempt(edge)))).toEqual([]);
   });
 
   it('of third-party packages are declared in package.json', () => {
-    const undeclared = foreign.filter((edge) => {
-      const name = packageOf(edge.specifier);
-      if (withoutManifest.includes(memberOf(edge.from))) return !testPackages.has(name);
-      const { dependencies = {}, devDependencies = {}, optionalDependencies = {} } = manifestOf(memberOf(edge.from));
-      if (name in dependencies || (builtMembers.has(memberOf(edge.from)) && name in devDependencies)) return false;
+    const undeclared = externalEdges.filter((edge) => {
+      const name = getPackageName(edge.specifier);
+      if (withoutManifest.includes(getWorkspaceMember(edge.from))) return !testPackages.has(name);
+      const {
+        dependencies = {},
+        devDependencies = {},
+        optionalDependencies = {},
+      } = readManifest(getWorkspaceMember(edge.from));
+      if (name in dependencies || (bundledPackages.has(getWorkspaceMember(edge.from)) && name in devDependencies))
+        return false;
       if (name in optionalDependencies && (edge.isType || edge.isLazy)) return false;
-      const isTestCode = isTest(edge.from) || memberOf(edge.from) === 'test';
+      const isTestCode = isTestFile(edge.from) || getWorkspaceMember(edge.from) === 'test';
       return !isTestCode || !(testPackages.has(name) || name in devDependencies);
     });
-    expect(say(undeclared)).toEqual([]);
+    expect(formatEdges(undeclared)).toEqual([]);
   });
 
   it.each(folderRules)('of $folder stay within its rule: $because', (rule) => {
-    const within = edges.filter((edge) => edge.from.startsWith(rule.folder) && (rule.isForTests || !isTest(edge.from)));
-    expect(say(within.filter((edge) => !rule.mayImport.some((allowed) => allowed.test(edge.to))))).toEqual([]);
+    const within = edges.filter(
+      (edge) => edge.from.startsWith(rule.folder) && (rule.isForTests || !isTestFile(edge.from)),
+    );
+    expect(formatEdges(within.filter((edge) => !rule.mayImport.some((allowed) => allowed.test(edge.to))))).toEqual([]);
   });
 
   it('of server code in the CLI are limited to the allowlist', () => {
-    const cli = ours.filter(
-      (edge) => memberOf(edge.from) === 'cli' && ['server', 'storage', 'dev-cluster'].includes(memberOf(edge.to)),
+    const cli = internalEdges.filter(
+      (edge) =>
+        getWorkspaceMember(edge.from) === 'cli' &&
+        ['server', 'storage', 'dev-cluster'].includes(getWorkspaceMember(edge.to)),
     );
-    expect(say(cli.filter((edge) => !serverImportersInCli.some((allowed) => allowed.test(edge.from))))).toEqual([]);
+    expect(formatEdges(cli.filter((edge) => !serverImportersInCli.some((allowed) => allowed.test(edge.from))))).toEqual(
+      [],
+    );
   });
 
   it('form no cycle between files', () => {
     const graph = new Map<string, string[]>(files.map((file) => [file.path, []]));
-    for (const edge of ours) if (!edge.isType) graph.get(edge.from)?.push(edge.to);
+    for (const edge of internalEdges) if (!edge.isType) graph.get(edge.from)?.push(edge.to);
     expect(findCycle(graph)).toBeUndefined();
   });
 });
 
 describe('the server', () => {
   const source = 'packages/server/src/';
-  const internal = ours.filter(({ from, to }) => from.startsWith(source) && to.startsWith(source) && !isTest(from));
+  const internal = internalEdges.filter(
+    ({ from, to }) => from.startsWith(source) && to.startsWith(source) && !isTestFile(from),
+  );
   const depthOf = (path: string): number => serverLayers.indexOf(path.slice(source.length).split('/')[0] ?? '');
 
   it('has no file outside its layers', () => {
-    expect([...paths].filter((path) => path.startsWith(source) && !isTest(path) && depthOf(path) < 0)).toEqual([]);
+    expect([...paths].filter((path) => path.startsWith(source) && !isTestFile(path) && depthOf(path) < 0)).toEqual([]);
   });
 
   it('has no import of a higher layer', () => {
-    expect(say(internal.filter(({ from, to }) => depthOf(to) < depthOf(from)))).toEqual([]);
+    expect(formatEdges(internal.filter(({ from, to }) => depthOf(to) < depthOf(from)))).toEqual([]);
   });
 
   it('has no import cycle between sibling folders, such as features', () => {
@@ -154,34 +190,40 @@ describe('the server', () => {
 
 describe('package.json', () => {
   it.each(withManifest)('of %s depends only on what the table allows', (member) => {
-    const { name, dependencies = {}, devDependencies = {} } = manifestOf(member);
+    const { name, dependencies = {}, devDependencies = {} } = readManifest(member);
     expect(name).toBe(`@lockstep/${member}`);
     const own = Object.keys({ ...dependencies, ...devDependencies }).filter((other) => other.startsWith('@lockstep/'));
-    const allowed = (layers[member] ?? []).map((entry) => `@lockstep/${entry.split('/')[0]}`);
+    const allowed = (allowedImports[member] ?? []).map((entry) => `@lockstep/${entry.split('/')[0]}`);
     expect(own.filter((other) => !allowed.includes(other))).toEqual([]);
   });
 
   it.each(withManifest)('of %s declares all workspace imports and no unused dependencies', (member) => {
-    const { dependencies = {}, devDependencies = {}, optionalDependencies = {} } = manifestOf(member);
-    const used = (of: (edge: Edge) => boolean): readonly string[] => [
+    const { dependencies = {}, devDependencies = {}, optionalDependencies = {} } = readManifest(member);
+    const used = (predicate: (edge: Edge) => boolean): readonly string[] => [
       ...new Set(
-        edges.filter((edge) => memberOf(edge.from) === member && of(edge)).map((edge) => packageOf(edge.specifier)),
+        edges
+          .filter((edge) => getWorkspaceMember(edge.from) === member && predicate(edge))
+          .map((edge) => getPackageName(edge.specifier)),
       ),
     ];
     // The protos package is located with `resolve` instead of being imported.
     const found = files
       .filter(
-        ({ path, text }) => memberOf(path) === member && text.includes("resolve('@lockstep/protos/package.json')"),
+        ({ path, text }) =>
+          getWorkspaceMember(path) === member && text.includes("resolve('@lockstep/protos/package.json')"),
       )
       .map(() => '@lockstep/protos');
-    const inSource = [...used((edge) => !isTest(edge.from) && !edge.specifier.startsWith('.')), ...found];
+    const inSource = [...used((edge) => !isTestFile(edge.from) && !edge.specifier.startsWith('.')), ...found];
     // A package may import itself by name, as the example plugin does.
     const anywhere = used((edge) => !edge.specifier.startsWith('.')).filter((name) => name !== `@lockstep/${member}`);
-    const typesOf = (name: string): boolean => name.startsWith('@types/') && anywhere.includes(name.slice(7));
+    const isUsedTypesPackage = (name: string): boolean =>
+      name.startsWith('@types/') && anywhere.includes(name.slice(7));
     expect(
       Object.keys({ ...dependencies, ...optionalDependencies }).filter((name) => !inSource.includes(name)),
     ).toEqual([]);
-    expect(Object.keys(devDependencies).filter((name) => !anywhere.includes(name) && !typesOf(name))).toEqual([]);
+    expect(
+      Object.keys(devDependencies).filter((name) => !anywhere.includes(name) && !isUsedTypesPackage(name)),
+    ).toEqual([]);
     const declared = { ...dependencies, ...devDependencies };
     expect(anywhere.filter((name) => name.startsWith('@lockstep/') && !(name in declared))).toEqual([]);
   });

@@ -12,7 +12,7 @@ const engines = [
  * Allowed imports for each package. `contract` allows the whole package and `contract/ids` a single module. Entries are
  * not transitive. layers.test.ts enforces this table for sources and package.json files.
  */
-export const layers: { readonly [member: string]: readonly string[] } = {
+export const allowedImports: { readonly [member: string]: readonly string[] } = {
   protos: [],
   contract: [],
 
@@ -169,4 +169,4 @@ export const testPackages: ReadonlySet<string> = new Set([
 ]);
 
 /** Packages that are bundled for the browser, so their source may import devDependencies. */
-export const builtMembers: ReadonlySet<string> = new Set(['console']);
+export const bundledPackages: ReadonlySet<string> = new Set(['console']);

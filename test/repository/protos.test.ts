@@ -4,23 +4,23 @@ import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { generateModule, generateModules } from '../../scripts/generate-protos.ts';
 import {
-  brokenPromises,
+  findBreakingChanges,
   describeProtos,
   loadProtos,
-  lockFile,
+  protoLockFile,
   type ProtoLock,
-  protoFiles,
-  readLock,
+  listProtoFiles,
+  readProtoLock,
 } from '../../scripts/proto-lock.ts';
-import { filesWith, root } from '../../scripts/source-tree.ts';
+import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
 
 describe('the protos', () => {
-  it.each(protoFiles())('%s parses, with all that it imports', (file) => {
+  it.each(listProtoFiles())('%s parses, with all that it imports', (file) => {
     expect(() => loadProtos([file])).not.toThrow();
   });
 
   it('are in the directory of their package', () => {
-    const misplaced = protoFiles().filter((file) => {
+    const misplaced = listProtoFiles().filter((file) => {
       const packages = new Set(loadProtos([file]).nestedArray.map((node) => node.fullName));
       return !packages.has(`.${file.split('/')[0]}`);
     });
@@ -29,23 +29,23 @@ describe('the protos', () => {
 });
 
 describe('proto lock file', () => {
-  const now = describeProtos(loadProtos(protoFiles()));
+  const current = describeProtos(loadProtos(listProtoFiles()));
 
   it('has no changed or removed definitions', () => {
-    expect(brokenPromises(readLock(), now)).toEqual([]);
+    expect(findBreakingChanges(readProtoLock(), current)).toEqual([]);
   });
 
   it('lists every definition (update it with npm run fix)', () => {
-    expect(existsSync(lockFile)).toBe(true);
-    expect(brokenPromises(now, readLock())).toEqual([]);
+    expect(existsSync(protoLockFile)).toBe(true);
+    expect(findBreakingChanges(current, readProtoLock())).toEqual([]);
   });
 
-  const described = (source: string): ProtoLock => {
+  const describeSource = (source: string): ProtoLock => {
     const parsed = protobuf.parse(`syntax = "proto3"; package lockstep.a; ${source}`, { keepCase: true });
     parsed.root.resolveAll();
     return describeProtos(parsed.root);
   };
-  const before = described(
+  const before = describeSource(
     'message M { string name = 1; repeated bytes parts = 2; optional bool on = 3; } enum E { A = 0; B = 1; }',
   );
 
@@ -77,13 +77,13 @@ describe('proto lock file', () => {
     ],
     ['a removed message', 'enum E { A = 0; B = 1; }'],
   ])('refuses %s', (_what, source) => {
-    expect(brokenPromises(before, described(source))).toHaveLength(1);
+    expect(findBreakingChanges(before, describeSource(source))).toHaveLength(1);
   });
 
   it('accepts additions', () => {
     const grown =
       'message M { string name = 1; repeated bytes parts = 2; optional bool on = 3; uint64 size = 4; } enum E { A = 0; B = 1; C = 2; } message N {}';
-    expect(brokenPromises(before, described(grown))).toEqual([]);
+    expect(findBreakingChanges(before, describeSource(grown))).toEqual([]);
   });
 });
 
@@ -91,12 +91,12 @@ describe('generated codecs', () => {
   const modules = generateModules();
 
   it.each([...modules.keys()])('%s is current (npm run generate -- protos)', (path) => {
-    expect(readFileSync(join(root, path), 'utf8')).toBe(modules.get(path));
+    expect(readFileSync(join(repositoryRoot, path), 'utf8')).toBe(modules.get(path));
   });
 
   it('all have a proto package', () => {
     expect(
-      filesWith(['.ts'], ['packages'])
+      listFilesByExtension(['.ts'], ['packages'])
         .filter((path) => path.endsWith('.generated.ts'))
         .toSorted(),
     ).toEqual([...modules.keys()].toSorted());

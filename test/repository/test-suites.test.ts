@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { filesWith } from '../../scripts/source-tree.ts';
+import { listFilesByExtension } from '../../scripts/source-tree.ts';
 import { systemTests } from '../../scripts/tasks.ts';
 import { allowedSkips, suitePaths, testFilesOf } from '../../scripts/test-suites.ts';
 
-const files = filesWith(['.test.ts']);
+const files = listFilesByExtension(['.test.ts']);
 const paths = Object.values(suitePaths).flat();
 
 test('every listed path matches a test file', () => {

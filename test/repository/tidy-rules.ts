@@ -1,20 +1,20 @@
 import { posix } from 'node:path';
-import { isTest, lineAt, type SourceFile } from '../../scripts/source-tree.ts';
+import { isTestFile, getLineNumber, type SourceFile } from '../../scripts/source-tree.ts';
 
 /** A convention from CONTRIBUTING.md that a text search can enforce. */
 export interface TidyRule {
   readonly name: string;
   readonly because: string;
   /** Returns the rule's violations in a file. */
-  readonly check: (file: SourceFile) => readonly Finding[];
+  readonly check: (file: SourceFile) => readonly RuleViolation[];
 }
 
-export interface Finding {
+export interface RuleViolation {
   readonly line: number;
   readonly what: string;
 }
 
-export const linesMax = 400;
+export const fileLinesMax = 400;
 /** Shortest fixed sleep that is forbidden in tests, because sleeps make tests slow and flaky. */
 const waitMsMin = 50;
 
@@ -23,19 +23,19 @@ const bannedWords: ReadonlySet<string> = new Set(
 );
 
 /** Paths of command-line programs, which may print to the console. */
-const printing = [
+const programPaths = [
   /^(scripts|benchmarks|examples|packages\/cli)\//,
   /^test\/(faults|compatibility|console|docs|support)\//,
   /^test\/.*\/main\.ts$/,
 ];
-const isPrinting = (path: string): boolean => printing.some((place) => place.test(path));
+const isProgram = (path: string): boolean => programPaths.some((pattern) => pattern.test(path));
 
 /** Reports whether the file runs in the browser, where reading the wall clock is allowed. */
-const isPage = (path: string): boolean => path.startsWith('packages/console/');
+const isBrowserCode = (path: string): boolean => path.startsWith('packages/console/');
 
 /** Reports whether the file must be deterministic, so that replicas agree and simulations are reproducible. */
 const isDeterministic = (path: string): boolean =>
-  !isTest(path) && (/\/apply(-transaction)?\.ts$/.test(path) || path.startsWith('packages/core/src/raft/'));
+  !isTestFile(path) && (/\/apply(-transaction)?\.ts$/.test(path) || path.startsWith('packages/core/src/raft/'));
 
 /** Files that may pass an encoded key or certificate to a library. */
 const keyParsers = [
@@ -53,9 +53,9 @@ const keyParsers = [
   /^packages\/server\/src\/node\/door-certificate\.ts$/,
 ];
 
-function findAll(file: SourceFile, text: 'bare' | 'code' | 'text', pattern: RegExp): readonly Finding[] {
+function findAll(file: SourceFile, text: 'bare' | 'code' | 'text', pattern: RegExp): readonly RuleViolation[] {
   return [...file[text].matchAll(pattern)].map((match) => {
-    return { line: lineAt(file[text], match.index), what: match[0].trim().split('\n')[0] ?? '' };
+    return { line: getLineNumber(file[text], match.index), what: match[0].trim().split('\n')[0] ?? '' };
   });
 }
 
@@ -68,17 +68,17 @@ interface SearchRule {
   readonly where?: (path: string) => boolean;
 }
 
-function search({ name, because, in: text, pattern, where = () => true }: SearchRule): TidyRule {
+function createSearchRule({ name, because, in: text, pattern, where = () => true }: SearchRule): TidyRule {
   return { name, because, check: (file) => (where(file.path) ? findAll(file, text, pattern) : []) };
 }
 
 export const tidyRules: readonly TidyRule[] = [
   {
     name: 'file-length',
-    because: `split a file that exceeds ${linesMax} lines`,
+    because: `split a file that exceeds ${fileLinesMax} lines`,
     check: ({ path, text }) => {
       const lines = text.trimEnd().split('\n').length;
-      return isTest(path) || path.endsWith('.generated.ts') || lines <= linesMax
+      return isTestFile(path) || path.endsWith('.generated.ts') || lines <= fileLinesMax
         ? []
         : [{ line: lines, what: `${lines} lines` }];
     },
@@ -93,28 +93,29 @@ export const tidyRules: readonly TidyRule[] = [
       return banned === undefined ? [] : [{ line: 1, what: `"${banned}" is too generic` }];
     },
   },
-  search({
+  createSearchRule({
     name: 'key-parsing',
     because: 'a crafted key can block the event loop while it is parsed: use x509/untrusted-key, or x509/stored-key',
     in: 'code',
     pattern:
       /\b(create(Private|Public)Key|createSecureContext|new (\w+\.)?X509Certificate|subtle\.importKey|import(JWK|SPKI|PKCS8|X509)|create(Local|Remote)JWKSet|EmbeddedJWK)\b.*|(from |import\()'openpgp'.*/g,
-    where: (path) => path.startsWith('packages/') && !isTest(path) && !keyParsers.some((parser) => parser.test(path)),
+    where: (path) =>
+      path.startsWith('packages/') && !isTestFile(path) && !keyParsers.some((parser) => parser.test(path)),
   }),
-  search({
+  createSearchRule({
     name: 'export-star',
     because: 'a reader must see where a name comes from',
     in: 'bare',
     pattern: /^export \*.*/gm,
   }),
-  search({
+  createSearchRule({
     name: 'default-export',
     because: 'named exports keep names consistent',
     in: 'bare',
     pattern: /^export default\b.*/gm,
     where: (path) => !path.endsWith('.config.ts'),
   }),
-  search({
+  createSearchRule({
     name: 'environment',
     because: 'settings are read in one place, so that they can be listed',
     in: 'bare',
@@ -122,7 +123,7 @@ export const tidyRules: readonly TidyRule[] = [
     where: (path) =>
       path !== 'packages/server/src/node/config.ts' &&
       !/^(packages\/cli|scripts|benchmarks|examples|test(?!\/simulator))\//.test(path) &&
-      !isTest(path),
+      !isTestFile(path),
   }),
   {
     name: 'determinism',
@@ -134,99 +135,103 @@ export const tidyRules: readonly TidyRule[] = [
       return [...findAll(file, 'bare', impure), ...findAll(file, 'code', /['"]node:[^'"]+['"]/g)];
     },
   },
-  search({
+  createSearchRule({
     name: 'clock-and-chance',
     because: 'pass the clock and randomness as arguments from the entry point',
     in: 'bare',
     pattern: /\b(Date\.now|new Date\(\)|Math\.random)\b.*/g,
     where: (path) =>
-      !isTest(path) && !isPrinting(path) && !isPage(path) && !isDeterministic(path) && !path.endsWith('/main.ts'),
+      !isTestFile(path) &&
+      !isProgram(path) &&
+      !isBrowserCode(path) &&
+      !isDeterministic(path) &&
+      !path.endsWith('/main.ts'),
   }),
-  search({
+  createSearchRule({
     name: 'sealing',
     because: 'keep encryption, nonces and associated data in one file',
     in: 'bare',
     pattern: /\bcreate(C|Dec)ipheriv\b.*/g,
     where: (path) => path !== 'packages/seal/src/aead.ts',
   }),
-  search({
+  createSearchRule({
     name: 'peer-certificate',
     because: 'getPeerX509Certificate leaks the chain that the peer sent (Node 24); use getPeerCertificate',
     in: 'bare',
     pattern: /\.getPeerX509Certificate\b.*/g,
   }),
-  search({
+  createSearchRule({
     name: 'console',
     because: 'a library does not print',
     in: 'bare',
     pattern: /\bconsole\.\w+.*/g,
-    where: (path) => !isPrinting(path),
+    where: (path) => !isProgram(path),
   }),
   {
     name: 'waiting-in-tests',
     because: 'a test waits for a condition, or moves its own clock',
-    check: (file) => (isTest(file.path) ? longWaits(file) : []),
+    check: (file) => (isTestFile(file.path) ? findLongWaits(file) : []),
   },
-  search({
+  createSearchRule({
     name: 'mocks',
     because: 'tests use real or in-memory implementations',
     in: 'bare',
     pattern: /\bvi\.(mock|doMock|spyOn|useFakeTimers)\b.*/g,
-    where: isTest,
+    where: isTestFile,
   }),
-  search({
+  createSearchRule({
     name: 'skipped-test',
     because: 'a test that cannot run says why: context.skip(reason)',
     in: 'bare',
     pattern: /\b(it|test|describe)(\.\w+)*\.(skip|skipIf|runIf|todo|only)\b.*/g,
-    where: isTest,
+    where: isTestFile,
   }),
-  search({
+  createSearchRule({
     name: 'open-end',
     because: 'unfinished work must reference an issue: TODO(#12)',
     in: 'text',
     pattern: /\b(?:TO[D]O\b(?!\(#\d+\))|FIX[M]E|HAC[K]|XX[X])\b.*/g,
   }),
-  search({
+  createSearchRule({
     name: 'silenced-compiler',
     because: 'fix the type instead of suppressing the error',
     in: 'text',
     pattern: /\/[/*]\s*@ts-\w+.*/g,
   }),
-  search({
+  createSearchRule({
     name: 'silenced-lint',
     because: 'give a reason for disabling a rule: oxlint-disable-next-line rule -- reason',
     in: 'text',
     pattern: /oxlint-disable(?!.* -- \S).*/g,
     where: (path) => !path.startsWith('test/repository/tidy'),
   }),
-  search({
+  createSearchRule({
     name: 'swallowed-error',
     because: 'an empty catch block needs a comment that explains it',
     in: 'text',
     pattern: /\bcatch\s*(\([^)]*\))?\s*\{\s*\}/g,
   }),
-  search({
+  createSearchRule({
     name: 'dead-code',
     because: 'delete commented-out code',
     in: 'text',
     pattern:
       /^\s*\/\/ (?:(?:const|let|return|import|export|await|throw) .*;|(?:if|for|while) \(.*\{|\}|[\w.]+\(.*\);)$/gm,
   }),
-  search({
+  createSearchRule({
     name: 'inheritance',
     because: 'only errors inherit',
     in: 'bare',
     pattern: /\bclass \w+(<[^>]*>)? extends (?!\w*Error\b).*/g,
   }),
-  search({
+  createSearchRule({
     name: 'module-state',
     because: 'keep mutable state in objects, not at module level',
     in: 'bare',
     pattern: /^(export )?(let|var)\b.*/gm,
-    where: (path) => !isTest(path),
+    where: (path) => !isTestFile(path),
   }),
-  search({
+  createSearchRule({
     name: 'double-cast',
     because: 'a type that needs two casts is the wrong type',
     in: 'bare',
@@ -235,16 +240,16 @@ export const tidyRules: readonly TidyRule[] = [
 ];
 
 /** Finds calls to `setTimeout`, `sleep` or `delay` with a literal duration of at least `waitMsMin`. */
-function longWaits({ bare }: SourceFile): readonly Finding[] {
+function findLongWaits({ bare }: SourceFile): readonly RuleViolation[] {
   return [...bare.matchAll(/(?<![.\w])(setTimeout|sleep|delay)\(/g)].flatMap((match) => {
-    const args = argumentsAt(bare, match.index + match[0].length);
+    const args = parseArguments(bare, match.index + match[0].length);
     const isLong = args.some((arg) => /^\d[\d_]*$/.test(arg) && Number(arg.replaceAll('_', '')) >= waitMsMin);
-    return isLong ? [{ line: lineAt(bare, match.index), what: `${match[0]}${args.at(-1)})` }] : [];
+    return isLong ? [{ line: getLineNumber(bare, match.index), what: `${match[0]}${args.at(-1)})` }] : [];
   });
 }
 
 /** Returns the source text of a call's arguments. `from` is the offset after the opening parenthesis. */
-function argumentsAt(text: string, from: number): readonly string[] {
+function parseArguments(text: string, from: number): readonly string[] {
   const args: string[] = [];
   let depth = 0;
   let start = from;

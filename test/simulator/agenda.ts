@@ -4,10 +4,10 @@ interface Event {
   run: () => void;
 }
 
-const nothing = (): void => undefined;
+const noop = (): void => undefined;
 
 /** Discrete-event scheduler on a virtual clock. Simultaneous events run in the order in which they were scheduled. */
-export class Agenda {
+export class EventScheduler {
   #nowMs = 0;
   #order = 0;
   /** Pending events, as a binary min-heap. */
@@ -21,9 +21,9 @@ export class Agenda {
   after(ms: number, run: () => void): () => void {
     const event = { atMs: this.#nowMs + ms, order: this.#order++, run };
     this.#events.push(event);
-    this.#rise(this.#events.length - 1);
+    this.#siftUp(this.#events.length - 1);
     return () => {
-      event.run = nothing;
+      event.run = noop;
     };
   }
 
@@ -37,33 +37,33 @@ export class Agenda {
     const last = this.#events.pop();
     if (last !== undefined && last !== next) {
       this.#events[0] = last;
-      this.#sink();
+      this.#siftDown();
     }
     this.#nowMs = next.atMs;
     next.run();
     return true;
   }
 
-  #rise(from: number): void {
-    let at = from;
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
-      if (this.#isOrdered(parent, at)) return;
-      this.#swap(parent, at);
-      at = parent;
+  #siftUp(from: number): void {
+    let index = from;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      if (this.#isOrdered(parent, index)) return;
+      this.#swap(parent, index);
+      index = parent;
     }
   }
 
-  #sink(): void {
-    let at = 0;
+  #siftDown(): void {
+    let index = 0;
     for (;;) {
-      let least = at;
-      for (const child of [2 * at + 1, 2 * at + 2]) {
+      let least = index;
+      for (const child of [2 * index + 1, 2 * index + 2]) {
         if (child < this.#events.length && !this.#isOrdered(least, child)) least = child;
       }
-      if (least === at) return;
-      this.#swap(least, at);
-      at = least;
+      if (least === index) return;
+      this.#swap(least, index);
+      index = least;
     }
   }
 

@@ -3,16 +3,20 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { freshSeedMax } from './limits.ts';
 
 /** Parses a command-line option. Throws `invalid-input` unless it is an integer within `range`. */
-export function integer(name: string, text: string, range: { readonly least: number; readonly most: number }): number {
+export function parseIntegerOption(
+  name: string,
+  text: string,
+  range: { readonly min: number; readonly max: number },
+): number {
   const value = Number(text);
-  if (Number.isSafeInteger(value) && value >= range.least && value <= range.most) return value;
+  if (Number.isSafeInteger(value) && value >= range.min && value <= range.max) return value;
   throw new LockstepError(
     'invalid-input',
-    `--${name} must be an integer from ${range.least} to ${range.most}, got "${text}"`,
+    `--${name} must be an integer from ${range.min} to ${range.max}, got "${text}"`,
   );
 }
 
-export function freshSeed(): string {
+export function generateSeed(): string {
   return String(randomInt(freshSeedMax));
 }
 

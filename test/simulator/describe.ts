@@ -4,16 +4,16 @@ import type { Message, Ready } from '@lockstep/core/raft/types';
 /** Formats a peer message for the trace. */
 export function describeMessage(message: PeerMessage): string {
   return message.kind === 'raft'
-    ? `${message.message.type} in term ${message.message.term}${detailsOf(message.message)}`
+    ? `${message.message.type} in term ${message.message.term}${describeDetails(message.message)}`
     : message.kind;
 }
 
-function detailsOf(message: Message): string {
+function describeDetails(message: Message): string {
   switch (message.type) {
     case 'append': {
       const { prevIndex, prevTerm, entries, commit } = message;
-      const what = entries.length === 0 ? 'nothing' : `${entries[0]?.index} to ${entries.at(-1)?.index}`;
-      return `: ${what} after ${prevTerm}/${prevIndex}, commit ${commit}`;
+      const range = entries.length === 0 ? 'nothing' : `${entries[0]?.index} to ${entries.at(-1)?.index}`;
+      return `: ${range} after ${prevTerm}/${prevIndex}, commit ${commit}`;
     }
     case 'append-reply': {
       const { rejected, index, hintIndex, hintTerm } = message;

@@ -1,62 +1,62 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
-import type { Agenda } from './agenda.ts';
-import type { Random } from './random.ts';
+import type { EventScheduler } from './agenda.ts';
+import type { SeededRandom } from './random.ts';
 import type { SimulatedNode } from './simulated-node.ts';
-import type { Swarm } from './swarm.ts';
-import type { Trace } from './trace.ts';
-import type { Wires } from './wires.ts';
+import type { SwarmConfig } from './swarm.ts';
+import type { SimulationTrace } from './trace.ts';
+import type { NetworkLinks } from './wires.ts';
 
 /** Maximum wall clock jump in either direction. Longer than any lease. */
 const clockJumpMsMax = 120_000;
 
-export interface FaultsOptions {
-  readonly agenda: Agenda;
-  readonly random: Random;
-  readonly trace: Trace;
+export interface FaultInjectorOptions {
+  readonly scheduler: EventScheduler;
+  readonly random: SeededRandom;
+  readonly trace: SimulationTrace;
   readonly nodes: () => readonly SimulatedNode[];
-  readonly wires: Wires;
+  readonly links: NetworkLinks;
   readonly network: MemoryNetwork;
-  readonly swarm: Swarm;
+  readonly swarm: SwarmConfig;
 }
 
-type FaultKind = keyof Swarm['every'];
+type FaultKind = keyof SwarmConfig['every'];
 
 /** Injects each kind of fault at its own rate until stopped, and schedules the recovery from each. */
-export class Faults {
-  readonly #options: FaultsOptions;
+export class FaultInjector {
+  readonly #options: FaultInjectorOptions;
   #isStopped = false;
 
-  constructor(options: FaultsOptions) {
+  constructor(options: FaultInjectorOptions) {
     this.#options = options;
   }
 
   /** Starts injecting. Each fault kind has its own random generator, so disabling one does not affect the others. */
-  begin(): void {
+  start(): void {
     const { random, swarm } = this.#options;
-    for (const kind of Object.keys(swarm.every) as FaultKind[]) this.#plan(kind, random.fork());
+    for (const kind of Object.keys(swarm.every) as FaultKind[]) this.#schedule(kind, random.fork());
   }
 
   stop(): void {
     this.#isStopped = true;
   }
 
-  #plan(kind: FaultKind, random: Random): void {
-    const { agenda, swarm, trace } = this.#options;
+  #schedule(kind: FaultKind, random: SeededRandom): void {
+    const { scheduler, swarm, trace } = this.#options;
     const meanMs = swarm.every[kind];
     if (meanMs === 0) return;
-    agenda.after(random.around(meanMs), () => {
+    scheduler.after(random.exponential(meanMs), () => {
       if (this.#isStopped) return;
-      trace.note(agenda.nowMs, kind);
-      this.#happen(kind, random);
-      this.#plan(kind, random);
+      trace.record(scheduler.nowMs, kind);
+      this.#inject(kind, random);
+      this.#schedule(kind, random);
     });
   }
 
-  #happen(kind: FaultKind, random: Random): void {
+  #inject(kind: FaultKind, random: SeededRandom): void {
     const { network, swarm } = this.#options;
     const nodes = this.#options.nodes();
-    const node = this.#victim(random);
+    const node = this.#pickTarget(random);
     switch (kind) {
       case 'partition':
         return this.#partition(random);
@@ -66,25 +66,25 @@ export class Faults {
         return this.#crash(node, random);
       case 'crashInWrite':
         node.crashInNextWrite();
-        return this.#later(random, swarm.downMs + 500, () => node.start());
+        return this.#scheduleRecovery(random, swarm.downMs + 500, () => node.start());
       case 'crashAll':
-        for (const one of nodes) this.#crash(one, random);
+        for (const item of nodes) this.#crash(item, random);
         return;
       case 'pause':
         node.pause();
-        return this.#later(random, swarm.pauseMs, () => node.resume());
+        return this.#scheduleRecovery(random, swarm.pauseMs, () => node.resume());
       case 'crashAtEffect':
         return node.crashAtEffect(1 + random.below(40));
       case 'failWrite':
         return node.failNextWrite();
       case 'slowDisk':
-        node.disk.slowness = random.pick([20, 100, 1_000]);
-        return this.#later(random, 3_000, () => {
-          node.disk.slowness = 1;
+        node.disk.latencyFactor = random.pick([20, 100, 1_000]);
+        return this.#scheduleRecovery(random, 3_000, () => {
+          node.disk.latencyFactor = 1;
         });
       case 'stallDisk':
         node.disk.stall();
-        return this.#later(random, swarm.stallMs, () => node.disk.goOn());
+        return this.#scheduleRecovery(random, swarm.stallMs, () => node.disk.resume());
       case 'clockJump':
         return node.jumpClock(random.between(-clockJumpMsMax, clockJumpMsMax));
       case 'compact':
@@ -92,64 +92,65 @@ export class Faults {
         return;
       case 'fullDisk':
         node.freeSpace = random.pick(['low', 'full', 'exhausted'] as const);
-        return this.#later(random, swarm.stallMs, () => {
+        return this.#scheduleRecovery(random, swarm.stallMs, () => {
           node.freeSpace = 'ok';
         });
       case 'seal':
         node.seal();
-        return this.#later(random, 3_000, () => node.unseal());
+        return this.#scheduleRecovery(random, 3_000, () => node.unseal());
       case 'transfer':
-        for (const one of nodes) one.consensus?.transferLeader(random.chance(0.5) ? node.id : undefined);
+        for (const item of nodes) item.consensus?.transferLeader(random.chance(0.5) ? node.id : undefined);
         return;
       case 'campaign':
-        return this.#campaigner(random).campaign();
+        return this.#pickCandidate(random).campaign();
       default:
         kind satisfies never;
     }
   }
 
   /** Picks a node, preferring a leader half of the time, because most bugs appear when leadership changes. */
-  #victim(random: Random): SimulatedNode {
+  #pickTarget(random: SeededRandom): SimulatedNode {
     const nodes = this.#options.nodes();
     const leaders = nodes.filter((node) => node.consensus?.load().raft.role === 'leader');
     return random.pick(leaders.length > 0 && random.chance(0.5) ? leaders : nodes);
   }
 
   /** Prefers an outgoing voter, to exercise a leader that must complete its own removal. */
-  #campaigner(random: Random): SimulatedNode {
+  #pickCandidate(random: SeededRandom): SimulatedNode {
     const leaving = this.#options.nodes().filter((node) => {
       const { voters = [], votersOutgoing = [] } = node.consensus?.status().raft.membership ?? {};
       return votersOutgoing.includes(node.id) && !voters.includes(node.id);
     });
-    return leaving.length > 0 ? random.pick(leaving) : this.#victim(random);
+    return leaving.length > 0 ? random.pick(leaving) : this.#pickTarget(random);
   }
 
-  #crash(node: SimulatedNode, random: Random): void {
+  #crash(node: SimulatedNode, random: SeededRandom): void {
     node.crash();
-    this.#later(random, this.#options.swarm.downMs, () => node.start());
+    this.#scheduleRecovery(random, this.#options.swarm.downMs, () => node.start());
   }
 
-  #later(random: Random, meanMs: number, mend: () => void): void {
-    this.#options.agenda.after(random.around(meanMs), mend);
+  #scheduleRecovery(random: SeededRandom, meanMs: number, recover: () => void): void {
+    this.#options.scheduler.after(random.exponential(meanMs), recover);
   }
 
-  #partition(random: Random): void {
-    const { wires, swarm, trace, agenda } = this.#options;
-    wires.mendAll();
-    for (const [from, to] of this.#cutWires(random)) wires.cut(from, to);
-    this.#later(random, swarm.partitionMs, () => {
-      trace.note(agenda.nowMs, 'reconnect');
-      wires.mendAll();
+  #partition(random: SeededRandom): void {
+    const { links, swarm, trace, scheduler } = this.#options;
+    links.reconnectAll();
+    for (const [from, to] of this.#pickLinksToCut(random)) links.cut(from, to);
+    this.#scheduleRecovery(random, swarm.partitionMs, () => {
+      trace.record(scheduler.nowMs, 'reconnect');
+      links.reconnectAll();
     });
-    if (random.chance(0.5)) for (const [from, to] of this.#cutWires(random)) this.#options.network.disconnect(from, to);
+    if (random.chance(0.5))
+      for (const [from, to] of this.#pickLinksToCut(random)) this.#options.network.disconnect(from, to);
   }
 
   /**
    * Generates a random partition: two halves, an isolated node, one-way isolation, bridged halves or arbitrary links.
    */
-  #cutWires(random: Random): [NodeId, NodeId][] {
+  #pickLinksToCut(random: SeededRandom): [NodeId, NodeId][] {
     const ids = this.#options.nodes().map((node) => node.id);
-    const victim = this.#victim(random).id;
+    const victim = this.#pickTarget(random).id;
     const half = new Set(ids.filter(() => random.chance(0.5)));
     const shape = random.pick(['halves', 'alone', 'deaf', 'mute', 'bridge', 'any'] as const);
     const isCut = (from: NodeId, to: NodeId): boolean => {

@@ -1,14 +1,14 @@
 /** Computes a non-cryptographic 32-bit hash: FNV-1a with a final mixing step. */
 export function hashBytes(bytes: Uint8Array): number {
   let hash = 0x811c9dc5;
-  for (let at = 0; at < bytes.length; at++) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193);
-  return mixed(hash);
+  for (let index = 0; index < bytes.length; index++) hash = Math.imul(hash ^ (bytes[index] ?? 0), 0x01000193);
+  return finalizeHash(hash);
 }
 
 export function hashText(text: string): number {
   let hash = 0x811c9dc5;
-  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
-  return mixed(hash);
+  for (let index = 0; index < text.length; index++) hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);
+  return finalizeHash(hash);
 }
 
 export function hashNumbers(...numbers: readonly number[]): number {
@@ -17,10 +17,10 @@ export function hashNumbers(...numbers: readonly number[]): number {
     hash = Math.imul(hash ^ (number | 0), 0x01000193);
     hash = Math.imul(hash ^ Math.floor(number / 2 ** 32), 0x01000193) ^ (hash >>> 15);
   }
-  return mixed(hash);
+  return finalizeHash(hash);
 }
 
-function mixed(value: number): number {
+function finalizeHash(value: number): number {
   let hash = value ^ (value >>> 16);
   hash = Math.imul(hash, 0x85ebca6b);
   hash ^= hash >>> 13;

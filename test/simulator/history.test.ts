@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { checkHistory, type ClientOperation, type ObjectModel } from './history.ts';
-import { type RegisterInput, type RegisterOutput, uniqueRegister } from './versioned-register.ts';
+import { type RegisterInput, type RegisterOutput, uniqueValueRegisterModel } from './versioned-register.ts';
 
 type Input = { readonly kind: 'read' } | { readonly kind: 'write'; readonly value: string };
 type Operation = ClientOperation<Input, string>;
@@ -78,7 +78,11 @@ function longHistory(count: number): readonly RegisterStep[] {
 
 test('decides long valid and invalid histories with 10% unknown outcomes', () => {
   const history = longHistory(3000);
-  expect(checkHistory(history, uniqueRegister, 20_000)).toMatchObject({ unknown: 300, violations: [], undecided: [] });
+  expect(checkHistory(history, uniqueValueRegisterModel, 20_000)).toMatchObject({
+    unknown: 300,
+    violations: [],
+    undecided: [],
+  });
   const stale: RegisterStep = {
     client: 'late',
     key: 'k',
@@ -87,7 +91,9 @@ test('decides long valid and invalid histories with 10% unknown outcomes', () =>
     input: { kind: 'read' },
     output: { kind: 'found', version: 1, value: 'v1' },
   };
-  expect(checkHistory([...history, stale], uniqueRegister, 500_000).violations).toEqual([{ key: 'k', stuckAt: stale }]);
+  expect(checkHistory([...history, stale], uniqueValueRegisterModel, 500_000).violations).toEqual([
+    { key: 'k', stuckAt: stale },
+  ]);
 });
 
 test('rejects two observed check-and-set writes with the same expected version', () => {
@@ -108,8 +114,8 @@ test('rejects two observed check-and-set writes with the same expected version',
     output: { kind: 'found', version: 1, value },
   });
   const both = [cas('a', 'x'), cas('b', 'y'), found('x', 2)];
-  expect(checkHistory(both, uniqueRegister).violations).toEqual([]);
-  expect(checkHistory([...both, found('y', 4)], uniqueRegister).violations).toHaveLength(1);
+  expect(checkHistory(both, uniqueValueRegisterModel).violations).toEqual([]);
+  expect(checkHistory([...both, found('y', 4)], uniqueValueRegisterModel).violations).toHaveLength(1);
 });
 
 test.each<[string, RegisterInput, RegisterOutput]>([
@@ -118,5 +124,5 @@ test.each<[string, RegisterInput, RegisterOutput]>([
   ['an unconditional write with a version mismatch', { kind: 'write', value: 'x' }, { kind: 'mismatch' }],
 ])('rejects %s', (_name, input, output) => {
   const history = [{ client: 'a', key: 'k', calledAt: 0, returnedAt: 1, input, output }];
-  expect(checkHistory(history, uniqueRegister).violations).toHaveLength(1);
+  expect(checkHistory(history, uniqueValueRegisterModel).violations).toHaveLength(1);
 });

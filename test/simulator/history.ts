@@ -28,9 +28,12 @@ export interface ObjectModel<Input, Output, State> {
 
 export interface UniqueWrites<Input, Output> {
   /** Returns the unique value that the operation writes, or undefined if it is not a write. */
-  readonly tokenOf: (input: Input) => string | undefined;
+  readonly getToken: (input: Input) => string | undefined;
   /** Returns the write observed by this output, with the output that the write must have produced. */
-  readonly seenIn: (input: Input, output: Output) => { readonly token: string; readonly output: Output } | undefined;
+  readonly getObservedWrite: (
+    input: Input,
+    output: Output,
+  ) => { readonly token: string; readonly output: Output } | undefined;
   /** Returns true if the operation succeeds in every state. */
   readonly isUnconditional: (input: Input) => boolean;
 }
@@ -65,42 +68,42 @@ export function checkHistory<Input, Output, State>(
     keyOf: model.keyOf,
     isPast: (state, { input, output }) => isPast?.(state, input, output) ?? false,
     // Observed writes are resolved first, so the remaining unconditional writes are interchangeable.
-    isAnonymous: ({ input }) => unique?.tokenOf(input) !== undefined && unique.isUnconditional(input),
+    isInterchangeable: ({ input }) => unique?.getToken(input) !== undefined && unique.isUnconditional(input),
   };
-  const ofKey = Map.groupBy(history, (operation) => operation.key);
-  for (const [key, operations] of ofKey) {
-    const settled = unique === undefined ? operations : settleSeen(operations, unique);
-    const verdict = checkLinearizable(settled.map(timed), sequential, stepsMax);
+  const byKey = Map.groupBy(history, (operation) => operation.key);
+  for (const [key, operations] of byKey) {
+    const settled = unique === undefined ? operations : resolveObservedWrites(operations, unique);
+    const verdict = checkLinearizable(settled.map(toHistoryOperation), sequential, stepsMax);
     if (verdict.kind === 'violation') violations.push({ key, stuckAt: verdict.stuckAt.operation });
     else if (verdict.kind === 'undecided') undecided.push(key);
   }
   const unknown = history.filter(({ returnedAt }) => returnedAt === undefined).length;
-  return { keys: ofKey.size, operations: history.length, unknown, violations, undecided };
+  return { keys: byKey.size, operations: history.length, unknown, violations, undecided };
 }
 
 /** Marks unknown writes that another operation observed as completed by the time the first observer returned. */
-function settleSeen<Input, Output>(
+function resolveObservedWrites<Input, Output>(
   operations: readonly ClientOperation<Input, Output>[],
   unique: UniqueWrites<Input, Output>,
 ): readonly ClientOperation<Input, Output>[] {
   const seen = new Map<string, { readonly returnedAt: number; readonly output: Output }>();
   for (const { input, output, returnedAt } of operations) {
     if (output === undefined || returnedAt === undefined) continue;
-    const shown = unique.seenIn(input, output);
-    if (shown === undefined) continue;
-    const before = seen.get(shown.token);
+    const observed = unique.getObservedWrite(input, output);
+    if (observed === undefined) continue;
+    const before = seen.get(observed.token);
     if (before === undefined || returnedAt < before.returnedAt)
-      seen.set(shown.token, { returnedAt, output: shown.output });
+      seen.set(observed.token, { returnedAt, output: observed.output });
   }
   return operations.map((operation) => {
     if (operation.returnedAt !== undefined) return operation;
-    const token = unique.tokenOf(operation.input);
-    const known = token === undefined ? undefined : seen.get(token);
-    return known === undefined ? operation : { ...operation, ...known };
+    const token = unique.getToken(operation.input);
+    const existing = token === undefined ? undefined : seen.get(token);
+    return existing === undefined ? operation : { ...operation, ...existing };
   });
 }
 
-function timed<Input, Output>(
+function toHistoryOperation<Input, Output>(
   operation: ClientOperation<Input, Output>,
 ): HistoryOperation<ClientOperation<Input, Output>> {
   const { calledAt, returnedAt } = operation;

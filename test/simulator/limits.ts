@@ -2,19 +2,19 @@
 export const snapshotChunkBytes = 200;
 
 /** Snapshots retained per node: the one being transferred and one newer. */
-export const snapshotsKept = 2;
+export const snapshotsRetained = 2;
 
 /** Maximum events per run, about 100 times a typical simulated minute. Exceeding it indicates a livelock. */
 export const eventsMax = 20_000_000;
 
 /** Simulated time within which the cluster must converge after faults stop. */
-export const convergeSeconds = 120;
+export const convergenceTimeoutSeconds = 120;
 
 /** Maximum election timeouts until a leader is elected after faults stop. */
 export const leaderTimeoutsMax = 20;
 
 /** Number of writes, and of reads, that must succeed after faults stop. */
-export const healedOperations = 10;
+export const livenessOperationCount = 10;
 
 /** Time after which a client stops waiting and treats the outcome as unknown. */
 export const clientTimeoutMs = 1_000;
@@ -35,7 +35,7 @@ export const mutantScoreMin = 28;
 export const mutantSeconds = 20;
 
 /** Interval between progress reports. */
-export const progressMs = 5_000;
+export const progressIntervalMs = 5_000;
 
 /** Maximum value of `--seed`. */
 export const seedMax: number = 2 ** 32;
@@ -47,7 +47,7 @@ export const freshSeedMax = 1_000_000_000;
 export const minimiseRunsMax = 300;
 
 /** Default number of trailing trace lines to print. */
-export const traceLinesShown = 60;
+export const traceLinesDefault = 60;
 
 /** Maximum linearizability search steps per key. A valid history needs about one per operation. */
 export const linearizabilityStepsMax = 1_000_000;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkLinearizable, type HistoryOperation } from './linearizability.ts';
-import { type RegisterOperation, type RegisterState, versionedRegister } from './versioned-register.ts';
+import { type RegisterOperation, type RegisterState, versionedRegisterModel } from './versioned-register.ts';
 
 type Step = HistoryOperation<RegisterOperation>;
 
@@ -18,7 +18,8 @@ const set = (expected: number, value: string, version?: number): RegisterOperati
   value,
   version,
 });
-const verdictOf = (...history: readonly Step[]): string => checkLinearizable(history, versionedRegister, 100_000).kind;
+const getVerdict = (...history: readonly Step[]): string =>
+  checkLinearizable(history, versionedRegisterModel, 100_000).kind;
 
 describe('a history is linearizable', () => {
   test.each<[string, readonly Step[]]>([
@@ -33,7 +34,7 @@ describe('a history is linearizable', () => {
     ['overlapping writes', [at(0, 9, write('a', 2)), at(1, 8, write('b', 1)), at(10, 11, read(2, 'a'))]],
     ['a mismatch caused by an in-flight write', [at(0, 9, write('a', 1)), at(1, 2, { kind: 'mismatch', expected: 0 })]],
   ])('%s', (_name, history) => {
-    expect(verdictOf(...history)).toBe('linearizable');
+    expect(getVerdict(...history)).toBe('linearizable');
   });
 });
 
@@ -52,24 +53,27 @@ describe('a history is not linearizable', () => {
       [at(0, 9, write('a', 1)), at(0, 9, write('b', 2)), at(1, 2, read(2, 'b')), at(3, 4, read(1, 'a'))],
     ],
   ])('%s', (_name, history) => {
-    expect(verdictOf(...history)).toBe('violation');
+    expect(getVerdict(...history)).toBe('violation');
   });
 
   test('and the verdict identifies the failing operation', () => {
     const stale = at(4, 5, read(1, 'a'));
     const history = [at(0, 1, write('a', 1)), at(2, 3, write('b', 2)), stale, at(6, 7, read(2, 'b'))];
-    expect(checkLinearizable(history, versionedRegister, 1000)).toMatchObject({ kind: 'violation', stuckAt: stale });
+    expect(checkLinearizable(history, versionedRegisterModel, 1000)).toMatchObject({
+      kind: 'violation',
+      stuckAt: stale,
+    });
   });
 });
 
 test('returns undecided at the step limit', () => {
   const open = Array.from({ length: 30 }, (_, n) => at(n, undefined, write(`v${n}`)));
   const history = [...open, at(100, 101, read(31, 'v1'))];
-  expect(checkLinearizable(history, versionedRegister, 50)).toEqual({ kind: 'undecided' });
+  expect(checkLinearizable(history, versionedRegisterModel, 50)).toEqual({ kind: 'undecided' });
 });
 
 /** Generates valid histories, in which each operation takes effect between its call and its return. */
-const honest = fc
+const validHistory = fc
   .array(
     fc.record({
       effectAt: fc.integer({ min: 0, max: 400 }),
@@ -80,7 +84,7 @@ const honest = fc
     { maxLength: 60 },
   )
   .map((drawn): readonly Step[] => {
-    let state: RegisterState = versionedRegister.initial;
+    let state: RegisterState = versionedRegisterModel.initial;
     return drawn
       .toSorted((a, b) => a.effectAt - b.effectAt)
       .map(({ effectAt, before, after, what }, number): Step => {
@@ -96,16 +100,16 @@ const honest = fc
   });
 
 test('accepts every valid register history', () => {
-  const property = fc.property(honest, (history) => verdictOf(...history) === 'linearizable');
+  const property = fc.property(validHistory, (history) => getVerdict(...history) === 'linearizable');
   fc.assert(property, { numRuns: 200 });
 });
 
 test('detects a read that misses an acknowledged write', () => {
   const isAcknowledged = ({ operation, returnedAt }: Step): boolean =>
     (operation.kind === 'write' || operation.kind === 'check-and-set') && returnedAt !== undefined;
-  const spoiled = honest
+  const invalidHistory = validHistory
     .filter((history) => history.some(isAcknowledged))
     .map((history) => [...history, at(1000, 1001, read(0, ''))]);
-  const property = fc.property(spoiled, (history) => verdictOf(...history) === 'violation');
+  const property = fc.property(invalidHistory, (history) => getVerdict(...history) === 'violation');
   fc.assert(property, { numRuns: 100 });
 });

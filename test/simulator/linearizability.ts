@@ -19,19 +19,19 @@ export interface SequentialModel<Operation, State> {
    * Returns true if an operation with an unknown outcome is valid in every state and never observed. The search tries
    * such operations only in call order.
    */
-  readonly isAnonymous?: (operation: Operation) => boolean;
+  readonly isInterchangeable?: (operation: Operation) => boolean;
   /** Optional pruning hint. Returns true if the operation is impossible in this state and all later ones. */
   readonly isPast?: (state: State, operation: Operation) => boolean;
 }
 
-export type Verdict<Operation> =
+export type LinearizabilityVerdict<Operation> =
   | { readonly kind: 'linearizable' }
   /** No valid order exists. `stuckAt` is the operation at which the search failed. */
   | { readonly kind: 'violation'; readonly stuckAt: HistoryOperation<Operation> }
   /** The search reached `stepsMax`, so the result is inconclusive. */
   | { readonly kind: 'undecided' };
 
-interface Placed<Operation> extends HistoryOperation<Operation> {
+interface NumberedOperation<Operation> extends HistoryOperation<Operation> {
   readonly number: number;
 }
 
@@ -56,10 +56,10 @@ export function checkLinearizable<Operation, State>(
   history: readonly HistoryOperation<Operation>[],
   model: SequentialModel<Operation, State>,
   stepsMax: number,
-): Verdict<Operation> {
+): LinearizabilityVerdict<Operation> {
   const operations = history
     .toSorted((a, b) => a.calledAt - b.calledAt)
-    .map((operation, number): Placed<Operation> => ({ ...operation, number }));
+    .map((operation, number): NumberedOperation<Operation> => ({ ...operation, number }));
   const search = new Search(operations, model);
   return search.run(stepsMax);
 }
@@ -67,32 +67,32 @@ export function checkLinearizable<Operation, State>(
 const none: readonly never[] = [];
 
 class Search<Operation, State> {
-  readonly #operations: readonly Placed<Operation>[];
+  readonly #operations: readonly NumberedOperation<Operation>[];
   readonly #model: SequentialModel<Operation, State>;
   /** Bit set of the operations already placed in the sequential order. */
   readonly #placed: Uint32Array;
   readonly #seen = new Set<string>();
-  #isOpenLeft: number;
+  #remainingCount: number;
   /** Index of the first operation not yet placed. */
-  #firstLeft = 0;
+  #firstUnplaced = 0;
   #furthest = -1;
-  #stuckAt: Placed<Operation> | undefined;
+  #stuckAt: NumberedOperation<Operation> | undefined;
 
-  constructor(operations: readonly Placed<Operation>[], model: SequentialModel<Operation, State>) {
+  constructor(operations: readonly NumberedOperation<Operation>[], model: SequentialModel<Operation, State>) {
     this.#operations = operations;
     this.#model = model;
     this.#placed = new Uint32Array(Math.ceil(operations.length / 32));
-    this.#isOpenLeft = operations.filter(({ returnedAt }) => returnedAt !== undefined).length;
+    this.#remainingCount = operations.filter(({ returnedAt }) => returnedAt !== undefined).length;
   }
 
-  run(stepsMax: number): Verdict<Operation> {
+  run(stepsMax: number): LinearizabilityVerdict<Operation> {
     let state = this.#model.initial;
     const frames: Frame<State>[] = [];
-    for (let steps = 0; this.#isOpenLeft > 0; steps++) {
+    for (let steps = 0; this.#remainingCount > 0; steps++) {
       if (steps >= stepsMax) return { kind: 'undecided' };
       frames.push({ state, candidates: this.#candidates(state), next: 0, taken: -1 });
       const after = this.#advance(frames);
-      if (after === undefined) return { kind: 'violation', stuckAt: this.#requireStuck() };
+      if (after === undefined) return { kind: 'violation', stuckAt: this.#getFailurePoint() };
       state = after.state;
     }
     return { kind: 'linearizable' };
@@ -101,15 +101,15 @@ class Search<Operation, State> {
   /** Places the next valid candidate, backtracking as needed. Returns undefined when the search is exhausted. */
   #advance(frames: Frame<State>[]): { readonly state: State } | undefined {
     for (let frame = frames.at(-1); frame !== undefined; frame = frames.at(-1)) {
-      if (frame.taken >= 0) this.#putBack(frame);
+      if (frame.taken >= 0) this.#undo(frame);
       while (frame.next < frame.candidates.length) {
         const candidate = frame.candidates[frame.next++] ?? 0;
         const operation = this.#operations[candidate];
         const after = operation === undefined ? undefined : this.#model.step(frame.state, operation.operation);
         if (after === undefined) continue;
-        this.#take(frame, candidate);
+        this.#place(frame, candidate);
         if (this.#isNew(after)) return { state: after };
-        this.#putBack(frame);
+        this.#undo(frame);
       }
       frames.pop();
     }
@@ -121,42 +121,42 @@ class Search<Operation, State> {
    * them has become impossible.
    */
   #candidates(state: State): readonly number[] {
-    const known: number[] = [];
+    const completed: number[] = [];
     const unknown: number[] = [];
     let isAnonymousTaken = false;
     let isDeadEnd = false;
-    let first: Placed<Operation> | undefined;
+    let first: NumberedOperation<Operation> | undefined;
     let firstReturn = Number.POSITIVE_INFINITY;
-    for (let at = this.#firstLeft; at < this.#operations.length; at++) {
-      const operation = this.#operations[at];
-      if (operation === undefined || this.#isPlaced(at)) continue;
+    for (let index = this.#firstUnplaced; index < this.#operations.length; index++) {
+      const operation = this.#operations[index];
+      if (operation === undefined || this.#isPlaced(index)) continue;
       if (operation.calledAt > firstReturn) break;
       if (operation.returnedAt === undefined) {
-        const isAnonymous = this.#model.isAnonymous?.(operation.operation) ?? false;
-        if (!isAnonymous || !isAnonymousTaken) unknown.push(at);
+        const isAnonymous = this.#model.isInterchangeable?.(operation.operation) ?? false;
+        if (!isAnonymous || !isAnonymousTaken) unknown.push(index);
         isAnonymousTaken ||= isAnonymous;
         continue;
       }
-      known.push(at);
+      completed.push(index);
       isDeadEnd ||= this.#model.isPast?.(state, operation.operation) ?? false;
       if (operation.returnedAt >= firstReturn) continue;
       first = operation;
       firstReturn = operation.returnedAt;
     }
-    if (first !== undefined) this.#noteStuck(first);
+    if (first !== undefined) this.#recordFailurePoint(first);
     if (isDeadEnd) return none;
-    return [...known, ...unknown];
+    return [...completed, ...unknown];
   }
 
   /** Records the earliest-returning unplaced operation at the deepest point of the search, for the failure report. */
-  #noteStuck(operation: Placed<Operation>): void {
+  #recordFailurePoint(operation: NumberedOperation<Operation>): void {
     const depth = operation.returnedAt ?? 0;
     if (depth <= this.#furthest) return;
     this.#furthest = depth;
     this.#stuckAt = operation;
   }
 
-  #requireStuck(): Placed<Operation> {
+  #getFailurePoint(): NumberedOperation<Operation> {
     if (this.#stuckAt === undefined) throw new Error('the search failed without a pending operation');
     return this.#stuckAt;
   }
@@ -170,28 +170,28 @@ class Search<Operation, State> {
 
   /** Encodes the set of placed operations as a cache key, omitting the fully placed prefix and trailing zeros. */
   #placedKey(): string {
-    const from = this.#firstLeft >> 5;
+    const from = this.#firstUnplaced >> 5;
     let until = this.#placed.length;
     while (until > from && this.#placed[until - 1] === 0) until--;
     return `${from},${this.#placed.subarray(from, until).join(',')}`;
   }
 
-  #isPlaced(at: number): boolean {
-    return ((this.#placed[at >> 5] ?? 0) & (1 << (at & 31))) !== 0;
+  #isPlaced(index: number): boolean {
+    return ((this.#placed[index >> 5] ?? 0) & (1 << (index & 31))) !== 0;
   }
 
-  #take(frame: Frame<State>, at: number): void {
-    frame.taken = at;
-    this.#placed[at >> 5] = (this.#placed[at >> 5] ?? 0) | (1 << (at & 31));
-    if (this.#operations[at]?.returnedAt !== undefined) this.#isOpenLeft--;
-    while (this.#isPlaced(this.#firstLeft)) this.#firstLeft++;
+  #place(frame: Frame<State>, index: number): void {
+    frame.taken = index;
+    this.#placed[index >> 5] = (this.#placed[index >> 5] ?? 0) | (1 << (index & 31));
+    if (this.#operations[index]?.returnedAt !== undefined) this.#remainingCount--;
+    while (this.#isPlaced(this.#firstUnplaced)) this.#firstUnplaced++;
   }
 
-  #putBack(frame: Frame<State>): void {
-    const at = frame.taken;
+  #undo(frame: Frame<State>): void {
+    const index = frame.taken;
     frame.taken = -1;
-    this.#placed[at >> 5] = (this.#placed[at >> 5] ?? 0) & ~(1 << (at & 31));
-    if (this.#operations[at]?.returnedAt !== undefined) this.#isOpenLeft++;
-    this.#firstLeft = Math.min(this.#firstLeft, at);
+    this.#placed[index >> 5] = (this.#placed[index >> 5] ?? 0) & ~(1 << (index & 31));
+    if (this.#operations[index]?.returnedAt !== undefined) this.#remainingCount++;
+    this.#firstUnplaced = Math.min(this.#firstUnplaced, index);
   }
 }

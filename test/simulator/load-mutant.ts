@@ -1,12 +1,12 @@
 import { type LoadFnOutput, registerHooks } from 'node:module';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Edit, Mutant } from './mutants/mutant.ts';
+import type { SourceEdit, Mutant } from './mutants/mutant.ts';
 import { mutants } from './mutants/mutants.ts';
 
 const root: string = new URL('../..', import.meta.url).href;
 
 /** Returns the named mutant. Throws `invalid-input` if it does not exist. */
-export function mutantOf(name: string): Mutant {
+export function getMutant(name: string): Mutant {
   const mutant = mutants.find((candidate) => candidate.name === name);
   if (mutant !== undefined) return mutant;
   const names = mutants.map((candidate) => candidate.name).join(', ');
@@ -22,12 +22,12 @@ export function loadMutant(mutant: Mutant): void {
       const loaded = nextLoad(url, context);
       const edits = mutant.edits.filter((edit) => url === root + edit.file);
       if (edits.length === 0) return loaded;
-      return { ...loaded, source: edits.reduce(withMistake, textOf(loaded.source)) };
+      return { ...loaded, source: edits.reduce(applySourceEdit, sourceToString(loaded.source)) };
     },
   });
 }
 
-function textOf(source: LoadFnOutput['source']): string {
+function sourceToString(source: LoadFnOutput['source']): string {
   if (typeof source === 'string') return source;
   return source === undefined || source === null ? '' : Buffer.from(source as Uint8Array).toString();
 }
@@ -36,7 +36,7 @@ function textOf(source: LoadFnOutput['source']): string {
  * Applies an edit. Throws `failed-precondition` unless its text occurs exactly once, which means the mutant is out of
  * date.
  */
-export function withMistake(source: string, edit: Edit): string {
+export function applySourceEdit(source: string, edit: SourceEdit): string {
   const parts = source.split(`${edit.from}\n`);
   if (parts.length !== 2) {
     throw new LockstepError(

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { LongRun, type RunPlan } from './long-run.ts';
+import { ResumableRun, type RunPlan } from './long-run.ts';
 import { runProgram } from './run-program.fixture.ts';
 import { simulate } from './simulate.ts';
 
@@ -16,33 +16,37 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const plan: RunPlan = { seed: 10, seeds: 4, seconds: 1, nodes: 3 };
 const result = simulate({ seed: 1, seconds: 1 });
-const open = (): LongRun => new LongRun(path, plan, () => 500);
+const open = (): ResumableRun => new ResumableRun(path, plan, () => 500);
 
 test('resumes with the remaining seeds after out-of-order completion', () => {
   const first = open();
-  for (const seed of [10, 12]) first.done({ ...result, seed });
+  for (const seed of [10, 12]) first.addResult({ ...result, seed });
   first.save();
   const again = open();
-  expect([...again.left()]).toEqual([11, 13]);
-  for (const seed of [11, 13]) again.done({ ...result, seed });
+  expect([...again.remainingSeeds()]).toEqual([11, 13]);
+  for (const seed of [11, 13]) again.addResult({ ...result, seed });
   expect(again.record).toMatchObject({ next: 14, doneBeyond: [], elapsedS: 1, totals: { passed: 4, failed: [] } });
 });
 
 test('saves a failing seed with the violated rule', () => {
   const run = open();
   const failure = { rule: '7 x', message: 'it did', atMs: 5 };
-  run.done({ ...result, seed: 10, failure });
+  run.addResult({ ...result, seed: 10, failure });
   run.save();
   expect(open().record.totals.failed).toEqual([{ seed: 10, nodes: result.nodes, ...failure }]);
 });
 
 test.each([
-  ['from another run', JSON.stringify({ ...plan, seed: 9, next: 9, doneBeyond: [], elapsedS: 0 }), 'is a run with --seed 9'],
+  [
+    'from another run',
+    JSON.stringify({ ...plan, seed: 9, next: 9, doneBeyond: [], elapsedS: 0 }),
+    'is a run with --seed 9',
+  ],
   ['unrelated JSON', '{"seed":10}', 'is not a simulation checkpoint'],
   ['not JSON', 'x', 'is not a simulation checkpoint'],
-])('rejects and preserves a file that is %s', (_name, text, why) => {
+])('rejects and preserves a file that is %s', (_name, text, reason) => {
   writeFileSync(path, text);
-  expect(open).toThrow(why);
+  expect(open).toThrow(reason);
   expect(readFileSync(path, 'utf8')).toBe(text);
 });
 

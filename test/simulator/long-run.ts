@@ -1,6 +1,6 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
-import { noTotals, type Totals, withResult } from './totals.ts';
+import { emptyTotals, type SimulationTotals, addToTotals } from './totals.ts';
 import type { SimulationResult } from './simulate.ts';
 
 /** Parameters of a multi-seed run. They must not change when the run is resumed. */
@@ -12,46 +12,46 @@ export interface RunPlan {
 }
 
 /** Saved progress: all seeds below `next` are complete, as are those in `doneBeyond`. */
-export interface RunRecord extends RunPlan {
+export interface RunCheckpoint extends RunPlan {
   readonly next: number;
   readonly doneBeyond: readonly number[];
   readonly elapsedS: number;
-  readonly totals: Totals;
+  readonly totals: SimulationTotals;
 }
 
 /** A multi-seed run that saves checkpoints to a file, so that it can be stopped and resumed. */
-export class LongRun {
+export class ResumableRun {
   readonly #path: string;
-  #record: RunRecord;
+  #record: RunCheckpoint;
   readonly #doneBeyond: Set<number>;
-  readonly #sinceMs: () => number;
+  readonly #elapsedMs: () => number;
 
   /** Resumes from `path` if it exists. Throws `invalid-input` if the file is invalid or belongs to another run. */
-  constructor(path: string, plan: RunPlan, sinceMs: () => number) {
+  constructor(path: string, plan: RunPlan, elapsedMs: () => number) {
     this.#path = path;
-    const known = recordIn(path);
-    if (known !== undefined) requireSame(path, known, plan);
-    this.#record = known ?? { ...plan, next: plan.seed, doneBeyond: [], elapsedS: 0, totals: noTotals };
+    const existing = readCheckpoint(path);
+    if (existing !== undefined) assertSamePlan(path, existing, plan);
+    this.#record = existing ?? { ...plan, next: plan.seed, doneBeyond: [], elapsedS: 0, totals: emptyTotals };
     this.#doneBeyond = new Set(this.#record.doneBeyond);
-    this.#sinceMs = sinceMs;
+    this.#elapsedMs = elapsedMs;
   }
 
-  get record(): RunRecord {
+  get record(): RunCheckpoint {
     const doneBeyond = [...this.#doneBeyond].toSorted((a, b) => a - b);
-    return { ...this.#record, doneBeyond, elapsedS: this.#record.elapsedS + this.#sinceMs() / 1000 };
+    return { ...this.#record, doneBeyond, elapsedS: this.#record.elapsedS + this.#elapsedMs() / 1000 };
   }
 
   /** Yields the remaining seeds in order. */
-  *left(): Generator<number> {
+  *remainingSeeds(): Generator<number> {
     const { seed, seeds, next } = this.#record;
     for (let at = next; at < seed + seeds; at++) if (!this.#doneBeyond.has(at)) yield at;
   }
 
-  done(result: SimulationResult): void {
+  addResult(result: SimulationResult): void {
     this.#doneBeyond.add(result.seed);
     let { next } = this.#record;
     while (this.#doneBeyond.delete(next)) next++;
-    this.#record = { ...this.#record, next, totals: withResult(this.#record.totals, result) };
+    this.#record = { ...this.#record, next, totals: addToTotals(this.#record.totals, result) };
   }
 
   /** Replaces the checkpoint file atomically. */
@@ -62,7 +62,7 @@ export class LongRun {
 }
 
 /** Reads a checkpoint, or returns undefined if the file does not exist. */
-export function recordIn(path: string): RunRecord | undefined {
+export function readCheckpoint(path: string): RunCheckpoint | undefined {
   let text: string;
   try {
     text = readFileSync(path, 'utf8');
@@ -70,31 +70,32 @@ export function recordIn(path: string): RunRecord | undefined {
     if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return undefined;
     throw new LockstepError('invalid-input', `--resume: "${path}" can't be read`, { cause });
   }
-  const record = parsed(text);
-  if (record === undefined) throw new LockstepError('invalid-input', `--resume: "${path}" is not a simulation checkpoint`);
+  const record = parseCheckpoint(text);
+  if (record === undefined)
+    throw new LockstepError('invalid-input', `--resume: "${path}" is not a simulation checkpoint`);
   return record;
 }
 
-function parsed(text: string): RunRecord | undefined {
+function parseCheckpoint(text: string): RunCheckpoint | undefined {
   try {
     const record: unknown = JSON.parse(text);
-    return isRecord(record) ? record : undefined;
+    return isCheckpoint(record) ? record : undefined;
   } catch {
     return undefined;
   }
 }
 
-function isRecord(value: unknown): value is RunRecord {
+function isCheckpoint(value: unknown): value is RunCheckpoint {
   if (typeof value !== 'object' || value === null) return false;
   const fields: Readonly<Record<string, unknown>> = { ...value };
   const numbers = ['seed', 'seeds', 'seconds', 'next', 'elapsedS'];
   return numbers.every((name) => typeof fields[name] === 'number') && Array.isArray(fields['doneBeyond']);
 }
 
-function requireSame(path: string, known: RunPlan, plan: RunPlan): void {
+function assertSamePlan(path: string, existing: RunPlan, plan: RunPlan): void {
   for (const name of ['seed', 'seeds', 'seconds', 'nodes'] as const) {
-    if (known[name] === plan[name]) continue;
-    const message = `--resume: "${path}" is a run with --${name} ${known[name] ?? 'random'}, not ${plan[name] ?? 'random'}`;
+    if (existing[name] === plan[name]) continue;
+    const message = `--resume: "${path}" is a run with --${name} ${existing[name] ?? 'random'}, not ${plan[name] ?? 'random'}`;
     throw new LockstepError('invalid-input', message);
   }
 }

@@ -1,5 +1,5 @@
 /** Payload of a simulated log entry. `index` and `term` are the log position for which it was encoded. */
-export interface MachineEntry {
+export interface StateMachineEntry {
   readonly index: number;
   readonly term: number;
   readonly timeMs: number;
@@ -25,12 +25,12 @@ export function encodeTransaction({ id, client, request, key, expected, value }:
 }
 
 export function encodeMachineEntry(
-  place: { readonly index: number; readonly term: number },
+  position: { readonly index: number; readonly term: number },
   timeMs: number,
   transactions: readonly Uint8Array[],
 ): Uint8Array {
   const lines = [
-    `${place.index} ${place.term} ${timeMs}`,
+    `${position.index} ${position.term} ${timeMs}`,
     ...transactions.map((bytes) => Buffer.from(bytes).toString()),
   ];
   return Buffer.from(lines.join('\n'));
@@ -46,7 +46,7 @@ export function decodeRestore(data: Uint8Array): readonly Transaction[] {
   return lines.split('\n').map(decodeTransaction);
 }
 
-export function decodeMachineEntry(data: Uint8Array): MachineEntry {
+export function decodeMachineEntry(data: Uint8Array): StateMachineEntry {
   const [head = '', ...lines] = Buffer.from(data.buffer, data.byteOffset, data.length).toString().split('\n');
   const [index, term, timeMs] = head.split(' ').map(Number);
   if (index === undefined || term === undefined || timeMs === undefined)

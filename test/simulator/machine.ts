@@ -1,23 +1,23 @@
 import { LogIndex } from '@lockstep/contract/ids';
-import type { CommittedEntry, EntryEncoder, MemberSealer, StateMachine } from '@lockstep/core/port';
+import type { CommittedEntry, EntryEncoder, PeerMessageSealer, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import {
-  type Applied,
-  applyTo,
-  copyOf,
+  type AppliedTransaction,
+  applyEntry,
+  cloneState,
   decodeKeyValue,
-  emptyKeyValue,
+  createKeyValueState,
   encodeKeyValue,
-  type KeyValue,
+  type KeyValueState,
 } from './key-value.ts';
-import { snapshotChunkBytes, snapshotsKept } from './limits.ts';
+import { snapshotChunkBytes, snapshotsRetained } from './limits.ts';
 import { encodeMachineEntry } from './machine-entry.ts';
-import type { Random } from './random.ts';
-import { insist } from './violation.ts';
+import type { SeededRandom } from './random.ts';
+import { assertInvariant } from './violation.ts';
 
 /** Disk contents of the state machine. A crash preserves `synced` and a random prefix of `unsynced`. */
-export interface MachineDisk {
-  synced: KeyValue;
+export interface StateMachineDisk {
+  synced: KeyValueState;
   /** Entries applied after `synced`, oldest first. */
   unsynced: CommittedEntry[];
   installed: SnapshotMeta | undefined;
@@ -25,54 +25,60 @@ export interface MachineDisk {
   readonly received: Map<string, Uint8Array>;
 }
 
-export function emptyMachineDisk(): MachineDisk {
-  return { synced: emptyKeyValue(), unsynced: [], installed: undefined, snapshots: new Map(), received: new Map() };
+export function createStateMachineDisk(): StateMachineDisk {
+  return {
+    synced: createKeyValueState(),
+    unsynced: [],
+    installed: undefined,
+    snapshots: new Map(),
+    received: new Map(),
+  };
 }
 
-export interface MachineOptions {
-  readonly disk: MachineDisk;
+export interface StateMachineOptions {
+  readonly disk: StateMachineDisk;
   /** Snapshot ID prefix, unique per node and restart. */
   readonly name: string;
   /** Calls `done` after a simulated disk delay, unless the node crashes first. */
-  readonly later: (done: () => void) => void;
+  readonly scheduleIo: (done: () => void) => void;
   /** Like `scheduleIo`, with a longer delay for operations on the whole state. */
-  readonly muchLater: (done: () => void) => void;
-  readonly onApply: (entry: CommittedEntry, applied: readonly Applied[], state: KeyValue) => void;
-  readonly onInstall: (state: KeyValue, meta: SnapshotMeta) => void;
+  readonly scheduleBulkIo: (done: () => void) => void;
+  readonly onApply: (entry: CommittedEntry, applied: readonly AppliedTransaction[], state: KeyValueState) => void;
+  readonly onInstall: (state: KeyValueState, meta: SnapshotMeta) => void;
   /** Called when the state machine can accept entries again. */
   readonly onReady: () => void;
   /** Called if a restore became durable just before the process crashed. */
-  readonly onRestored: (entry: CommittedEntry, state: KeyValue) => void;
+  readonly onRestored: (entry: CommittedEntry, state: KeyValueState) => void;
 }
 
 /** Fake sealer that checks only the encryption context, since all unsealed nodes share the same keys. */
-const memberSealer: MemberSealer = {
+const memberSealer: PeerMessageSealer = {
   mac: (message) => message,
-  seal: (place, words) => Buffer.concat([place, words]),
-  open: (place, sealed) =>
-    Buffer.compare(sealed.subarray(0, place.length), place) === 0 ? sealed.slice(place.length) : undefined,
+  seal: (context, plaintext) => Buffer.concat([context, plaintext]),
+  open: (context, sealed) =>
+    Buffer.compare(sealed.subarray(0, context.length), context) === 0 ? sealed.slice(context.length) : undefined,
 };
 
 /** The key-value state machine of one simulated node. */
-export class Machine implements StateMachine {
+export class SimulatedStateMachine implements StateMachine {
   isSealed = false;
-  readonly #options: MachineOptions;
-  readonly #disk: MachineDisk;
-  #state: KeyValue;
-  #installing: { readonly state: KeyValue; readonly meta: SnapshotMeta } | undefined;
+  readonly #options: StateMachineOptions;
+  readonly #disk: StateMachineDisk;
+  #state: KeyValueState;
+  #installing: { readonly state: KeyValueState; readonly meta: SnapshotMeta } | undefined;
   #snapshotsTaken = 0;
   /** The restore entry currently being applied. */
   #restoring: CommittedEntry | undefined;
   /** Index of the last entry passed to `control`. */
-  #controlled = 0;
+  #lastControlIndex = 0;
 
-  constructor(options: MachineOptions) {
+  constructor(options: StateMachineOptions) {
     this.#options = options;
     this.#disk = options.disk;
-    this.#state = copyOf(options.disk.synced);
+    this.#state = cloneState(options.disk.synced);
   }
 
-  get state(): KeyValue {
+  get state(): KeyValueState {
     return this.#state;
   }
 
@@ -80,15 +86,15 @@ export class Machine implements StateMachine {
     return this.isSealed ? undefined : { encode: encodeMachineEntry };
   }
 
-  memberSealer(): MemberSealer | undefined {
+  memberSealer(): PeerMessageSealer | undefined {
     return this.isSealed ? undefined : memberSealer;
   }
 
-  isGenuine(): boolean {
+  isAuthentic(): boolean {
     return true;
   }
 
-  isFounding(): boolean {
+  isBootstrapEntry(): boolean {
     return false;
   }
 
@@ -116,43 +122,43 @@ export class Machine implements StateMachine {
   }
 
   control({ index }: CommittedEntry): void {
-    insist(
+    assertInvariant(
       'control entries are offered at commit, in order',
-      index > this.#controlled,
-      () => `control entry ${index} was offered after ${this.#controlled}`,
+      index > this.#lastControlIndex,
+      () => `control entry ${index} was offered after ${this.#lastControlIndex}`,
     );
-    this.#controlled = index;
+    this.#lastControlIndex = index;
   }
 
   #apply(entry: CommittedEntry): void {
-    this.#options.onApply(entry, applyTo(this.#state, entry), this.#state);
+    this.#options.onApply(entry, applyEntry(this.#state, entry), this.#state);
   }
 
   /** Starts a restore. Later entries are not applied until the restored state is durable. */
   #restore(entry: CommittedEntry): void {
-    insist(
+    assertInvariant(
       'control entries are offered before they are applied',
-      entry.index <= this.#controlled,
+      entry.index <= this.#lastControlIndex,
       () => `control entry ${entry.index} was applied before it was offered`,
     );
     this.#restoring = entry;
-    this.#options.muchLater(() => {
+    this.#options.scheduleBulkIo(() => {
       // A snapshot has superseded the restore.
       if (this.#restoring !== entry) return;
       this.#restoring = undefined;
       // The entry is redelivered after the node is unsealed.
       if (this.isSealed) return;
       this.#apply(entry);
-      this.#isSynced(copyOf(this.#state));
+      this.#markSynced(cloneState(this.#state));
       this.#options.onReady();
     });
   }
 
   /** Fsyncs the current state and passes the durable index to `done`. */
   sync(done: (index: LogIndex) => void): void {
-    const state = copyOf(this.#state);
-    this.#options.later(() => {
-      if (state.index > this.#disk.synced.index) this.#isSynced(state);
+    const state = cloneState(this.#state);
+    this.#options.scheduleIo(() => {
+      if (state.index > this.#disk.synced.index) this.#markSynced(state);
       done(LogIndex(this.#disk.synced.index));
     });
   }
@@ -161,10 +167,10 @@ export class Machine implements StateMachine {
     const id = `${this.#options.name}-${this.#snapshotsTaken++}`;
     const bytes = encodeKeyValue(this.#state);
     const index = LogIndex(this.#state.index);
-    this.#options.later(() => {
+    this.#options.scheduleIo(() => {
       const { snapshots } = this.#disk;
       snapshots.set(id, bytes);
-      for (const old of snapshots.keys()) if (snapshots.size > snapshotsKept) snapshots.delete(old);
+      for (const old of snapshots.keys()) if (snapshots.size > snapshotsRetained) snapshots.delete(old);
       done({ id, index });
     });
   }
@@ -183,7 +189,7 @@ export class Machine implements StateMachine {
     at: { readonly id: string; readonly offset: number; readonly data: Uint8Array },
     done: (ok: boolean) => void,
   ): void {
-    this.#options.later(() => {
+    this.#options.scheduleIo(() => {
       const { received } = this.#disk;
       const before = received.get(at.id) ?? new Uint8Array(0);
       if (before.length !== at.offset) return done(false);
@@ -200,13 +206,13 @@ export class Machine implements StateMachine {
     const state = decodeKeyValue(this.#disk.received.get(meta.id) ?? new Uint8Array(0));
     if (state === undefined || state.index !== meta.index) return done(false);
     this.#installing = { state, meta };
-    this.#options.muchLater(() => {
+    this.#options.scheduleBulkIo(() => {
       // A concurrent restore has already advanced the state to or past the snapshot.
       if (this.#state.index >= meta.index) {
         this.#installing = undefined;
         return done(false);
       }
-      this.#switch();
+      this.#switchToSnapshot();
       this.#options.onInstall(state, meta);
       done(true);
     });
@@ -220,35 +226,35 @@ export class Machine implements StateMachine {
    * Simulates a crash: loses a random suffix of the unsynced data, and completes or discards a pending install or
    * restore.
    */
-  crash(random: Random): void {
+  crash(random: SeededRandom): void {
     const { meta } = this.#installing ?? {};
-    if (meta !== undefined && meta.index > this.#state.index && random.chance(0.5)) this.#switch();
+    if (meta !== undefined && meta.index > this.#state.index && random.chance(0.5)) this.#switchToSnapshot();
     else if (this.#restoring?.index === this.#state.index + 1 && random.chance(0.5)) {
-      applyTo(this.#state, this.#restoring);
-      this.#isSynced(copyOf(this.#state));
+      applyEntry(this.#state, this.#restoring);
+      this.#markSynced(cloneState(this.#state));
       this.#options.onRestored(this.#restoring, this.#state);
     }
     const { unsynced, received } = this.#disk;
-    const survived = copyOf(this.#disk.synced);
-    for (const entry of unsynced.slice(0, random.below(unsynced.length + 1))) applyTo(survived, entry);
+    const survived = cloneState(this.#disk.synced);
+    for (const entry of unsynced.slice(0, random.below(unsynced.length + 1))) applyEntry(survived, entry);
     this.#disk.synced = survived;
     this.#disk.unsynced = [];
     for (const [id, bytes] of received) received.set(id, bytes.subarray(0, random.below(bytes.length + 1)));
   }
 
-  #switch(): void {
+  #switchToSnapshot(): void {
     if (this.#installing === undefined) return;
     const { state, meta } = this.#installing;
     this.#installing = undefined;
     if ((this.#restoring?.index ?? Number.POSITIVE_INFINITY) <= state.index) this.#restoring = undefined;
-    this.#disk.synced = copyOf(state);
+    this.#disk.synced = cloneState(state);
     this.#disk.unsynced = [];
     this.#disk.installed = meta;
     this.#disk.received.clear();
-    this.#state = copyOf(state);
+    this.#state = cloneState(state);
   }
 
-  #isSynced(state: KeyValue): void {
+  #markSynced(state: KeyValueState): void {
     this.#disk.synced = state;
     this.#disk.unsynced = this.#disk.unsynced.filter((entry) => entry.index > state.index);
   }

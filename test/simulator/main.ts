@@ -1,9 +1,9 @@
 import { runProgram } from './arguments.ts';
 import { readOptions, usage } from './options.ts';
 import { runSeeds } from './run-seeds.ts';
-import { showRun } from './show-run.ts';
+import { runSingleSeed } from './show-run.ts';
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
@@ -13,9 +13,9 @@ async function main(): Promise<number> {
     process.stdout.write(usage);
     return 0;
   }
-  const { seed, seeds, seconds, json, look } = options;
-  if (!json) say(`seed ${seed}, ${seeds} seed${seeds === 1 ? '' : 's'} of ${seconds} simulated s`);
-  return look === undefined ? runSeeds(options, say) : showRun(options, say);
+  const { seed, seeds, seconds, json, mode } = options;
+  if (!json) print(`seed ${seed}, ${seeds} seed${seeds === 1 ? '' : 's'} of ${seconds} simulated s`);
+  return mode === undefined ? runSeeds(options, print) : runSingleSeed(options, print);
 }
 
 await runProgram(main, usage);

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import { minimiseRunsMax } from './limits.ts';
-import { minimise, type Smaller } from './minimise.ts';
-import { active } from './simplify.ts';
-import { simulate, type SimulationOptions, type SimulationResult, swarmOf } from './simulate.ts';
+import { minimiseFailure, type ShrinkableRun } from './minimise.ts';
+import { listEnabledFaults } from './simplify.ts';
+import { simulate, type SimulationOptions, type SimulationResult, getSwarmConfig } from './simulate.ts';
 
 const passed = simulate({ seed: 1, seconds: 1 });
 const seed = 3;
-const run: Smaller = { seed, seconds: 40, simplified: {} };
+const run: ShrinkableRun = { seed, seconds: 40, simplified: {} };
 
 /** Returns a fake `simulate` that fails whenever `isBroken` returns a rule. */
-function failing(
+function fakeSimulate(
   isBroken: (options: SimulationOptions) => string | undefined,
 ): (o: SimulationOptions) => SimulationResult {
   return (options) => {
@@ -18,19 +18,19 @@ function failing(
   };
 }
 
-const shrink = (isBroken: (options: SimulationOptions) => string | undefined): Smaller | undefined =>
-  minimise(run, { simulate: failing(isBroken), swarmOf, say: () => undefined });
+const shrink = (isBroken: (options: SimulationOptions) => string | undefined): ShrinkableRun | undefined =>
+  minimiseFailure(run, { simulate: fakeSimulate(isBroken), getSwarmConfig, print: () => undefined });
 
 test('removes everything that the failure does not depend on', () => {
-  const [needed = ''] = active(swarmOf(run));
-  const least = shrink((options) => (active(swarmOf(options)).includes(needed) ? 'a' : undefined));
-  expect(least).toMatchObject({ seed, seconds: 1, simplified: { clients: 1, keys: 1 } });
-  expect(active(swarmOf(least ?? run))).toEqual([needed]);
+  const [needed = ''] = listEnabledFaults(getSwarmConfig(run));
+  const minimal = shrink((options) => (listEnabledFaults(getSwarmConfig(options)).includes(needed) ? 'a' : undefined));
+  expect(minimal).toMatchObject({ seed, seconds: 1, simplified: { clients: 1, keys: 1 } });
+  expect(listEnabledFaults(getSwarmConfig(minimal ?? run))).toEqual([needed]);
 });
 
 test('discards reductions that violate a different rule', () => {
-  const least = shrink((options) => ((options.simplified?.without ?? []).length > 0 ? 'another' : 'a'));
-  expect(least?.simplified.without).toBeUndefined();
+  const minimal = shrink((options) => ((options.simplified?.without ?? []).length > 0 ? 'another' : 'a'));
+  expect(minimal?.simplified.without).toBeUndefined();
 });
 
 test('returns undefined for a passing run', () => {

@@ -1,91 +1,98 @@
 import { minimiseRunsMax } from './limits.ts';
-import { active, type Simplified } from './simplify.ts';
+import { listEnabledFaults, type RunSimplifications } from './simplify.ts';
 import type { SimulationOptions, SimulationResult } from './simulate.ts';
-import type { Swarm } from './swarm.ts';
+import type { SwarmConfig } from './swarm.ts';
 
 /** The simulation options that minimization can reduce. */
-export type Smaller = Pick<SimulationOptions, 'seed' | 'seconds' | 'nodes'> & { readonly simplified: Simplified };
+export type ShrinkableRun = Pick<SimulationOptions, 'seed' | 'seconds' | 'nodes'> & {
+  readonly simplified: RunSimplifications;
+};
 
 /**
  * Shrinks a failing run by removing faults, time, clients and keys for as long as it violates the same rule. Returns
  * undefined if the run passes. `simulate` is injected so that the caller can load a mutant first.
  */
-export function minimise(
-  run: Smaller,
-  of: {
+export function minimiseFailure(
+  run: ShrinkableRun,
+  params: {
     readonly simulate: (options: SimulationOptions) => SimulationResult;
-    readonly swarmOf: (run: Smaller) => Swarm;
-    readonly say: (line: string) => void;
+    readonly getSwarmConfig: (run: ShrinkableRun) => SwarmConfig;
+    readonly print: (line: string) => void;
   },
-): Smaller | undefined {
+): ShrinkableRun | undefined {
   let runs = 0;
-  const failureOf = (tried: Smaller): SimulationResult['failure'] => {
+  const findFailure = (candidate: ShrinkableRun): SimulationResult['failure'] => {
     runs++;
-    return of.simulate(tried).failure;
+    return params.simulate(candidate).failure;
   };
-  const first = failureOf(run);
+  const first = findFailure(run);
   if (first === undefined) return undefined;
-  of.say(`breaks: ${first.rule}, after ${(first.atMs / 1000).toFixed(3)} s`);
-  let least = run;
+  params.print(`breaks: ${first.rule}, after ${(first.atMs / 1000).toFixed(3)} s`);
+  let minimal = run;
   let atMs = first.atMs;
-  const attempt = (what: string, tried: Smaller): boolean => {
+  const attempt = (label: string, candidate: ShrinkableRun): boolean => {
     if (runs >= minimiseRunsMax) return false;
-    const failure = failureOf(tried);
+    const failure = findFailure(candidate);
     if (failure?.rule !== first.rule) return false;
-    of.say(`${what}: still fails, after ${(failure.atMs / 1000).toFixed(3)} s`);
-    least = tried;
+    params.print(`${label}: still fails, after ${(failure.atMs / 1000).toFixed(3)} s`);
+    minimal = candidate;
     atMs = failure.atMs;
     return true;
   };
   for (let isSmaller = true; isSmaller; ) {
     isSmaller = false;
-    for (const step of steps(of.swarmOf(least))) {
-      const tried = step.less(least, of.swarmOf(least), atMs);
-      if (tried !== undefined) isSmaller = attempt(step.what, tried) || isSmaller;
+    for (const step of listReductions(params.getSwarmConfig(minimal))) {
+      const candidate = step.reduce(minimal, params.getSwarmConfig(minimal), atMs);
+      if (candidate !== undefined) isSmaller = attempt(step.label, candidate) || isSmaller;
     }
   }
-  return least;
+  return minimal;
 }
 
-interface Step {
-  readonly what: string;
+interface Reduction {
+  readonly label: string;
   /** Returns the reduced run, or undefined if the reduction does not apply. */
-  readonly less: (run: Smaller, swarm: Swarm, atMs: number) => Smaller | undefined;
+  readonly reduce: (run: ShrinkableRun, swarm: SwarmConfig, atMs: number) => ShrinkableRun | undefined;
 }
 
 /** Lists the reductions, largest first, because a shorter run is cheaper to shrink further. */
-function steps(swarm: Swarm): readonly Step[] {
+function listReductions(swarm: SwarmConfig): readonly Reduction[] {
   return [
     // Add one second so that the failure stays within the fault injection phase.
-    { what: 'shorter run', less: (run, _swarm, atMs) => shorter(run, Math.ceil(atMs / 1000) + 1) },
-    { what: 'without any faults', less: (run, now) => without(run, active(now)) },
-    ...active(swarm).map((name): Step => {
+    { label: 'shorter run', reduce: (run, _swarm, atMs) => withSeconds(run, Math.ceil(atMs / 1000) + 1) },
+    { label: 'without any faults', reduce: (run, current) => without(run, listEnabledFaults(current)) },
+    ...listEnabledFaults(swarm).map((name): Reduction => {
       return {
-        what: `without ${name}`,
-        less: (run, now) => (active(now).includes(name) ? without(run, [name]) : undefined),
+        label: `without ${name}`,
+        reduce: (run, current) => (listEnabledFaults(current).includes(name) ? without(run, [name]) : undefined),
       };
     }),
-    { what: '3 nodes', less: (run, now) => (now.nodes > 3 ? { ...run, nodes: 3 } : undefined) },
-    ...[1, 2].map((clients): Step => {
+    { label: '3 nodes', reduce: (run, current) => (current.nodes > 3 ? { ...run, nodes: 3 } : undefined) },
+    ...[1, 2].map((clients): Reduction => {
       return {
-        what: `${clients} client${clients === 1 ? '' : 's'}`,
-        less: (run, now) => (now.clients > clients ? simpler(run, { clients }) : undefined),
+        label: `${clients} client${clients === 1 ? '' : 's'}`,
+        reduce: (run, current) => (current.clients > clients ? withSimplifications(run, { clients }) : undefined),
       };
     }),
-    { what: '1 key', less: (run, now) => (now.keys > 1 ? simpler(run, { keys: 1 }) : undefined) },
+    {
+      label: '1 key',
+      reduce: (run, current) => (current.keys > 1 ? withSimplifications(run, { keys: 1 }) : undefined),
+    },
     // After the other reductions, a shorter fault injection phase may suffice.
-    { what: 'half the time', less: (run) => shorter(run, Math.floor((run.seconds ?? 60) / 2)) },
+    { label: 'half the time', reduce: (run) => withSeconds(run, Math.floor((run.seconds ?? 60) / 2)) },
   ];
 }
 
-function shorter(run: Smaller, seconds: number): Smaller | undefined {
+function withSeconds(run: ShrinkableRun, seconds: number): ShrinkableRun | undefined {
   return seconds > 0 && seconds < (run.seconds ?? 60) ? { ...run, seconds } : undefined;
 }
 
-function without(run: Smaller, names: readonly string[]): Smaller | undefined {
-  return names.length === 0 ? undefined : simpler(run, { without: [...(run.simplified.without ?? []), ...names] });
+function without(run: ShrinkableRun, names: readonly string[]): ShrinkableRun | undefined {
+  return names.length === 0
+    ? undefined
+    : withSimplifications(run, { without: [...(run.simplified.without ?? []), ...names] });
 }
 
-function simpler(run: Smaller, simplified: Simplified): Smaller {
+function withSimplifications(run: ShrinkableRun, simplified: RunSimplifications): ShrinkableRun {
   return { ...run, simplified: { ...run.simplified, ...simplified } };
 }

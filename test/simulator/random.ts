@@ -2,7 +2,7 @@
  * The simulation's only source of randomness. Uses sfc32 (Chris Doty-Humphrey), so a seed gives the same run on every
  * machine.
  */
-export class Random {
+export class SeededRandom {
   #a: number;
   #b: number;
   #c: number;
@@ -16,8 +16,8 @@ export class Random {
   }
 
   /** Returns an independent generator, so that components do not affect each other's sequences. */
-  fork(): Random {
-    return new Random(this.#next() * 2 ** 20 + (this.#next() & 0xfffff));
+  fork(): SeededRandom {
+    return new SeededRandom(this.#next() * 2 ** 20 + (this.#next() & 0xfffff));
   }
 
   /** Returns a number in [0, 1). */
@@ -38,7 +38,7 @@ export class Random {
   }
 
   /** Returns an exponentially distributed number, which models the time between independent events. */
-  around(mean: number): number {
+  exponential(mean: number): number {
     return -Math.log(1 - this.fraction()) * mean;
   }
 

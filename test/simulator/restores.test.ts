@@ -1,25 +1,25 @@
 import { expect, test } from 'vitest';
-import { applyTo, emptyKeyValue } from './key-value.ts';
+import { applyEntry, createKeyValueState } from './key-value.ts';
 import { encodeMachineEntry, encodeRestore, encodeTransaction, type Transaction } from './machine-entry.ts';
-import { simulate, swarmOf } from './simulate.ts';
+import { simulate, getSwarmConfig } from './simulate.ts';
 
-const write = (id: string, key: string, value: string, more: Partial<Transaction> = {}): Transaction => ({
+const write = (id: string, key: string, value: string, overrides: Partial<Transaction> = {}): Transaction => ({
   id,
   client: 'c1',
   request: 0,
   key,
   expected: undefined,
   value,
-  ...more,
+  ...overrides,
 });
 
 test('a restore writes every key in one entry and preserves client sessions', () => {
-  const state = emptyKeyValue();
+  const state = createKeyValueState();
   const transactions = [write('t1', 'k0', 'first', { request: 1 }), write('t2', 'k1', 'other')];
   const data = encodeMachineEntry({ index: 1, term: 1 }, 5, transactions.map(encodeTransaction));
-  applyTo(state, { index: 1, term: 1, type: 'transactions', data });
+  applyEntry(state, { index: 1, term: 1, type: 'transactions', data });
   const restore = encodeRestore([write('r1.k0', 'k0', 'r1=old'), write('r1.k1', 'k1', 'r1=')]);
-  expect(applyTo(state, { index: 2, term: 1, type: 'control', data: restore })).toMatchObject([
+  expect(applyEntry(state, { index: 2, term: 1, type: 'control', data: restore })).toMatchObject([
     { transaction: { id: 'r1.k0' }, outcome: { kind: 'written', version: 2 } },
     { transaction: { id: 'r1.k1' }, outcome: { kind: 'written', version: 2 } },
   ]);
@@ -30,15 +30,15 @@ test('a restore writes every key in one entry and preserves client sessions', ()
   const again = encodeMachineEntry({ index: 3, term: 1 }, 6, [
     encodeTransaction(write('t3', 'k0', 'first', { request: 1 })),
   ]);
-  expect(applyTo(state, { index: 3, term: 1, type: 'transactions', data: again })).toMatchObject([
+  expect(applyEntry(state, { index: 3, term: 1, type: 'transactions', data: again })).toMatchObject([
     { isRepeat: true, outcome: { version: 1 } },
   ]);
 });
 
 /** Returns the first `count` seeds that enable restores. */
-function seeds(count: number): readonly number[] {
+function findRestoreSeeds(count: number): readonly number[] {
   const found: number[] = [];
-  for (let seed = 1; found.length < count; seed++) if (swarmOf({ seed }).restoreMs > 0) found.push(seed);
+  for (let seed = 1; found.length < count; seed++) if (getSwarmConfig({ seed }).restoreMs > 0) found.push(seed);
   return found;
 }
 
@@ -49,7 +49,7 @@ test('restores under faults keep nodes consistent and the history linearizable',
   timeout,
 }, () => {
   let restored = 0;
-  for (const seed of seeds(3)) {
+  for (const seed of findRestoreSeeds(3)) {
     const { failure, counts } = simulate({ seed, seconds: 12 });
     expect([seed, failure]).toEqual([seed, undefined]);
     restored += counts.restored;
@@ -58,9 +58,9 @@ test('restores under faults keep nodes consistent and the history linearizable',
 });
 
 test('restores can be disabled', { timeout }, () => {
-  for (const seed of seeds(1)) {
+  for (const seed of findRestoreSeeds(1)) {
     const simplified = { without: ['restores'] };
-    expect(swarmOf({ seed, simplified }).restoreMs).toBe(0);
+    expect(getSwarmConfig({ seed, simplified }).restoreMs).toBe(0);
     expect(simulate({ seed, seconds: 5, simplified }).counts.restored).toBe(0);
   }
 });

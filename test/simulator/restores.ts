@@ -1,35 +1,35 @@
-import type { Agenda } from './agenda.ts';
-import type { Clients } from './clients.ts';
+import type { EventScheduler } from './agenda.ts';
+import type { SimulatedClients } from './clients.ts';
 import { savedStatesMax } from './limits.ts';
-import type { Random } from './random.ts';
+import type { SeededRandom } from './random.ts';
 import type { SimulatedNode } from './simulated-node.ts';
-import type { Swarm } from './swarm.ts';
+import type { SwarmConfig } from './swarm.ts';
 
-export interface RestoresOptions {
-  readonly agenda: Agenda;
-  readonly random: Random;
-  readonly clients: Clients;
+export interface RestoreWorkloadOptions {
+  readonly scheduler: EventScheduler;
+  readonly random: SeededRandom;
+  readonly clients: SimulatedClients;
   readonly nodes: () => readonly SimulatedNode[];
-  readonly swarm: Swarm;
+  readonly swarm: SwarmConfig;
 }
 
 /** Simulates an operator who periodically backs up the cluster state and restores a random backup. */
-export class Restores {
-  readonly #options: RestoresOptions;
+export class RestoreWorkload {
+  readonly #options: RestoreWorkloadOptions;
   /** Backups as key-value maps, oldest first. */
   readonly #saved: ReadonlyMap<string, string>[] = [];
   #isStopped = false;
 
-  constructor(options: RestoresOptions) {
+  constructor(options: RestoreWorkloadOptions) {
     this.#options = options;
   }
 
-  begin(): void {
-    const { agenda, random, swarm } = this.#options;
-    agenda.after(random.around(swarm.restoreMs), () => {
+  start(): void {
+    const { scheduler, random, swarm } = this.#options;
+    scheduler.after(random.exponential(swarm.restoreMs), () => {
       if (this.#isStopped) return;
       this.#saveOrRestore();
-      this.begin();
+      this.start();
     });
   }
 

@@ -1,60 +1,71 @@
-import { progressMs } from './limits.ts';
-import { LongRun } from './long-run.ts';
-import { machine } from './machine-measured-on.ts';
-import { type Options, repeatOf } from './options.ts';
+import { progressIntervalMs } from './limits.ts';
+import { ResumableRun } from './long-run.ts';
+import { getHostInfo } from './machine-measured-on.ts';
+import { type SimulatorCliOptions, buildReproCommand } from './options.ts';
 import { simulateSeeds } from './seeds.ts';
-import { noTotals, type Totals, withResult } from './totals.ts';
+import { emptyTotals, type SimulationTotals, addToTotals } from './totals.ts';
 import type { SimulationResult } from './simulate.ts';
 
-type Say = (line: string) => void;
+type Print = (line: string) => void;
 
 /** Simulates a range of seeds, prints the totals and returns the exit code. */
-export async function runSeeds(options: Options, say: Say): Promise<number> {
+export async function runSeeds(options: SimulatorCliOptions, print: Print): Promise<number> {
   const { json, seed, seeds, resume } = options;
   const startMs = performance.now();
-  const sinceMs = (): number => performance.now() - startMs;
-  const run = resume === undefined ? undefined : new LongRun(resume, planOf(options), sinceMs);
-  const left = run?.left() ?? countUp(seed, seed + seeds);
-  let totals = run?.record.totals ?? noTotals;
+  const elapsedMs = (): number => performance.now() - startMs;
+  const run = resume === undefined ? undefined : new ResumableRun(resume, toRunPlan(options), elapsedMs);
+  const remainingSeeds = run?.remainingSeeds() ?? countUp(seed, seed + seeds);
+  let totals = run?.record.totals ?? emptyTotals;
   const isStopped = stopOnSignal();
-  let saidMs = 0;
+  let lastReportMs = 0;
   const onResult = (result: SimulationResult): boolean => {
-    totals = withResult(totals, result);
-    run?.done(result);
-    if (!json) sayFailure(options, result, say);
-    if (sinceMs() - saidMs > progressMs) {
-      saidMs = sinceMs();
+    totals = addToTotals(totals, result);
+    run?.addResult(result);
+    if (!json) printFailure(options, result, print);
+    if (elapsedMs() - lastReportMs > progressIntervalMs) {
+      lastReportMs = elapsedMs();
       run?.save();
-      if (!json) say(`${doneIn(totals)} of ${seeds} seeds, ${seconds(totals)} simulated s`);
+      if (!json) print(`${countCompleted(totals)} of ${seeds} seeds, ${seconds(totals)} simulated s`);
     }
     return !isStopped();
   };
-  await simulateSeeds({ ...options, left, onResult });
+  await simulateSeeds({ ...options, remainingSeeds, onResult });
   run?.save();
-  const elapsedS = run?.record.elapsedS ?? sinceMs() / 1000;
+  const elapsedS = run?.record.elapsedS ?? elapsedMs() / 1000;
   if (json)
-    say(
+    print(
       JSON.stringify({
-        ...whereOf(options),
-        ...planOf(options),
+        ...describeEnvironment(options),
+        ...toRunPlan(options),
         ...totals,
         elapsedS,
-        speed: speedOf(totals, elapsedS),
+        speed: computeSpeed(totals, elapsedS),
       }),
     );
-  else sayTotals(totals, elapsedS, say);
-  if (doneIn(totals) < seeds && !json) say(`stopped after ${doneIn(totals)} of ${seeds} seeds`);
-  return totals.failed.length === 0 && doneIn(totals) === seeds ? 0 : 1;
+  else printTotals(totals, elapsedS, print);
+  if (countCompleted(totals) < seeds && !json) print(`stopped after ${countCompleted(totals)} of ${seeds} seeds`);
+  return totals.failed.length === 0 && countCompleted(totals) === seeds ? 0 : 1;
 }
 
-function planOf({ seed, seeds, seconds: each, nodes }: Options): Pick<Options, 'seed' | 'seeds' | 'seconds' | 'nodes'> {
+function toRunPlan({
+  seed,
+  seeds,
+  seconds: each,
+  nodes,
+}: SimulatorCliOptions): Pick<SimulatorCliOptions, 'seed' | 'seeds' | 'seconds' | 'nodes'> {
   return { seed, seeds, seconds: each, nodes };
 }
 
 /** Returns the reproduction command and host details for the JSON report. */
-function whereOf({ seed, seeds, seconds: each, nodes, threads }: Options): Readonly<Record<string, string | number>> {
+function describeEnvironment({
+  seed,
+  seeds,
+  seconds: each,
+  nodes,
+  threads,
+}: SimulatorCliOptions): Readonly<Record<string, string | number>> {
   const command = `npm run simulate -- --seed ${seed} --seeds ${seeds} --seconds ${each}`;
-  return { command: nodes === undefined ? command : `${command} --nodes ${nodes}`, ...machine(), threads };
+  return { command: nodes === undefined ? command : `${command} --nodes ${nodes}`, ...getHostInfo(), threads };
 }
 
 function* countUp(from: number, until: number): Generator<number> {
@@ -71,37 +82,37 @@ function stopOnSignal(): () => boolean {
   return () => isStopped;
 }
 
-function doneIn({ passed, failed }: Totals): number {
+function countCompleted({ passed, failed }: SimulationTotals): number {
   return passed + failed.length;
 }
 
-function seconds({ simulatedMs }: Totals): number {
+function seconds({ simulatedMs }: SimulationTotals): number {
   return Math.round(simulatedMs / 1000);
 }
 
-function speedOf(totals: Totals, elapsedS: number): number {
+function computeSpeed(totals: SimulationTotals, elapsedS: number): number {
   return Math.round(totals.simulatedMs / 1000 / elapsedS);
 }
 
-function sayFailure(options: Options, { seed, failure, nodes }: SimulationResult, say: Say): void {
+function printFailure(options: SimulatorCliOptions, { seed, failure, nodes }: SimulationResult, print: Print): void {
   if (failure === undefined) return;
-  say(`FAILED seed ${seed} (${nodes} nodes) after ${(failure.atMs / 1000).toFixed(3)} s`);
-  say(`  broken: ${failure.rule}`);
-  say(`  ${failure.message}`);
-  say(`  repeat: ${repeatOf({ ...options, seed })}`);
-  say(`  shrink: ${repeatOf({ ...options, seed }, '--minimise')}`);
+  print(`FAILED seed ${seed} (${nodes} nodes) after ${(failure.atMs / 1000).toFixed(3)} s`);
+  print(`  broken: ${failure.rule}`);
+  print(`  ${failure.message}`);
+  print(`  repeat: ${buildReproCommand({ ...options, seed })}`);
+  print(`  shrink: ${buildReproCommand({ ...options, seed }, '--minimise')}`);
 }
 
-function sayTotals(totals: Totals, elapsedS: number, say: Say): void {
+function printTotals(totals: SimulationTotals, elapsedS: number, print: Print): void {
   const { committed, elections, crashes, snapshotsInstalled, membershipChanges, passed, failed } = totals;
-  say(
+  print(
     `${committed} entries committed, ${elections} elections, ${crashes} crashes, ${snapshotsInstalled} snapshots installed`,
   );
-  say(
+  print(
     `${membershipChanges} changes of membership, ${totals.writesApplied} writes acknowledged, ${totals.writesUnknown} unknown, ${totals.reads} reads`,
   );
-  say(
-    `${seconds(totals)} simulated s in ${elapsedS.toFixed(1)} s: ${speedOf(totals, elapsedS)} simulated seconds a second`,
+  print(
+    `${seconds(totals)} simulated s in ${elapsedS.toFixed(1)} s: ${computeSpeed(totals, elapsedS)} simulated seconds a second`,
   );
-  say(`${passed} passed, ${failed.length} failed`);
+  print(`${passed} passed, ${failed.length} failed`);
 }

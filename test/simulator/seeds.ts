@@ -1,14 +1,14 @@
 import { Worker } from 'node:worker_threads';
-import type { Simplified } from './simplify.ts';
+import type { RunSimplifications } from './simplify.ts';
 import type { SimulationOptions, SimulationResult } from './simulate.ts';
 import type { WorkerInput } from './worker.ts';
 
-export interface SeedsOptions {
+export interface SimulateSeedsOptions {
   /** Seeds to simulate, in order. */
-  readonly left: Iterator<number>;
+  readonly remainingSeeds: Iterator<number>;
   readonly seconds: number;
   readonly nodes: number | undefined;
-  readonly simplified?: Simplified;
+  readonly simplified?: RunSimplifications;
   readonly mutant: string | undefined;
   /** Number of worker threads. Does not affect the results. */
   readonly threads: number;
@@ -17,24 +17,28 @@ export interface SeedsOptions {
 }
 
 /** Simulates seeds on worker threads. Rejects if a worker fails. */
-export async function simulateSeeds(options: SeedsOptions): Promise<void> {
-  let isOver = false;
-  const take = (): number | undefined => {
-    const next = isOver ? undefined : options.left.next();
+export async function simulateSeeds(options: SimulateSeedsOptions): Promise<void> {
+  let isStopped = false;
+  const nextSeed = (): number | undefined => {
+    const next = isStopped ? undefined : options.remainingSeeds.next();
     return next === undefined || next.done === true ? undefined : next.value;
   };
   const threads = Array.from({ length: options.threads }, () =>
-    simulateOnThread(options, take, () => {
-      isOver = true;
+    simulateOnThread(options, nextSeed, () => {
+      isStopped = true;
     }),
   );
   await Promise.all(threads);
 }
 
-function simulateOnThread(options: SeedsOptions, take: () => number | undefined, stop: () => void): Promise<void> {
+function simulateOnThread(
+  options: SimulateSeedsOptions,
+  nextSeed: () => number | undefined,
+  stop: () => void,
+): Promise<void> {
   const { seconds, nodes, simplified, mutant, onResult } = options;
   const workerData: WorkerInput = { mutant, scenario: undefined };
-  const first = take();
+  const first = nextSeed();
   if (first === undefined) return Promise.resolve();
   const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData });
   const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -53,7 +57,7 @@ function simulateOnThread(options: SeedsOptions, take: () => number | undefined,
   };
   worker.on('message', (result: SimulationResult) => {
     if (!onResult(result)) stop();
-    begin(take());
+    begin(nextSeed());
   });
   worker.on('error', (error) => {
     stop();
@@ -64,7 +68,7 @@ function simulateOnThread(options: SeedsOptions, take: () => number | undefined,
 }
 
 /** Runs a scenario with a mutant in a worker thread. Resolves to the violated rule, if any. */
-export function playScenario(scenario: string, mutant: string): Promise<string | undefined> {
+export function runScenario(scenario: string, mutant: string): Promise<string | undefined> {
   const workerData: WorkerInput = { mutant, scenario };
   const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData });
   const { promise, resolve, reject } = Promise.withResolvers<string | undefined>();

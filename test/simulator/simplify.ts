@@ -1,8 +1,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { healed, type Swarm } from './swarm.ts';
+import { withoutFaults, type SwarmConfig } from './swarm.ts';
 
 /** Overrides that reduce a run, to make its trace easier to read. */
-export interface Simplified {
+export interface RunSimplifications {
   /** Faults to disable, from `listFaultNames`. */
   readonly without?: readonly string[];
   readonly clients?: number;
@@ -10,42 +10,56 @@ export interface Simplified {
 }
 
 /** Behaviors that can be disabled in addition to the scheduled fault kinds. */
-const others = ['loss', 'late', 'duplicates', 'reordering', 'membership', 'leases', 'repeats', 'restores'] as const;
+const optionalBehaviors = [
+  'loss',
+  'late',
+  'duplicates',
+  'reordering',
+  'membership',
+  'leases',
+  'repeats',
+  'restores',
+] as const;
 
 /** Returns all fault and behavior names that `without` accepts. */
-export function troubles({ every }: Swarm): readonly string[] {
-  return [...Object.keys(every), ...others];
+export function listFaultNames({ every }: SwarmConfig): readonly string[] {
+  return [...Object.keys(every), ...optionalBehaviors];
 }
 
 /** Returns the names of the faults and behaviors enabled in the configuration. */
-export function active(swarm: Swarm): readonly string[] {
+export function listEnabledFaults(swarm: SwarmConfig): readonly string[] {
   const before = JSON.stringify(swarm);
-  return troubles(swarm).filter((name) => JSON.stringify(simplify(swarm, { without: [name] })) !== before);
+  return listFaultNames(swarm).filter(
+    (name) => JSON.stringify(simplifySwarmConfig(swarm, { without: [name] })) !== before,
+  );
 }
 
 /** Returns the configuration with the overrides applied. Throws `invalid-input` for an unknown fault name. */
-export function simplify(swarm: Swarm, { without = [], clients, keys }: Simplified): Swarm {
-  const names = troubles(swarm);
-  const stranger = without.find((name) => name !== 'all' && !names.includes(name));
-  if (stranger !== undefined)
+export function simplifySwarmConfig(
+  swarm: SwarmConfig,
+  { without = [], clients, keys }: RunSimplifications,
+): SwarmConfig {
+  const names = listFaultNames(swarm);
+  const unknownName = without.find((name) => name !== 'all' && !names.includes(name));
+  if (unknownName !== undefined)
     throw new LockstepError(
       'invalid-input',
-      `--without: unknown name "${stranger}"; expected ${names.join(', ')} or all`,
+      `--without: unknown name "${unknownName}"; expected ${names.join(', ')} or all`,
     );
-  const calm = healed(swarm);
+  const faultFree = withoutFaults(swarm);
   const isOff = (name: string): boolean => without.includes(name) || without.includes('all');
   const every = Object.entries(swarm.every).map(([kind, ms]) => [kind, isOff(kind) ? 0 : ms] as const);
   return {
     ...swarm,
     every: { ...swarm.every, ...Object.fromEntries(every) },
-    lossShare: isOff('loss') ? calm.lossShare : swarm.lossShare,
-    lateShare: isOff('late') ? calm.lateShare : swarm.lateShare,
-    duplicateShare: isOff('duplicates') ? calm.duplicateShare : swarm.duplicateShare,
+    lossProbability: isOff('loss') ? faultFree.lossProbability : swarm.lossProbability,
+    lateProbability: isOff('late') ? faultFree.lateProbability : swarm.lateProbability,
+    duplicateProbability: isOff('duplicates') ? faultFree.duplicateProbability : swarm.duplicateProbability,
     isReordering: !isOff('reordering') && swarm.isReordering,
     membershipMs: isOff('membership') ? 0 : swarm.membershipMs,
     restoreMs: isOff('restores') ? 0 : swarm.restoreMs,
     hasLeases: !isOff('leases') && swarm.hasLeases,
-    repeatShare: isOff('repeats') ? 0 : swarm.repeatShare,
+    retryProbability: isOff('repeats') ? 0 : swarm.retryProbability,
     clients: clients ?? swarm.clients,
     keys: keys ?? swarm.keys,
   };

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { Committed } from './check/committed.ts';
+import { CommittedHistory } from './check/committed.ts';
 import { hashBytes } from './hashing.ts';
-import { mutantOf, withMistake } from './load-mutant.ts';
+import { getMutant, applySourceEdit } from './load-mutant.ts';
 import { mutants } from './mutants/mutants.ts';
 import { simulate } from './simulate.ts';
 
@@ -21,8 +21,8 @@ test('runs are deterministic per seed and differ between seeds', () => {
 
 test('the seeds exercise commits, elections, crashes, snapshots, membership changes and client requests', () => {
   const results = seeds.slice(0, 10).map((seed) => simulate({ seed, seconds: 8 }));
-  const total = (of: (result: (typeof results)[number]) => number): number =>
-    results.reduce((sum, result) => sum + of(result), 0);
+  const total = (select: (result: (typeof results)[number]) => number): number =>
+    results.reduce((sum, result) => sum + select(result), 0);
   expect(total((result) => result.committed)).toBeGreaterThan(500);
   expect(total((result) => result.elections)).toBeGreaterThan(20);
   expect(total((result) => result.crashes)).toBeGreaterThan(20);
@@ -39,24 +39,24 @@ test('accepts an explicit node count', () => {
 test.each(mutants)('mutant $name matches the current source', ({ edits }) => {
   for (const edit of edits) {
     const source = readFileSync(new URL(`../../${edit.file}`, import.meta.url), 'utf8');
-    expect(withMistake(source, edit)).toContain(edit.to);
+    expect(applySourceEdit(source, edit)).toContain(edit.to);
   }
 });
 
 test('rejects a mutant whose target text is missing', () => {
   const edit = { file: 'raft/raft.ts', from: 'no such line', to: '' };
-  expect(() => withMistake('a\nb\n', edit)).toThrow('occurs 0 times in raft/raft.ts, expected once');
+  expect(() => applySourceEdit('a\nb\n', edit)).toThrow('occurs 0 times in raft/raft.ts, expected once');
 });
 
 test('rejects an unknown mutant name', () => {
-  expect(() => mutantOf('nonesuch')).toThrow('mutant "nonesuch" does not exist; there are commit-old-term');
+  expect(() => getMutant('nonesuch')).toThrow('mutant "nonesuch" does not exist; there are commit-old-term');
 });
 
 test('detects a refused write that is later applied', () => {
-  const committed = new Committed();
-  committed.refused('t1');
+  const committed = new CommittedHistory();
+  committed.recordRefusal('t1');
   const data = Buffer.from('1 1 0\nt1 c 0 k - v');
   const entry = { index: LogIndex(1), term: Term(1), type: 'transactions', data } as const;
-  committed.committed(1, { term: 1, hash: hashBytes(data), countedIn: 1 }, undefined);
-  expect(() => committed.applied(entry)).toThrow('t1 was refused, but is at 1');
+  committed.recordCommit(1, { term: 1, hash: hashBytes(data), commitTerm: 1 }, undefined);
+  expect(() => committed.recordApply(entry)).toThrow('t1 was refused, but is at 1');
 });

@@ -1,27 +1,27 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
-import { Agenda } from './agenda.ts';
-import { Checker } from './check/checker.ts';
+import { EventScheduler } from './agenda.ts';
+import { InvariantChecker } from './check/checker.ts';
 import { type CoreObserver, observeCores } from './check/observe-core.ts';
-import { Clients } from './clients.ts';
+import { SimulatedClients } from './clients.ts';
 import { describeReady } from './describe.ts';
-import { Faults } from './faults.ts';
+import { FaultInjector } from './faults.ts';
 import { healAndConverge } from './heal.ts';
 import { checkHistory } from './history.ts';
 import { eventsMax } from './limits.ts';
-import { Operators } from './operators.ts';
-import { Random } from './random.ts';
-import { Restores } from './restores.ts';
-import { Servers } from './servers.ts';
-import { type Simplified, simplify } from './simplify.ts';
+import { SimulatedOperators } from './operators.ts';
+import { SeededRandom } from './random.ts';
+import { RestoreWorkload } from './restores.ts';
+import { SimulatedServers } from './servers.ts';
+import { type RunSimplifications, simplifySwarmConfig } from './simplify.ts';
 import { SimulatedNode } from './simulated-node.ts';
-import { tracedCores } from './state-trace/traced-cores.ts';
-import { drawSwarm, limitsOf, type Swarm } from './swarm.ts';
-import { Trace } from './trace.ts';
-import { uniqueRegister } from './versioned-register.ts';
-import { insist, Violation } from './violation.ts';
-import { type FrameKind, Wires } from './wires.ts';
-import type { SimulatedNodeOptions, World } from './world.ts';
+import { createTracedRaftFactory } from './state-trace/traced-cores.ts';
+import { generateSwarmConfig, getRaftLimits, type SwarmConfig } from './swarm.ts';
+import { SimulationTrace } from './trace.ts';
+import { uniqueValueRegisterModel } from './versioned-register.ts';
+import { assertInvariant, InvariantViolation } from './violation.ts';
+import { type FrameKind, NetworkLinks } from './wires.ts';
+import type { SimulatedNodeOptions, SimulationContext } from './world.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -30,9 +30,9 @@ export interface SimulationOptions {
   /** Initial cluster size. Derived from the seed by default. */
   readonly nodes?: number;
   /** Faults to disable and load to reduce. None by default. */
-  readonly simplified?: Simplified;
+  readonly simplified?: RunSimplifications;
   /** Overrides the configuration derived from the seed. */
-  readonly swarm?: Swarm;
+  readonly swarm?: SwarmConfig;
   /** Called with each trace line. */
   readonly watch?: (line: string) => void;
   /** Enables tracing for etcd's TLA+ specification. Called with each JSON line. */
@@ -53,12 +53,12 @@ export interface SimulationResult {
   readonly snapshotsInstalled: number;
   /** Number of committed membership changes. */
   readonly membershipChanges: number;
-  readonly counts: Clients['counts'];
+  readonly counts: SimulatedClients['counts'];
 }
 
 /** Simulates one cluster deterministically from a seed: injects faults, then removes them and checks convergence. */
 export function simulate(options: SimulationOptions): SimulationResult {
-  const cluster = new Cluster(options);
+  const cluster = new SimulatedCluster(options);
   const unobserve = observeCores(cluster.observer);
   try {
     return cluster.run((options.seconds ?? 60) * 1000);
@@ -68,86 +68,96 @@ export function simulate(options: SimulationOptions): SimulationResult {
 }
 
 /** Returns the fault and load configuration derived from the options. */
-export function swarmOf({ seed, nodes, simplified = {} }: SimulationOptions): Swarm {
-  return simplify(drawSwarm(new Random(seed).fork(), nodes), simplified);
+export function getSwarmConfig({ seed, nodes, simplified = {} }: SimulationOptions): SwarmConfig {
+  return simplifySwarmConfig(generateSwarmConfig(new SeededRandom(seed).fork(), nodes), simplified);
 }
 
-export class Cluster {
-  readonly agenda: Agenda = new Agenda();
-  readonly checker: Checker;
+export class SimulatedCluster {
+  readonly scheduler: EventScheduler = new EventScheduler();
+  readonly checker: InvariantChecker;
   /** All nodes created so far, in ID order. */
   readonly nodes: SimulatedNode[] = [];
-  readonly clients: Clients;
-  readonly servers: Servers;
-  readonly wires: Wires;
-  readonly random: Random;
-  readonly trace: Trace;
-  swarm: Swarm;
+  readonly clients: SimulatedClients;
+  readonly servers: SimulatedServers;
+  readonly links: NetworkLinks;
+  readonly random: SeededRandom;
+  readonly trace: SimulationTrace;
+  swarm: SwarmConfig;
   readonly #seed: number;
-  readonly operators: Operators;
-  readonly #faults: Faults;
-  readonly #restores: Restores | undefined;
-  readonly #world: World;
-  #turning: NodeId | undefined;
-  #sending: FrameKind = 'driver';
+  readonly operators: SimulatedOperators;
+  readonly #faults: FaultInjector;
+  readonly #restores: RestoreWorkload | undefined;
+  readonly #context: SimulationContext;
+  #activeNode: NodeId | undefined;
+  #frameKind: FrameKind = 'driver';
   #events = 0;
   #crashes = 0;
   #installs = 0;
 
   constructor(options: SimulationOptions) {
     this.#seed = options.seed;
-    this.trace = new Trace(options.watch);
-    this.random = new Random(options.seed);
-    this.swarm = options.swarm ?? swarmOf(options);
+    this.trace = new SimulationTrace(options.watch);
+    this.random = new SeededRandom(options.seed);
+    this.swarm = options.swarm ?? getSwarmConfig(options);
     // Skip the first fork, which `getSwarmConfig` uses.
     this.random.fork();
-    const { agenda, trace, swarm } = this;
+    const { scheduler, trace, swarm } = this;
     // The shortest election timeout, minus 1 ms for turn latency and rounding.
     const quietMs = (swarm.electionTicks - 1) * swarm.tickMs - 1;
-    this.checker = new Checker({
-      nowMs: () => agenda.nowMs,
+    this.checker = new InvariantChecker({
+      nowMs: () => scheduler.nowMs,
       quietMs,
-      limits: limitsOf(swarm),
+      limits: getRaftLimits(swarm),
       leases: () => this.#leases(),
     });
-    const arrived = (to: NodeId, arrive: () => void): void => this.nodes[to - 1]?.arrive(arrive);
-    this.wires = new Wires({ agenda, random: this.random.fork(), trace, swarm, arrived });
-    const network = new MemoryNetwork((delivery) => this.wires.carry(delivery, this.#sending));
-    this.#world = this.#newWorld(network, options.stateTrace);
+    const arrived = (to: NodeId, arrive: () => void): void => this.nodes[to - 1]?.deliver(arrive);
+    this.links = new NetworkLinks({ scheduler, random: this.random.fork(), trace, swarm, arrived });
+    const network = new MemoryNetwork((delivery) => this.links.transmit(delivery, this.#frameKind));
+    this.#context = this.#createContext(network, options.stateTrace);
     const { committed } = this.checker;
-    this.#found(swarm.nodes);
+    this.#bootstrap(swarm.nodes);
     const nodes = (): readonly SimulatedNode[] => this.nodes;
-    this.servers = new Servers(committed);
-    this.clients = new Clients({ agenda, random: this.random.fork(), trace, servers: this.servers, nodes });
-    this.operators = new Operators({
-      agenda,
+    this.servers = new SimulatedServers(committed);
+    this.clients = new SimulatedClients({ scheduler, random: this.random.fork(), trace, servers: this.servers, nodes });
+    this.operators = new SimulatedOperators({
+      scheduler,
       random: this.random.fork(),
       trace,
       committed,
       nodes,
-      newNode: (id) => this.#newcomer(id),
+      newNode: (id) => this.#startJoiningNode(id),
     });
     // Fork the generator only if restores are enabled, so that other seeds keep their random sequences.
     const { clients } = this;
     this.#restores =
-      swarm.restoreMs === 0 ? undefined : new Restores({ agenda, random: this.random.fork(), clients, nodes, swarm });
-    this.#faults = new Faults({ agenda, random: this.random.fork(), trace, nodes, wires: this.wires, network, swarm });
+      swarm.restoreMs === 0
+        ? undefined
+        : new RestoreWorkload({ scheduler, random: this.random.fork(), clients, nodes, swarm });
+    this.#faults = new FaultInjector({
+      scheduler,
+      random: this.random.fork(),
+      trace,
+      nodes,
+      links: this.links,
+      network,
+      swarm,
+    });
   }
 
   /** Observer that forwards the active node's Raft calls to the trace and the checker. */
   get observer(): CoreObserver {
     return {
-      ready: (ready) => {
-        const id = this.#turning;
+      onReady: (ready) => {
+        const id = this.#activeNode;
         if (id === undefined) return;
-        this.trace.tell(this.agenda.nowMs, () => {
+        this.trace.annotate(this.scheduler.nowMs, () => {
           const text = describeReady(ready);
           return text === undefined ? undefined : `n${id} ${text}`;
         });
-        this.checker.ready(id, ready);
+        this.checker.onReady(id, ready);
       },
-      readAsked: (id) => {
-        if (this.#turning !== undefined) this.checker.readAsked(this.#turning, id);
+      onReadRequest: (id) => {
+        if (this.#activeNode !== undefined) this.checker.onReadRequest(this.#activeNode, id);
       },
     };
   }
@@ -157,18 +167,18 @@ export class Cluster {
     try {
       let isOver = false;
       this.start();
-      this.#faults.begin();
-      this.clients.begin(this.swarm, () => isOver);
-      this.operators.begin(this.swarm);
-      this.#restores?.begin();
-      this.pass(faultyMs);
+      this.#faults.start();
+      this.clients.start(this.swarm, () => isOver);
+      this.operators.start(this.swarm);
+      this.#restores?.start();
+      this.advance(faultyMs);
       isOver = true;
       this.#faults.stop();
       this.operators.stop();
       this.#restores?.stop();
       this.finish();
     } catch (error) {
-      failure = { ...ruleOf(error), atMs: this.agenda.nowMs };
+      failure = { ...describeFailure(error), atMs: this.scheduler.nowMs };
     }
     return this.#result(failure);
   }
@@ -185,31 +195,31 @@ export class Cluster {
 
   /** Starts a joining node with the existing nodes as its contacts. */
   newNode(): SimulatedNode {
-    return this.#newcomer(NodeId(this.nodes.length + 1));
+    return this.#startJoiningNode(NodeId(this.nodes.length + 1));
   }
 
   /** Replaces the fault configuration for the rest of the run. */
-  misbehave(swarm: Swarm): void {
+  setSwarmConfig(swarm: SwarmConfig): void {
     this.swarm = swarm;
-    this.wires.swarm = swarm;
+    this.links.swarm = swarm;
   }
 
   /** Advances simulated time by up to `ms`. Returns true as soon as `isDone` holds, or false on timeout. */
-  pass(ms: number, isEnough: () => boolean = () => false): boolean {
-    const untilMs = this.agenda.nowMs + ms;
-    while (!isEnough()) {
-      if (!this.agenda.step(untilMs)) return isEnough();
+  advance(ms: number, isDone: () => boolean = () => false): boolean {
+    const untilMs = this.scheduler.nowMs + ms;
+    while (!isDone()) {
+      if (!this.scheduler.step(untilMs)) return isDone();
       this.#events++;
-      insist('the cluster does not livelock', this.#events < eventsMax, () => `more than ${eventsMax} events`);
+      assertInvariant('the cluster does not livelock', this.#events < eventsMax, () => `more than ${eventsMax} events`);
     }
     return true;
   }
 
-  #found(count: number): void {
+  #bootstrap(count: number): void {
     const voters = Array.from({ length: count }, (_, at) => NodeId(at + 1));
     const members = voters.map((node) => ({ node, address: `node-${node}` }));
     for (const id of voters) this.nodes.push(this.#newNode(id, { members: () => members, isJoining: false }));
-    this.checker.committed.founded({
+    this.checker.committed.bootstrap({
       voters,
       votersOutgoing: [],
       learners: [],
@@ -218,7 +228,7 @@ export class Cluster {
     });
   }
 
-  #newcomer(id: NodeId): SimulatedNode {
+  #startJoiningNode(id: NodeId): SimulatedNode {
     const members = (): { node: NodeId; address: string }[] =>
       this.nodes.map(({ id: node, address }) => ({ node, address }));
     const node = this.#newNode(id, { members, isJoining: true });
@@ -227,37 +237,37 @@ export class Cluster {
     return node;
   }
 
-  #newNode(id: NodeId, of: Pick<SimulatedNodeOptions, 'members' | 'isJoining'>): SimulatedNode {
-    return new SimulatedNode(id, { world: this.#world, incarnation: 1 + this.random.below(2 ** 40), ...of });
+  #newNode(id: NodeId, params: Pick<SimulatedNodeOptions, 'members' | 'isJoining'>): SimulatedNode {
+    return new SimulatedNode(id, { context: this.#context, incarnation: 1 + this.random.below(2 ** 40), ...params });
   }
 
-  #newWorld(network: MemoryNetwork, stateTrace: SimulationOptions['stateTrace']): World {
-    const { agenda, trace, checker } = this;
+  #createContext(network: MemoryNetwork, stateTrace: SimulationOptions['stateTrace']): SimulationContext {
+    const { scheduler, trace, checker } = this;
     return {
-      agenda,
+      scheduler,
       random: this.random.fork(),
       trace,
       checker,
       network,
       swarm: () => this.swarm,
-      newRaft: stateTrace === undefined ? undefined : tracedCores(stateTrace, () => agenda.nowMs),
-      turning: (id, turn) => {
-        this.#turning = id;
+      newRaft: stateTrace === undefined ? undefined : createTracedRaftFactory(stateTrace, () => scheduler.nowMs),
+      runTurn: (id, turn) => {
+        this.#activeNode = id;
         turn();
-        this.#turning = undefined;
+        this.#activeNode = undefined;
       },
-      sending: (kind, send) => {
-        this.#sending = kind;
+      withFrameKind: (kind, send) => {
+        this.#frameKind = kind;
         send();
-        this.#sending = 'driver';
+        this.#frameKind = 'driver';
       },
       onApply: (node, entry, applied) => {
-        trace.note(agenda.nowMs, 'apply', node.id, entry.index, entry.term);
+        trace.record(scheduler.nowMs, 'apply', node.id, entry.index, entry.term);
         this.servers.onApply(node, entry, applied);
       },
       onInstall: (node, index) => {
         this.#installs++;
-        trace.note(agenda.nowMs, 'install', node.id, index);
+        trace.record(scheduler.nowMs, 'install', node.id, index);
         this.servers.onInstall(node, index);
       },
       onCrash: (node) => {
@@ -277,13 +287,13 @@ export class Cluster {
   }
 
   #checkHistory(): void {
-    const { violations, undecided } = checkHistory(this.clients.history, uniqueRegister);
-    insist(
+    const { violations, undecided } = checkHistory(this.clients.history, uniqueValueRegisterModel);
+    assertInvariant(
       '19 the client history is linearizable',
       violations.length === 0,
       () => `no valid order for key ${violations[0]?.key}: ${JSON.stringify(violations[0]?.stuckAt)}`,
     );
-    insist(
+    assertInvariant(
       '19 the linearizability check completes',
       undecided.length === 0,
       () => `step limit reached for ${undecided.join(', ')}`,
@@ -297,7 +307,7 @@ export class Cluster {
       failure,
       traceHash: this.trace.hash(),
       events: this.#events,
-      simulatedMs: this.agenda.nowMs,
+      simulatedMs: this.scheduler.nowMs,
       elections: this.checker.elections.count,
       committed: this.checker.committed.lastIndex,
       crashes: this.#crashes,
@@ -308,7 +318,7 @@ export class Cluster {
   }
 }
 
-function ruleOf(error: unknown): { readonly rule: string; readonly message: string } {
-  if (error instanceof Violation) return { rule: error.rule, message: error.message };
+function describeFailure(error: unknown): { readonly rule: string; readonly message: string } {
+  if (error instanceof InvariantViolation) return { rule: error.rule, message: error.message };
   return { rule: 'nothing throws', message: error instanceof Error ? (error.stack ?? error.message) : String(error) };
 }

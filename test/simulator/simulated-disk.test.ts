@@ -1,41 +1,41 @@
 import { expect, test } from 'vitest';
-import { Agenda } from './agenda.ts';
+import { EventScheduler } from './agenda.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
 
 function disk(): { readonly disk: SimulatedDisk; readonly done: string[]; readonly pass: (ms: number) => string[] } {
-  const agenda = new Agenda();
+  const scheduler = new EventScheduler();
   const done: string[] = [];
   const pass = (ms: number): string[] => {
-    const untilMs = agenda.nowMs + ms;
-    while (agenda.step(untilMs));
+    const untilMs = scheduler.nowMs + ms;
+    while (scheduler.step(untilMs));
     return done;
   };
-  return { disk: new SimulatedDisk(agenda), done, pass };
+  return { disk: new SimulatedDisk(scheduler), done, pass };
 }
 
 test('holds operations while stalled and completes them in order on resume', () => {
-  const { disk: one, done, pass } = disk();
-  one.work(10, () => done.push('slow'));
-  one.work(5, () => done.push('quick'));
-  one.stall();
-  one.work(1, () => done.push('late'));
+  const { disk: device, done, pass } = disk();
+  device.schedule(10, () => done.push('slow'));
+  device.schedule(5, () => done.push('quick'));
+  device.stall();
+  device.schedule(1, () => done.push('late'));
   expect(pass(1e6)).toEqual([]);
-  one.goOn();
+  device.resume();
   expect(pass(10)).toEqual(['slow', 'quick', 'late']);
 });
 
 test('multiplies latency while slow and completes promptly once healed', () => {
-  const { disk: one, done, pass } = disk();
-  one.slowness = 1000;
-  one.work(10, () => done.push('slow'));
+  const { disk: device, done, pass } = disk();
+  device.latencyFactor = 1000;
+  device.schedule(10, () => done.push('slow'));
   expect(pass(9_000)).toEqual([]);
-  one.heal();
+  device.heal();
   expect(pass(1)).toEqual(['slow']);
 });
 
 test('never completes canceled operations', () => {
-  const { disk: one, done, pass } = disk();
-  one.work(1, () => done.push('gone'));
-  one.forget();
+  const { disk: device, done, pass } = disk();
+  device.schedule(1, () => done.push('gone'));
+  device.cancelAll();
   expect(pass(100)).toEqual([]);
 });

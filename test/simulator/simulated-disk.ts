@@ -1,4 +1,4 @@
-import type { Agenda } from './agenda.ts';
+import type { EventScheduler } from './agenda.ts';
 
 interface Job {
   readonly run: () => void;
@@ -7,21 +7,21 @@ interface Job {
 
 /** Models disk latency, slowdowns and indefinite stalls. A crash cancels pending operations. */
 export class SimulatedDisk {
-  readonly #agenda: Agenda;
+  readonly #scheduler: EventScheduler;
   readonly #jobs = new Set<Job>();
   #isStalled = false;
   /** Multiplier for the latency of new operations. */
-  slowness = 1;
+  latencyFactor = 1;
 
-  constructor(agenda: Agenda) {
-    this.#agenda = agenda;
+  constructor(scheduler: EventScheduler) {
+    this.#scheduler = scheduler;
   }
 
   /** Schedules an operation that takes `ms` on a healthy disk. */
-  work(ms: number, run: () => void): void {
+  schedule(ms: number, run: () => void): void {
     const job: Job = { run, cancel: () => undefined };
     this.#jobs.add(job);
-    if (!this.#isStalled) this.#begin(job, ms * this.slowness);
+    if (!this.#isStalled) this.#begin(job, ms * this.latencyFactor);
   }
 
   /** Suspends all pending and new operations until `resume` is called. */
@@ -31,30 +31,30 @@ export class SimulatedDisk {
   }
 
   /** Completes the suspended operations in submission order. */
-  goOn(): void {
+  resume(): void {
     this.#isStalled = false;
     let ms = 0;
     for (const job of this.#jobs) {
       job.cancel();
-      ms += healedWorkMs;
+      ms += resumedJobMs;
       this.#begin(job, ms);
     }
   }
 
   /** Restores normal latency and resumes suspended operations. */
   heal(): void {
-    this.slowness = 1;
-    this.goOn();
+    this.latencyFactor = 1;
+    this.resume();
   }
 
   /** Cancels all pending operations, as a process crash does. */
-  forget(): void {
+  cancelAll(): void {
     for (const job of this.#jobs) job.cancel();
     this.#jobs.clear();
   }
 
   #begin(job: Job, ms: number): void {
-    job.cancel = this.#agenda.after(ms, () => {
+    job.cancel = this.#scheduler.after(ms, () => {
       this.#jobs.delete(job);
       job.run();
     });
@@ -62,4 +62,4 @@ export class SimulatedDisk {
 }
 
 /** Latency of each suspended operation after the disk resumes. */
-const healedWorkMs = 0.5;
+const resumedJobMs = 0.5;

@@ -3,26 +3,26 @@ import {
   emptyMemoryLogImage,
   MemoryLog,
   type MemoryLogImage,
-  type MemoryLogWork,
+  type MemoryLogOperation,
 } from '@lockstep/core/log/memory-log.fixture';
-import type { Footprint } from '@lockstep/core/members/member-reports';
-import type { FoundingMember } from '@lockstep/core/members/founding';
+import type { HighWaterMark } from '@lockstep/core/members/member-reports';
+import type { BootstrapMember } from '@lockstep/core/members/founding';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import type { DiskLevel } from '@lockstep/core/peers/node-report';
 import type { MembershipOutcome, MembershipRequest, ProposeOutcome, ReadOutcome } from '@lockstep/core/port';
-import { emptyMachineDisk, Machine, type MachineDisk } from './machine.ts';
-import { ProcessDied } from './process-died.ts';
+import { createStateMachineDisk, SimulatedStateMachine, type StateMachineDisk } from './machine.ts';
+import { SimulatedCrashError } from './process-died.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
 import { startSimulatedDriver } from './start-driver.ts';
-import { Violation } from './violation.ts';
-import type { Watch } from './watched-parts.ts';
-import type { SimulatedNodeOptions, Wait, World } from './world.ts';
+import { InvariantViolation } from './violation.ts';
+import type { InstrumentationHooks } from './watched-parts.ts';
+import type { SimulatedNodeOptions, ProcessEventKind, SimulationContext } from './world.ts';
 
-const nobody = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+const emptyMembership = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
 interface Running {
   readonly node: ConsensusNode;
-  readonly machine: Machine;
+  readonly machine: SimulatedStateMachine;
   readonly log: MemoryLog;
 }
 
@@ -32,36 +32,36 @@ export class SimulatedNode {
   readonly disk: SimulatedDisk;
   readonly isJoining: boolean;
   readonly incarnation: number;
-  readonly #world: World;
-  readonly #members: () => readonly FoundingMember[];
-  readonly #machineDisk: MachineDisk = emptyMachineDisk();
-  #image: MemoryLogImage = emptyMemoryLogImage(nobody);
-  #contacts: readonly FoundingMember[] = [];
+  readonly #context: SimulationContext;
+  readonly #members: () => readonly BootstrapMember[];
+  readonly #machineDisk: StateMachineDisk = createStateMachineDisk();
+  #image: MemoryLogImage = emptyMemoryLogImage(emptyMembership);
+  #contacts: readonly BootstrapMember[] = [];
   /** Free-space level reported to the driver. */
   freeSpace: DiskLevel = 'ok';
-  readonly #footprints = new Map<NodeId, Footprint>();
+  readonly #highWaterMarks = new Map<NodeId, HighWaterMark>();
   #run = 0;
   #running: Running | undefined;
   #isPaused = false;
-  #waiting: { readonly for: Wait; readonly run: () => void }[] = [];
+  #waiting: { readonly for: ProcessEventKind; readonly run: () => void }[] = [];
   #wallOffsetMs = 0;
   /** If true, the node crashes during its next write. */
-  #isDoomed = false;
+  #crashesInNextWrite = false;
   /** Number of I/O steps until the node crashes, or 0 if no crash is scheduled. */
-  #effectsLeft = 0;
+  #effectsUntilCrash = 0;
   #isDying = false;
-  #isTurning = false;
+  #isInTurn = false;
   #isRetired = false;
   /** If true, previously scheduled crashes are ignored. */
   #isHealed = false;
 
-  constructor(id: NodeId, { world, members, isJoining, incarnation }: SimulatedNodeOptions) {
+  constructor(id: NodeId, { context, members, isJoining, incarnation }: SimulatedNodeOptions) {
     this.id = id;
     this.isJoining = isJoining;
     this.incarnation = incarnation;
-    this.#world = world;
+    this.#context = context;
     this.#members = members;
-    this.disk = new SimulatedDisk(world.agenda);
+    this.disk = new SimulatedDisk(context.scheduler);
   }
 
   get address(): string {
@@ -69,8 +69,8 @@ export class SimulatedNode {
   }
 
   /** The nodes in this node's membership, or its startup contacts while the membership is empty. */
-  get knows(): readonly NodeId[] {
-    const { voters, votersOutgoing, learners } = this.consensus?.status().membership ?? nobody;
+  get knownPeers(): readonly NodeId[] {
+    const { voters, votersOutgoing, learners } = this.consensus?.status().membership ?? emptyMembership;
     return voters.length > 0 ? [...voters, ...votersOutgoing, ...learners] : this.#contacts.map(({ node }) => node);
   }
 
@@ -92,24 +92,24 @@ export class SimulatedNode {
     return this.#running?.node;
   }
 
-  get machine(): Machine | undefined {
+  get machine(): SimulatedStateMachine | undefined {
     return this.#running?.machine;
   }
 
   start(): void {
-    const { agenda, checker, trace } = this.#world;
+    const { scheduler, checker, trace } = this.#context;
     if (this.#running !== undefined || this.#isRetired) return;
     this.#run++;
-    trace.note(agenda.nowMs, 'start', this.id, this.#run);
+    trace.record(scheduler.nowMs, 'start', this.id, this.#run);
     const run = this.#run;
     const log = new MemoryLog(this.#image, {
       schedule: (work, kind) => this.#diskWork(run, work, kind),
-      now: () => agenda.nowMs,
+      now: () => scheduler.nowMs,
       onFatal: () => this.#diskFailed(),
     });
     const machine = this.#newMachine(run);
     this.#contacts = this.#members();
-    checker.started(this.id, { image: this.#image, applied: machine.state.index, isJoining: this.isJoining });
+    checker.onStart(this.id, { image: this.#image, applied: machine.state.index, isJoining: this.isJoining });
     this.#running = { node: this.#startDriver(run, log, machine), machine, log };
     this.#syncState(run);
   }
@@ -144,7 +144,7 @@ export class SimulatedNode {
   }
 
   handOver(to: NodeId | undefined): void {
-    this.#running?.node.handOver(to, () => undefined);
+    this.#running?.node.requestLeaderTransfer(to, () => undefined);
   }
 
   /** Shuts the node down permanently. */
@@ -156,39 +156,39 @@ export class SimulatedNode {
   /** Forces the node to start an election. */
   campaign(): void {
     if (this.#running === undefined) return;
-    this.#world.checker.toldToCampaign(this.id);
+    this.#context.checker.onForcedCampaign(this.id);
     this.#running.node.campaign();
   }
 
   /** Crashes the node, losing a random suffix of its unsynced writes. */
   crash(): void {
     if (this.#running === undefined) return;
-    const { agenda, random, checker, network, trace, onCrash } = this.#world;
+    const { scheduler, random, checker, network, trace, onCrash } = this.#context;
     const { log, machine } = this.#running;
     this.#image = log.durableImage(random.below(log.unsyncedCount() + 1));
-    trace.note(agenda.nowMs, 'crash', this.id, this.#image.entries.length);
+    trace.record(scheduler.nowMs, 'crash', this.id, this.#image.entries.length);
     machine.crash(random);
     void log.close();
-    this.disk.forget();
+    this.disk.cancelAll();
     this.#running = undefined;
     this.#isPaused = false;
-    this.#isDoomed = false;
+    this.#crashesInNextWrite = false;
     this.#isDying = false;
-    this.#effectsLeft = 0;
+    this.#effectsUntilCrash = 0;
     this.#waiting = [];
-    checker.crashed(this.id, this.#image);
+    checker.onCrash(this.id, this.#image);
     onCrash(this);
     network.leave(this.id);
   }
 
   /** Crashes in the middle of the next write. */
   crashInNextWrite(): void {
-    this.#isDoomed = true;
+    this.#crashesInNextWrite = true;
   }
 
   /** Schedules a crash after `count` I/O steps. A step is the start or end of a send, write, apply or snapshot call. */
   crashAtEffect(count: number): void {
-    if (this.#running !== undefined && !this.#isHealed) this.#effectsLeft = count;
+    if (this.#running !== undefined && !this.#isHealed) this.#effectsUntilCrash = count;
   }
 
   /** Makes the next log write fail, which must terminate the process. */
@@ -225,8 +225,8 @@ export class SimulatedNode {
   /** Clears all faults and restarts the node if it is down. */
   heal(): void {
     this.#isHealed = true;
-    this.#isDoomed = false;
-    this.#effectsLeft = 0;
+    this.#crashesInNextWrite = false;
+    this.#effectsUntilCrash = 0;
     this.#running?.log.failNextWrite(undefined);
     this.disk.heal();
     this.freeSpace = 'ok';
@@ -240,53 +240,53 @@ export class SimulatedNode {
   }
 
   /** Delivers an incoming frame to the node's current process. */
-  arrive(arrive: () => void): void {
-    this.#in(this.#run, 'network', arrive);
+  deliver(arrive: () => void): void {
+    this.#dispatch(this.#run, 'network', arrive);
   }
 
-  #startDriver(run: number, log: MemoryLog, machine: Machine): ConsensusNode {
+  #startDriver(run: number, log: MemoryLog, machine: SimulatedStateMachine): ConsensusNode {
     return startSimulatedDriver({
       node: { id: this.id, members: this.#contacts, isJoining: this.isJoining, incarnation: this.incarnation },
-      world: this.#world,
+      context: this.#context,
       log,
       machine,
-      watch: this.#watch(run),
+      hooks: this.#createHooks(run),
       wallOffsetMs: () => this.#wallOffsetMs,
       freeSpace: () => this.freeSpace,
-      footprints: this.#footprints,
-      in: (kind, happen) => this.#in(run, kind, happen),
+      highWaterMarks: this.#highWaterMarks,
+      dispatch: (kind, callback) => this.#dispatch(run, kind, callback),
       turn: (turn) => this.#turn(turn),
-      onFatal: (error) => this.#failed(error),
+      onFatal: (error) => this.#onFatal(error),
     });
   }
 
-  #watch(run: number): Watch {
-    const { checker, sending, trace, agenda } = this.#world;
+  #createHooks(run: number): InstrumentationHooks {
+    const { checker, withFrameKind, trace, scheduler } = this.#context;
     return {
       id: this.id,
       checker,
-      sending,
-      tell: (what) => trace.tell(agenda.nowMs, what),
+      withFrameKind,
+      annotate: (format) => trace.annotate(scheduler.nowMs, format),
       effect: (name) => this.#effect(run, name),
       role: () => this.#running?.node.load().raft.role ?? 'follower',
     };
   }
 
-  #newMachine(run: number): Machine {
-    const { random, checker, onApply, onInstall } = this.#world;
+  #newMachine(run: number): SimulatedStateMachine {
+    const { random, checker, onApply, onInstall } = this.#context;
     const later = (meanMs: number, done: () => void): void =>
-      this.disk.work(random.around(meanMs), () => this.#in(run, 'disk', done));
-    return new Machine({
+      this.disk.schedule(random.exponential(meanMs), () => this.#dispatch(run, 'disk', done));
+    return new SimulatedStateMachine({
       disk: this.#machineDisk,
       name: `${this.id}-${run}`,
-      later: (done) => later(2, done),
-      muchLater: (done) => later(40, done),
+      scheduleIo: (done) => later(2, done),
+      scheduleBulkIo: (done) => later(40, done),
       onApply: (entry, applied, state) => {
         checker.applied(this.id, entry, state);
         onApply(this, entry, applied);
       },
       onInstall: (state, meta) => {
-        checker.installed(this.id, state);
+        checker.onSnapshotInstall(this.id, state);
         onInstall(this, meta.index);
       },
       onRestored: (entry, state) => checker.applied(this.id, entry, state),
@@ -295,62 +295,62 @@ export class SimulatedNode {
   }
 
   #turn(turn: () => void): void {
-    this.#isTurning = true;
-    this.#world.turning(this.id, turn);
-    this.#isTurning = false;
+    this.#isInTurn = true;
+    this.#context.runTurn(this.id, turn);
+    this.#isInTurn = false;
     if (this.#running === undefined) return;
-    this.#world.checker.turned(this.id, this.#running.node.load());
+    this.#context.checker.onTurnEnd(this.id, this.#running.node.load());
   }
 
   /** Counts an I/O step, and throws `SimulatedCrashError` if the process has crashed or is due to. */
   #effect(run: number, name: string): void {
-    if (run !== this.#run || this.#isDying) throw new ProcessDied();
+    if (run !== this.#run || this.#isDying) throw new SimulatedCrashError();
     // Crash only during a turn. Otherwise the exception would unwind the simulator's own stack.
-    if (this.#effectsLeft === 0 || !this.#isTurning) return;
-    this.#effectsLeft--;
-    if (this.#effectsLeft > 0) return;
-    const { trace, agenda } = this.#world;
-    trace.note(agenda.nowMs, 'die', this.id, name);
+    if (this.#effectsUntilCrash === 0 || !this.#isInTurn) return;
+    this.#effectsUntilCrash--;
+    if (this.#effectsUntilCrash > 0) return;
+    const { trace, scheduler } = this.#context;
+    trace.record(scheduler.nowMs, 'die', this.id, name);
     this.#isDying = true;
-    throw new ProcessDied();
+    throw new SimulatedCrashError();
   }
 
-  #failed(error: unknown): void {
-    if (error instanceof ProcessDied) return this.#died();
-    throw error instanceof Violation
+  #onFatal(error: unknown): void {
+    if (error instanceof SimulatedCrashError) return this.#crashAndRestart();
+    throw error instanceof InvariantViolation
       ? error
-      : new Violation('no node exits unexpectedly', `node ${this.id}: ${String(error)}`);
+      : new InvariantViolation('no node exits unexpectedly', `node ${this.id}: ${String(error)}`);
   }
 
   #diskFailed(): void {
-    this.#world.checker.poisoned(this.id);
-    this.#died();
+    this.#context.checker.onWriteFailure(this.id);
+    this.#crashAndRestart();
   }
 
   /** Crashes the node and schedules a restart. */
-  #died(): void {
-    const { agenda, random, swarm } = this.#world;
+  #crashAndRestart(): void {
+    const { scheduler, random, swarm } = this.#context;
     this.crash();
-    agenda.after(random.around(swarm().downMs), () => this.start());
+    scheduler.after(random.exponential(swarm().downMs), () => this.start());
   }
 
-  #diskWork(run: number, work: () => void, kind: MemoryLogWork): void {
-    const { agenda, random, swarm } = this.#world;
+  #diskWork(run: number, work: () => void, kind: MemoryLogOperation): void {
+    const { scheduler, random, swarm } = this.#context;
     const { syncMs } = swarm();
-    const full = syncMs.least + random.around(syncMs.more);
+    const full = syncMs.min + random.exponential(syncMs.meanExtra);
     const ms = kind === 'sync' ? full : full / 10;
-    if (this.#isDoomed && kind !== 'read') {
-      this.#isDoomed = false;
-      agenda.after(random.between(0, ms), () => {
+    if (this.#crashesInNextWrite && kind !== 'read') {
+      this.#crashesInNextWrite = false;
+      scheduler.after(random.between(0, ms), () => {
         if (this.#run === run && !this.#isHealed) this.crash();
       });
     }
-    this.disk.work(ms, () => this.#in(run, 'disk', work));
+    this.disk.schedule(ms, () => this.#dispatch(run, 'disk', work));
   }
 
   #syncState(run: number): void {
-    const { agenda, random } = this.#world;
-    agenda.after(random.between(50, 400), () => {
+    const { scheduler, random } = this.#context;
+    scheduler.after(random.between(50, 400), () => {
       if (this.#run !== run || this.#running === undefined) return;
       const { machine, node } = this.#running;
       machine.sync((index: LogIndex) => node.stateSynced(index));
@@ -363,9 +363,9 @@ export class SimulatedNode {
   }
 
   /** Runs a callback in the process identified by `run`. Defers it during a pause and drops it after a crash. */
-  #in(run: number, kind: Wait, happen: () => void): void {
+  #dispatch(run: number, kind: ProcessEventKind, callback: () => void): void {
     if (this.#run !== run || this.#running === undefined) return;
-    if (this.#isPaused) this.#waiting.push({ for: kind, run: happen });
-    else happen();
+    if (this.#isPaused) this.#waiting.push({ for: kind, run: callback });
+    else callback();
   }
 }

@@ -1,20 +1,20 @@
 import { defaultRaftLimits, type RaftLimits } from '@lockstep/core/raft/limits';
-import type { Random } from './random.ts';
+import type { SeededRandom } from './random.ts';
 
 /**
  * Fault and load settings for one run. Each seed enables a random subset of the faults (swarm testing), because too
  * many simultaneous faults mask each other.
  */
-export interface Swarm {
+export interface SwarmConfig {
   readonly nodes: number;
   readonly tickMs: number;
   readonly heartbeatTicks: number;
   readonly electionTicks: number;
   /** Network latency: a minimum plus an exponentially distributed extra delay. */
-  readonly delayMs: { readonly least: number; readonly more: number };
-  readonly lateShare: number;
-  readonly lossShare: number;
-  readonly duplicateShare: number;
+  readonly delayMs: { readonly min: number; readonly meanExtra: number };
+  readonly lateProbability: number;
+  readonly lossProbability: number;
+  readonly duplicateProbability: number;
   readonly isReordering: boolean;
   /** Mean interval between faults of each kind, in milliseconds. 0 disables the fault. */
   readonly every: {
@@ -41,7 +41,7 @@ export interface Swarm {
   readonly restoreMs: number;
   /** Enables read leases. Clients do not use them, but the checker verifies them. */
   readonly hasLeases: boolean;
-  readonly syncMs: { readonly least: number; readonly more: number };
+  readonly syncMs: { readonly min: number; readonly meanExtra: number };
   readonly downMs: number;
   readonly partitionMs: number;
   readonly pauseMs: number;
@@ -57,33 +57,33 @@ export interface Swarm {
   };
   readonly clients: number;
   /** Probability that a client waits for a response before its next request. */
-  readonly patience: number;
+  readonly waitProbability: number;
   /** Probability that a client retries a write whose outcome is unknown. */
-  readonly repeatShare: number;
+  readonly retryProbability: number;
   readonly thinkMs: number;
-  readonly readShare: number;
+  readonly readProbability: number;
   readonly keys: number;
 }
 
 /** Returns the Raft limits for all nodes in a run. */
-export function limitsOf({ raft }: Swarm): RaftLimits {
+export function getRaftLimits({ raft }: SwarmConfig): RaftLimits {
   return { ...defaultRaftLimits, inflightBytesMax: 8_000, ...raft };
 }
 
-export function drawSwarm(random: Random, nodes: number | undefined): Swarm {
+export function generateSwarmConfig(random: SeededRandom, nodes: number | undefined): SwarmConfig {
   const maybe = (probability: number, from: number, to: number): number =>
     random.chance(probability) ? random.between(from, to) : 0;
   // Always consume this random value, so that an explicit node count does not change the other settings.
-  const drawn = random.chance(0.7) ? 3 : 5;
+  const randomNodeCount = random.chance(0.7) ? 3 : 5;
   return {
-    nodes: nodes ?? drawn,
+    nodes: nodes ?? randomNodeCount,
     tickMs: random.pick([10, 20, 50]),
     heartbeatTicks: random.pick([1, 2, 3]),
     electionTicks: random.pick([10, 15, 20]),
-    delayMs: { least: random.between(0.05, 2), more: random.pick([0.2, 1, 5, 20]) },
-    lateShare: maybe(0.4, 0.001, 0.05),
-    lossShare: maybe(0.6, 0.001, 0.3),
-    duplicateShare: maybe(0.5, 0.01, 0.3),
+    delayMs: { min: random.between(0.05, 2), meanExtra: random.pick([0.2, 1, 5, 20]) },
+    lateProbability: maybe(0.4, 0.001, 0.05),
+    lossProbability: maybe(0.6, 0.001, 0.3),
+    duplicateProbability: maybe(0.5, 0.01, 0.3),
     isReordering: random.chance(0.5),
     every: {
       partition: maybe(0.7, 500, 8_000),
@@ -105,7 +105,7 @@ export function drawSwarm(random: Random, nodes: number | undefined): Swarm {
     },
     membershipMs: maybe(0.5, 400, 5_000),
     hasLeases: random.chance(0.3),
-    syncMs: { least: random.between(0.1, 2), more: random.pick([0.2, 2, 10]) },
+    syncMs: { min: random.between(0.1, 2), meanExtra: random.pick([0.2, 2, 10]) },
     downMs: random.pick([20, 300, 3_000]),
     partitionMs: random.pick([100, 1_000, 4_000]),
     pauseMs: random.pick([200, 1_000, 3_000]),
@@ -119,10 +119,10 @@ export function drawSwarm(random: Random, nodes: number | undefined): Swarm {
       uncommittedBytesMax: random.pick([2_000, 20_000, 200_000]),
     },
     clients: 2 + random.below(7),
-    patience: random.pick([1, 0.9, 0.5]),
-    repeatShare: random.pick([0, 0.5, 1]),
+    waitProbability: random.pick([1, 0.9, 0.5]),
+    retryProbability: random.pick([0, 0.5, 1]),
     thinkMs: random.pick([10, 40, 150]),
-    readShare: random.between(0.1, 0.6),
+    readProbability: random.between(0.1, 0.6),
     keys: 1 + random.below(6),
     // Generated last, so that existing seeds keep their other settings.
     restoreMs: maybe(0.25, 1_000, 8_000),
@@ -130,8 +130,8 @@ export function drawSwarm(random: Random, nodes: number | undefined): Swarm {
 }
 
 /** Returns the configuration with all faults disabled. */
-export function healed(swarm: Swarm): Swarm {
-  const never: Swarm['every'] = {
+export function withoutFaults(swarm: SwarmConfig): SwarmConfig {
+  const never: SwarmConfig['every'] = {
     partition: 0,
     disconnect: 0,
     crash: 0,
@@ -154,11 +154,11 @@ export function healed(swarm: Swarm): Swarm {
     every: never,
     membershipMs: 0,
     restoreMs: 0,
-    delayMs: { least: 0.1, more: 0.5 },
-    lateShare: 0,
-    lossShare: 0,
-    duplicateShare: 0,
+    delayMs: { min: 0.1, meanExtra: 0.5 },
+    lateProbability: 0,
+    lossProbability: 0,
+    duplicateProbability: 0,
     isReordering: false,
-    syncMs: { least: 0.1, more: 0.5 },
+    syncMs: { min: 0.1, meanExtra: 0.5 },
   };
 }

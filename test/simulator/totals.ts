@@ -1,7 +1,7 @@
 import type { SimulationResult } from './simulate.ts';
 
 /** A seed that violated an invariant. */
-export interface Failed {
+export interface FailedSeed {
   readonly seed: number;
   readonly nodes: number;
   readonly rule: string;
@@ -10,9 +10,9 @@ export interface Failed {
 }
 
 /** Statistics aggregated over many seeds. */
-export interface Totals {
+export interface SimulationTotals {
   readonly passed: number;
-  readonly failed: readonly Failed[];
+  readonly failed: readonly FailedSeed[];
   readonly simulatedMs: number;
   readonly events: number;
   readonly committed: number;
@@ -25,7 +25,7 @@ export interface Totals {
   readonly reads: number;
 }
 
-export const noTotals: Totals = {
+export const emptyTotals: SimulationTotals = {
   passed: 0,
   failed: [],
   simulatedMs: 0,
@@ -40,7 +40,7 @@ export const noTotals: Totals = {
   reads: 0,
 };
 
-export function withResult(totals: Totals, result: SimulationResult): Totals {
+export function addToTotals(totals: SimulationTotals, result: SimulationResult): SimulationTotals {
   const { seed, nodes, failure, counts } = result;
   return {
     passed: totals.passed + (failure === undefined ? 1 : 0),

@@ -23,7 +23,7 @@ export type RegisterOperation =
   | { readonly kind: 'mismatch'; readonly expected: number };
 
 /** Sequential model of one KV version 2 secret. */
-export const versionedRegister: SequentialModel<RegisterOperation, RegisterState> = {
+export const versionedRegisterModel: SequentialModel<RegisterOperation, RegisterState> = {
   initial: { version: 0, value: '' },
   step: (state, operation) => {
     switch (operation.kind) {
@@ -32,9 +32,9 @@ export const versionedRegister: SequentialModel<RegisterOperation, RegisterState
       case 'mismatch':
         return state.version === operation.expected ? undefined : state;
       case 'check-and-set':
-        return state.version === operation.expected ? written(state, operation) : undefined;
+        return state.version === operation.expected ? applyWrite(state, operation) : undefined;
       case 'write':
-        return written(state, operation);
+        return applyWrite(state, operation);
       default:
         return operation satisfies never;
     }
@@ -58,7 +58,7 @@ function isPast(state: RegisterState, operation: RegisterOperation): boolean {
   }
 }
 
-function written(
+function applyWrite(
   state: RegisterState,
   operation: { readonly value: string; readonly version: number | undefined },
 ): RegisterState | undefined {
@@ -79,21 +79,21 @@ export type RegisterOutput =
   | { readonly kind: 'mismatch' };
 
 /** The versioned register model for `checkHistory`. Every write to a key must have a unique, non-empty value. */
-export const uniqueRegister: ObjectModel<RegisterInput, RegisterOutput, RegisterState> = {
-  initial: versionedRegister.initial,
-  keyOf: versionedRegister.keyOf,
+export const uniqueValueRegisterModel: ObjectModel<RegisterInput, RegisterOutput, RegisterState> = {
+  initial: versionedRegisterModel.initial,
+  keyOf: versionedRegisterModel.keyOf,
   isPast: (state, input, output) => {
-    const operation = operationOf(input, output);
+    const operation = toRegisterOperation(input, output);
     return operation !== undefined && isPast(state, operation);
   },
   step: (state, input, output) => {
     if (output === undefined && input.kind === 'read') return state;
-    const operation = operationOf(input, output);
-    return operation === undefined ? undefined : versionedRegister.step(state, operation);
+    const operation = toRegisterOperation(input, output);
+    return operation === undefined ? undefined : versionedRegisterModel.step(state, operation);
   },
   unique: {
-    tokenOf: (input) => (input.kind === 'read' ? undefined : input.value),
-    seenIn: (_input, output) =>
+    getToken: (input) => (input.kind === 'read' ? undefined : input.value),
+    getObservedWrite: (_input, output) =>
       output.kind === 'found' && output.version > 0
         ? { token: output.value, output: { kind: 'written', version: output.version } }
         : undefined,
@@ -102,7 +102,7 @@ export const uniqueRegister: ObjectModel<RegisterInput, RegisterOutput, Register
 };
 
 /** Combines an input and output into an operation. Returns undefined if their kinds are incompatible. */
-function operationOf(input: RegisterInput, output: RegisterOutput | undefined): RegisterOperation | undefined {
+function toRegisterOperation(input: RegisterInput, output: RegisterOutput | undefined): RegisterOperation | undefined {
   switch (output?.kind) {
     case undefined:
       return input.kind === 'read' ? undefined : { ...input, version: undefined };

@@ -1,5 +1,5 @@
 /** Thrown when the invariant named by `rule` is violated. */
-export class Violation extends Error {
+export class InvariantViolation extends Error {
   readonly rule: string;
 
   constructor(rule: string, message: string) {
@@ -13,6 +13,6 @@ export class Violation extends Error {
  * Throws `InvariantViolation` if `condition` is false. The message is built lazily, because most checks run after every
  * event.
  */
-export function insist(rule: string, claim: boolean, message: () => string): void {
-  if (!claim) throw new Violation(rule, message());
+export function assertInvariant(rule: string, condition: boolean, message: () => string): void {
+  if (!condition) throw new InvariantViolation(rule, message());
 }

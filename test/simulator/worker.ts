@@ -1,7 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import { loadMutant, mutantOf } from './load-mutant.ts';
+import { loadMutant, getMutant } from './load-mutant.ts';
 import type { SimulationOptions } from './simulate.ts';
-import { Violation } from './violation.ts';
+import { InvariantViolation } from './violation.ts';
 
 /** Input of a worker thread, which runs one scenario or simulates the seeds sent to it, optionally with a mutant. */
 export interface WorkerInput {
@@ -10,22 +10,22 @@ export interface WorkerInput {
 }
 
 const { mutant, scenario } = workerData as WorkerInput;
-if (mutant !== undefined) loadMutant(mutantOf(mutant));
+if (mutant !== undefined) loadMutant(getMutant(mutant));
 // Import after `loadMutant`, so that the mutant's edits apply.
 if (scenario === undefined) {
   const { simulate } = await import('./simulate.ts');
   parentPort?.on('message', (options: SimulationOptions) => parentPort?.postMessage(simulate(options)));
 } else {
-  const { scenarios } = await import('./scenarios/leases.ts');
-  parentPort?.postMessage(brokenBy(() => scenarios[scenario]?.()));
+  const { leaseScenarios } = await import('./scenarios/leases.ts');
+  parentPort?.postMessage(catchViolation(() => leaseScenarios[scenario]?.()));
 }
 
-function brokenBy(play: () => void): string | undefined {
+function catchViolation(run: () => void): string | undefined {
   try {
-    play();
+    run();
     return undefined;
   } catch (error) {
-    if (error instanceof Error && error.name === Violation.name) return String(Object(error).rule);
+    if (error instanceof Error && error.name === InvariantViolation.name) return String(Object(error).rule);
     throw error;
   }
 }

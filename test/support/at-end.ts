@@ -4,13 +4,13 @@
  *
  * @returns A function that unregisters the cleanup.
  */
-export function atEnd(clean: () => void): () => void {
+export function registerExitCleanup(cleanup: () => void): () => void {
   const end = (signal: NodeJS.Signals): never => process.exit(signal === 'SIGINT' ? 130 : 143);
-  process.on('exit', clean);
+  process.on('exit', cleanup);
   process.on('SIGINT', end);
   process.on('SIGTERM', end);
   return () => {
-    process.off('exit', clean);
+    process.off('exit', cleanup);
     process.off('SIGINT', end);
     process.off('SIGTERM', end);
   };

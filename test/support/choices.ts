@@ -2,7 +2,7 @@
 export class UsageError extends Error {}
 
 /** A benchmark's command-line options, validated on access. */
-export class Choices {
+export class BenchmarkArgs {
   readonly #values: { readonly [name: string]: string | boolean | undefined };
 
   constructor(values: { readonly [name: string]: string | boolean | undefined }) {
@@ -27,7 +27,7 @@ export class Choices {
   }
 
   /** Returns `--against-nodes`, which must differ from `nodes`. */
-  otherWidth(nodes: number, nodesMax: number): number {
+  comparisonClusterSize(nodes: number, nodesMax: number): number {
     const againstNodes = this.count('against-nodes', 7, nodesMax);
     if (againstNodes === nodes) throw new UsageError('--against-nodes must differ from --nodes');
     return againstNodes;
@@ -37,10 +37,10 @@ export class Choices {
     return String(this.#values[name] ?? fallback);
   }
 
-  oneOf<T extends string>(name: string, among: readonly T[]): T {
-    const value = this.#values[name] ?? among[0];
-    const found = among.find((candidate) => candidate === value);
-    if (found === undefined) throw new UsageError(`--${name} must be ${among.join(' or ')}`);
+  oneOf<T extends string>(name: string, allowed: readonly T[]): T {
+    const value = this.#values[name] ?? allowed[0];
+    const found = allowed.find((candidate) => candidate === value);
+    if (found === undefined) throw new UsageError(`--${name} must be ${allowed.join(' or ')}`);
     return found;
   }
 }

@@ -4,29 +4,29 @@ import { readdirSync, readFileSync } from 'node:fs';
 const ticksPerSecond = 100;
 
 /** Returns a process's user and system CPU time across all threads, or undefined if it is unavailable. */
-export function cpuSeconds(pid: number): number | undefined {
-  return secondsOf(`/proc/${pid}/stat`);
+export function readCpuSeconds(pid: number): number | undefined {
+  return readStatSeconds(`/proc/${pid}/stat`);
 }
 
 /** Name of V8's sampling thread, which exists only during profiling. */
-const profilersOwn = 'v8:ProfEvntProc';
+const profilerThreadName = 'v8:ProfEvntProc';
 
 /** Returns CPU seconds by thread name, excluding the profiler's thread. The JavaScript thread is named `main`. */
-export function threadSeconds(pid: number): ReadonlyMap<string, number> {
+export function readThreadCpuSeconds(pid: number): ReadonlyMap<string, number> {
   const seconds = new Map<string, number>();
-  for (const thread of entriesOf(`/proc/${pid}/task`)) {
+  for (const thread of listEntries(`/proc/${pid}/task`)) {
     const folder = `/proc/${pid}/task/${thread}`;
-    const spent = secondsOf(`${folder}/stat`);
+    const spent = readStatSeconds(`${folder}/stat`);
     // The thread exited after the directory was listed.
     if (spent === undefined) continue;
     const kind = thread === String(pid) ? 'main' : readFileSync(`${folder}/comm`, 'utf8').trim();
-    if (kind === profilersOwn) continue;
+    if (kind === profilerThreadName) continue;
     seconds.set(kind, (seconds.get(kind) ?? 0) + spent);
   }
   return seconds;
 }
 
-function entriesOf(folder: string): readonly string[] {
+function listEntries(folder: string): readonly string[] {
   try {
     return readdirSync(folder);
   } catch {
@@ -34,7 +34,7 @@ function entriesOf(folder: string): readonly string[] {
   }
 }
 
-function secondsOf(file: string): number | undefined {
+function readStatSeconds(file: string): number | undefined {
   let stat: string;
   try {
     stat = readFileSync(file, 'utf8');

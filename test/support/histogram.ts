@@ -1,7 +1,7 @@
 /** Buckets grow by this factor: a quantile is off by at most 1 %. */
 const growth = 1.02;
 const logOfGrowth = Math.log(growth);
-const leastMs = 0.001;
+const minMs = 0.001;
 
 /** Latency histogram in milliseconds. Logarithmic buckets keep it small and allow merging across processes. */
 export class Histogram {
@@ -10,7 +10,7 @@ export class Histogram {
   count = 0;
 
   add(ms: number): void {
-    this.#addTo(Math.max(0, Math.round(Math.log(Math.max(ms, leastMs) / leastMs) / logOfGrowth)), 1);
+    this.#addTo(Math.max(0, Math.round(Math.log(Math.max(ms, minMs) / minMs) / logOfGrowth)), 1);
   }
 
   addAll(counts: readonly (number | null)[]): void {
@@ -18,11 +18,11 @@ export class Histogram {
   }
 
   /** Returns the duration at the given quantile (0 to 1), or NaN if the histogram is empty. */
-  quantile(share: number): number {
-    let left = Math.max(1, Math.ceil(this.count * share));
+  quantile(fraction: number): number {
+    let left = Math.max(1, Math.ceil(this.count * fraction));
     for (const [bucket, count = 0] of this.counts.entries()) {
       left -= count;
-      if (left <= 0) return leastMs * growth ** bucket;
+      if (left <= 0) return minMs * growth ** bucket;
     }
     return Number.NaN;
   }
@@ -35,6 +35,6 @@ export class Histogram {
 }
 
 /** Rounds to two decimals. Finer timings are noise on a shared machine. */
-export function rounded(ms: number): number {
+export function roundToHundredths(ms: number): number {
   return Math.round(ms * 100) / 100;
 }

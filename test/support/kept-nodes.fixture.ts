@@ -4,20 +4,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { credentials, makeClientConstructor, Metadata } from '@grpc/grpc-js';
 import { createStaticKey } from '@lockstep/seal/static/static-seal';
-import { type AdminAnswer, adminCall } from '@lockstep/dev-cluster/admin-call';
-import { anyBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { foundCluster } from '@lockstep/server/node/bootstrap/found-cluster';
-import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
+import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { bootstrapCluster } from '@lockstep/server/node/bootstrap/found-cluster';
+import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 
 /** Generous timeout, because elections, startups and snapshots are much slower on a busy machine. */
-const readyWithinMs = 60_000;
-const askEveryMs = 50;
+const readyTimeoutMs = 60_000;
+const pollIntervalMs = 50;
 
 /** A test cluster of auto-unsealing node processes that store their identities in their data directories. */
-export class KeptNodes {
+export class DynamicTestCluster {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'lockstep-kept-'));
-  readonly nodes: KeptNode[] = [];
+  readonly nodes: DynamicTestNode[] = [];
   rootToken = '';
 
   constructor() {
@@ -25,22 +25,22 @@ export class KeptNodes {
   }
 
   /** Creates a node's directory and configuration without starting it. */
-  async make(name: string): Promise<KeptNode> {
-    const [ports] = await pickPorts(1, anyBasePort());
+  async createNode(name: string): Promise<DynamicTestNode> {
+    const [ports] = await pickPorts(1, nextBasePort());
     if (ports === undefined) throw new Error('no ports were allocated');
-    const node = new KeptNode(this, { name, ports });
+    const node = new DynamicTestNode(this, { name, ports });
     this.nodes.push(node);
     return node;
   }
 
   /** Bootstraps and initializes a cluster on a new node. */
-  async found(name: string): Promise<KeptNode> {
-    const first = await this.make(name);
-    await foundCluster(first.configFile, { nowMs: Date.now(), isDryRun: false });
+  async bootstrap(name: string): Promise<DynamicTestNode> {
+    const first = await this.createNode(name);
+    await bootstrapCluster(first.configFile, { nowMs: Date.now(), isDryRun: false });
     first.process.start();
     await first.until('it leads', async () => (await first.call('GET', 'sys/leader')).body['is_self'] === true);
     this.rootToken = String((await first.data('PUT', 'sys/init', {}))['root_token']);
-    await first.untilServing();
+    await first.waitUntilServing();
     return first;
   }
 
@@ -57,21 +57,21 @@ interface Ports {
   readonly peer: number;
 }
 
-export class KeptNode {
+export class DynamicTestNode {
   readonly name: string;
   readonly folder: string;
   readonly configFile: string;
   readonly process: NodeProcess;
   readonly address: string;
-  readonly #of: KeptNodes;
+  readonly #cluster: DynamicTestCluster;
   readonly #logFile: string;
   readonly #grpcAddress: string;
   #exitCode: number | null | undefined;
 
-  constructor(of: KeptNodes, { name, ports }: { readonly name: string; readonly ports: Ports }) {
-    this.#of = of;
+  constructor(cluster: DynamicTestCluster, { name, ports }: { readonly name: string; readonly ports: Ports }) {
+    this.#cluster = cluster;
     this.name = name;
-    this.folder = join(of.directory, name);
+    this.folder = join(cluster.directory, name);
     this.configFile = join(this.folder, 'node.json');
     this.#logFile = join(this.folder, 'node.log');
     this.address = `https://127.0.0.1:${ports.http}`;
@@ -100,9 +100,9 @@ export class KeptNode {
   }
 
   /** Merges settings into the node's configuration file. */
-  configure(more: { readonly [name: string]: unknown }): void {
+  configure(overrides: { readonly [name: string]: unknown }): void {
     const config: object = JSON.parse(readFileSync(this.configFile, 'utf8'));
-    writeFileSync(this.configFile, JSON.stringify({ ...config, ...more }));
+    writeFileSync(this.configFile, JSON.stringify({ ...config, ...overrides }));
   }
 
   /** Path of the CA certificate that clients use to verify this node. */
@@ -110,8 +110,8 @@ export class KeptNode {
     return join(this.folder, 'data', 'identity', 'ca.pem');
   }
 
-  async call(method: string, path: string, body?: { readonly [name: string]: unknown }): Promise<AdminAnswer> {
-    const { rootToken } = this.#of;
+  async call(method: string, path: string, body?: { readonly [name: string]: unknown }): Promise<AdminResponse> {
+    const { rootToken } = this.#cluster;
     return await adminCall({
       address: this.address,
       caFile: this.caFile,
@@ -135,16 +135,16 @@ export class KeptNode {
       trusts === 'cluster'
         ? credentials.createSsl(readFileSync(this.caFile))
         : credentials.createSsl(null, null, null, { rejectUnauthorized: false });
-    const service = serviceOf(loadProtos(), 'lockstep.sys.v1.ClusterService');
+    const service = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.ClusterService');
     const client = new (makeClientConstructor(service, 'ClusterService'))(this.#grpcAddress, tls);
     const metadata = new Metadata();
-    metadata.set('x-vault-token', this.#of.rootToken);
+    metadata.set('x-vault-token', this.#cluster.rootToken);
     const definition = service[method];
     if (definition === undefined) throw new Error(`there is no ${method}`);
     const { path, requestSerialize, responseDeserialize } = definition;
     try {
       return await new Promise((resolve, reject) => {
-        const deadline = Date.now() + readyWithinMs;
+        const deadline = Date.now() + readyTimeoutMs;
         client.makeUnaryRequest(
           path,
           requestSerialize,
@@ -166,71 +166,72 @@ export class KeptNode {
     path: string,
     body?: { readonly [name: string]: unknown },
   ): Promise<{ readonly [name: string]: unknown }> {
-    const answer = await this.call(method, path, body);
-    if (answer.status !== 200 && answer.status !== 204)
-      throw new Error(`${method} ${path}: ${answer.status} ${answer.text}`);
-    const { data } = answer.body;
-    return typeof data === 'object' && data !== null ? { ...data } : answer.body;
+    const response = await this.call(method, path, body);
+    if (response.status !== 200 && response.status !== 204)
+      throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
+    const { data } = response.body;
+    return typeof data === 'object' && data !== null ? { ...data } : response.body;
   }
 
   /**
    * Polls until the condition holds. On timeout or process exit, rejects with the last error and the tail of the node's
    * log.
    */
-  async until(what: string, ask: (node: this) => Promise<boolean>): Promise<void> {
-    const deadline = performance.now() + readyWithinMs;
+  async until(description: string, condition: (node: this) => Promise<boolean>): Promise<void> {
+    const deadline = performance.now() + readyTimeoutMs;
     for (let last = ''; ; ) {
       try {
-        if (await ask(this)) return;
+        if (await condition(this)) return;
       } catch (error) {
         last = error instanceof Error ? error.message : String(error);
       }
-      const isOver = performance.now() > deadline || !this.process.isRunning;
-      if (isOver) throw new Error(`${this.name}: waited for: ${what}; ${last}\n${this.logged.slice(-3_000)}`);
-      await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+      const shouldStop = performance.now() > deadline || !this.process.isRunning;
+      if (shouldStop)
+        throw new Error(`${this.name}: waited for: ${description}; ${last}\n${this.logged.slice(-3_000)}`);
+      await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
     }
   }
 
   /** Starts this node with an invitation from `member`, and waits until it serves as a learner. */
-  async joinBy(by: KeptNode): Promise<void> {
-    const { token } = await by.data('POST', 'sys/cluster/invite', { note: this.name });
-    this.startWith(String(token));
-    await this.untilServing();
+  async joinThrough(member: DynamicTestNode): Promise<void> {
+    const { token } = await member.data('POST', 'sys/cluster/invite', { note: this.name });
+    this.startWithToken(String(token));
+    await this.waitUntilServing();
   }
 
-  startWith(token: string): void {
+  startWithToken(token: string): void {
     writeFileSync(join(this.folder, 'token'), token);
     this.configure({ join_token_file: 'token' });
     this.process.start();
   }
 
   /** Lists the members that this node reports, as strings such as `node-1 voter`. */
-  async membersSeen(): Promise<readonly string[]> {
+  async listMembers(): Promise<readonly string[]> {
     const { members } = await this.data('GET', 'sys/cluster/members');
     const all: readonly { readonly name: string; readonly role: string }[] = Array.isArray(members) ? members : [];
     return all.map(({ name, role }) => `${name} ${role}`).toSorted();
   }
 
   /** Requests promotion repeatedly until this node is a voter. */
-  async untilVoter(by: KeptNode): Promise<void> {
-    await by.until(`${this.name} votes`, async () => {
-      if ((await by.membersSeen()).includes(`${this.name} voter`)) return true;
-      await by.call('POST', 'sys/cluster/promote', { node: this.name });
+  async waitUntilVoter(member: DynamicTestNode): Promise<void> {
+    await member.until(`${this.name} votes`, async () => {
+      if ((await member.listMembers()).includes(`${this.name} voter`)) return true;
+      await member.call('POST', 'sys/cluster/promote', { node: this.name });
       return false;
     });
   }
 
   /** Waits for the process to exit on its own, and returns the exit code. */
-  async untilEnded(): Promise<number | null> {
-    const deadline = performance.now() + readyWithinMs;
+  async waitForExit(): Promise<number | null> {
+    const deadline = performance.now() + readyTimeoutMs;
     while (this.#exitCode === undefined) {
       if (performance.now() > deadline) throw new Error(`${this.name} did not end: ${this.logged.slice(-3_000)}`);
-      await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+      await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
     }
     return this.#exitCode;
   }
 
-  async untilServing(): Promise<void> {
+  async waitUntilServing(): Promise<void> {
     await this.until('it serves', async () => (await this.call('GET', 'sys/mounts')).status === 200);
   }
 }

@@ -3,7 +3,7 @@ import { WebSocket } from 'ws';
 import type { RealNode } from './real-node.fixture.ts';
 
 /** The fields of a received CloudEvent that tests use. */
-export interface Heard {
+export interface ReceivedEvent {
   readonly id: string;
   readonly source: string;
   readonly type: string;
@@ -16,9 +16,9 @@ export interface Heard {
   };
 }
 
-export interface Listener {
+export interface TestSubscriber {
   /** Resolves with the next event. Rejects if the connection closes first. */
-  readonly next: () => Promise<Heard>;
+  readonly next: () => Promise<ReceivedEvent>;
   /** Resolves with the close code and reason when the connection closes. */
   readonly ended: () => Promise<string>;
   readonly socket: WebSocket;
@@ -26,38 +26,38 @@ export interface Listener {
 }
 
 /** Subscribes over a WebSocket. Rejects with the response's status and body if the upgrade fails. */
-export async function listen(
+export async function subscribeToEvents(
   node: RealNode,
   types: string,
   token: string = node.rootToken,
-  more = '',
-): Promise<Listener> {
-  const address = `${node.files.http.replace(/^http/, 'ws')}/v1/sys/events/subscribe/${types}?json=true${more}`;
+  extraQuery = '',
+): Promise<TestSubscriber> {
+  const address = `${node.files.http.replace(/^http/, 'ws')}/v1/sys/events/subscribe/${types}?json=true${extraQuery}`;
   const socket = new WebSocket(address, { headers: { 'X-Vault-Token': token } });
-  const heard: Heard[] = [];
+  const events: ReceivedEvent[] = [];
   let end: string | undefined;
-  const news = new EventTarget();
+  const notifier = new EventTarget();
   socket.on('message', (data: Buffer) => {
-    heard.push(JSON.parse(data.toString()));
-    news.dispatchEvent(new Event('news'));
+    events.push(JSON.parse(data.toString()));
+    notifier.dispatchEvent(new Event('news'));
   });
   socket.on('close', (code, reason) => {
     end = `${code} ${reason.toString()}`;
-    news.dispatchEvent(new Event('news'));
+    notifier.dispatchEvent(new Event('news'));
   });
-  await opened(socket);
+  await waitForOpen(socket);
   const until = async <T>(found: () => T | undefined): Promise<T> => {
     for (;;) {
-      const got = found();
-      if (got !== undefined) return got;
-      await once(news, 'news');
+      const received = found();
+      if (received !== undefined) return received;
+      await once(notifier, 'news');
     }
   };
   return {
     socket,
     next: () =>
       until(() => {
-        const event = heard.shift();
+        const event = events.shift();
         if (event === undefined && end !== undefined) throw new Error(`ended: ${end}`);
         return event;
       }),
@@ -66,7 +66,7 @@ export async function listen(
   };
 }
 
-function opened(socket: WebSocket): Promise<void> {
+function waitForOpen(socket: WebSocket): Promise<void> {
   return new Promise((resolve, reject) => {
     socket.once('open', resolve);
     socket.once('error', reject);

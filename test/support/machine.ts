@@ -11,7 +11,7 @@ export interface MachineReport {
 }
 
 /** Returns the hardware and runtime details to record with a result. */
-export function machineReport(): MachineReport {
+export function describeMachine(): MachineReport {
   const all = cpus();
   return {
     cpu: all[0]?.model.trim() ?? 'unknown',

@@ -2,7 +2,7 @@ import { adminCall } from '@lockstep/dev-cluster/admin-call';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 /** Fetches a node's unlabeled metrics, by name. */
-export async function nodeMetrics(cluster: DevCluster, node: DevNode): Promise<ReadonlyMap<string, number>> {
+export async function fetchNodeMetrics(cluster: DevCluster, node: DevNode): Promise<ReadonlyMap<string, number>> {
   const { text } = await adminCall({
     address: node.http,
     caFile: cluster.files.caFile,

@@ -2,11 +2,11 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type AdminAnswer, adminCall } from '@lockstep/dev-cluster/admin-call';
-import { anyBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 
-const readyWithinMs = 30_000;
-const askEveryMs = 20;
+const readyTimeoutMs = 30_000;
+const pollIntervalMs = 20;
 
 /** A real OpenBao on loopback, in memory. */
 export interface OldVault {
@@ -18,7 +18,7 @@ export interface OldVault {
     path: string,
     body?: { readonly [name: string]: unknown },
     token?: string,
-  ) => Promise<AdminAnswer['body']>;
+  ) => Promise<AdminResponse['body']>;
   readonly process: ChildProcess;
   readonly close: () => Promise<void>;
 }
@@ -27,7 +27,7 @@ export interface OldVault {
 export async function openOldVault(): Promise<OldVault | undefined> {
   if (spawnSync('bao', ['version']).status !== 0) return undefined;
   const home = mkdtempSync(join(tmpdir(), 'lockstep-old-vault-'));
-  const [ports] = await pickPorts(1, anyBasePort());
+  const [ports] = await pickPorts(1, nextBasePort());
   const listen = `127.0.0.1:${ports?.http}`;
   const rootToken = 'old-root';
   const options = ['server', '-dev', '-dev-no-store-token', `-dev-root-token-id=${rootToken}`];
@@ -40,7 +40,7 @@ export async function openOldVault(): Promise<OldVault | undefined> {
   });
   const address = `http://${listen}`;
   const call: OldVault['call'] = async (method, path, body, token = rootToken) => {
-    const answer = await adminCall({
+    const response = await adminCall({
       address,
       caFile: '',
       method,
@@ -48,13 +48,13 @@ export async function openOldVault(): Promise<OldVault | undefined> {
       token,
       ...(body === undefined ? {} : { body }),
     });
-    if (answer.status > 299) throw new Error(`${method} ${path}: ${answer.status} ${answer.text}`);
-    return answer.body;
+    if (response.status > 299) throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
+    return response.body;
   };
-  const deadline = performance.now() + readyWithinMs;
+  const deadline = performance.now() + readyTimeoutMs;
   while (!(await call('GET', 'sys/mounts/secret').then(Boolean, () => false))) {
     if (performance.now() > deadline || child.exitCode !== null) throw new Error('bao did not become ready');
-    await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
   }
   return {
     address,

@@ -7,7 +7,7 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { Barrier } from '@lockstep/seal/barrier';
 import { openRootKey } from '@lockstep/seal/open-root-key';
 import type { NodeConfig } from '@lockstep/server/node/config';
-import { decodeControlEntry, foundingPlace, sealInForce } from '@lockstep/server/apply/control-entry';
+import { decodeControlEntry, bootstrapPosition, decodeActiveSeal } from '@lockstep/server/apply/control-entry';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 
@@ -17,10 +17,10 @@ export interface PlaintextOnDisk {
   readonly log: Buffer;
 }
 
-const everything = 10_000;
+const keysMax = 10_000;
 
 /** Decrypts a stopped node's log and state with its static seal, and concatenates the keys, values and transactions. */
-export async function plaintextOnDisk(config: NodeConfig): Promise<PlaintextOnDisk> {
+export async function readPlaintextFromDisk(config: NodeConfig): Promise<PlaintextOnDisk> {
   const barrier = new Barrier({ clusterId: config.clusterId, random: randomBytes });
   const onFatal = (fault: unknown): never => {
     throw fault;
@@ -33,21 +33,22 @@ export async function plaintextOnDisk(config: NodeConfig): Promise<PlaintextOnDi
     onFatal,
   });
   await unseal(barrier, state, config);
-  const plaintext = { state: await stateOf(state), log: await logOf(barrier, config, onFatal) };
+  const plaintext = { state: await dumpState(state), log: await dumpLog(barrier, config, onFatal) };
   await state.close();
   return plaintext;
 }
 
 async function unseal(barrier: Barrier, state: StateDb, { seals: [seal] }: NodeConfig): Promise<void> {
-  if (seal?.type !== 'static' || state.controlRecord === undefined) throw new Error('the node must be initialized and use a static seal');
-  const configuration = sealInForce(state.controlRecord);
+  if (seal?.type !== 'static' || state.controlRecord === undefined)
+    throw new Error('the node must be initialized and use a static seal');
+  const configuration = decodeActiveSeal(state.controlRecord);
   const auto = await seal.open({ random: randomBytes, wallMs: Date.now });
   barrier.unseal(configuration, await openRootKey(configuration, [auto], new AbortController().signal));
 }
 
-async function stateOf(state: StateDb): Promise<Buffer> {
+async function dumpState(state: StateDb): Promise<Buffer> {
   const { mounts } = readMountTable(state.mountState(rootNamespace, rootMounts.system));
-  const parts: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   for (const id of [
     hostMount,
     rootMounts.system,
@@ -56,13 +57,13 @@ async function stateOf(state: StateDb): Promise<Buffer> {
     ...mounts.map((mount) => MountId(mount.id)),
   ]) {
     const mount = state.mountState(rootNamespace, id);
-    for (const key of await mount.keys({ prefix: '', limit: everything }))
-      parts.push(Buffer.from(`\n${id} ${key} `), mount.get(key) ?? Buffer.alloc(0));
+    for (const key of await mount.keys({ prefix: '', limit: keysMax }))
+      chunks.push(Buffer.from(`\n${id} ${key} `), mount.get(key) ?? Buffer.alloc(0));
   }
-  return Buffer.concat(parts);
+  return Buffer.concat(chunks);
 }
 
-async function logOf(barrier: Barrier, config: NodeConfig, onFatal: (fault: unknown) => never): Promise<Buffer> {
+async function dumpLog(barrier: Barrier, config: NodeConfig, onFatal: (fault: unknown) => never): Promise<Buffer> {
   const { store, stored } = await openLevelLog({
     directory: join(config.dataDirectory, 'log'),
     clusterId: config.clusterId,
@@ -74,12 +75,13 @@ async function logOf(barrier: Barrier, config: NodeConfig, onFatal: (fault: unkn
     store.read(range, (read) => resolve(read === 'compacted' ? [] : read)),
   );
   await store.close();
-  const parts: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   for (const { index, term, type, data } of entries) {
-    if (type === 'transactions') parts.push(...barrier.openEntry({ index, term, sealed: data }).transactions);
+    if (type === 'transactions') chunks.push(...barrier.openEntry({ index, term, sealed: data }).transactions);
     if (type !== 'control') continue;
-    const { bootstrap: founding } = decodeControlEntry(data);
-    if (founding.length > 0) parts.push(...barrier.openEntry({ ...foundingPlace, sealed: founding }).transactions);
+    const { bootstrap } = decodeControlEntry(data);
+    if (bootstrap.length > 0)
+      chunks.push(...barrier.openEntry({ ...bootstrapPosition, sealed: bootstrap }).transactions);
   }
-  return Buffer.concat(parts);
+  return Buffer.concat(chunks);
 }

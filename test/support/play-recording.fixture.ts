@@ -4,9 +4,9 @@ import { LogIndex } from '@lockstep/contract/ids';
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { Entry, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
 import { openRecordedNode, type RecordedNode, recordedNodeId, until } from './recorded-node.fixture.ts';
-import { readEntries, readRecording, savedFiles } from './recording.fixture.ts';
+import { readEntries, readRecording, listSavedSnapshots } from './recording.fixture.ts';
 
-export type PlayedFrom = 'the first entry' | 'the snapshot';
+export type ReplayStart = 'the first entry' | 'the snapshot';
 
 /**
  * Starts a node on a recorded log and waits until all entries are applied. `directory` must be empty or contain the
@@ -14,9 +14,9 @@ export type PlayedFrom = 'the first entry' | 'the snapshot';
  */
 export async function playRecording(
   folder: string,
-  to: {
+  options: {
     readonly directory: string;
-    readonly from: PlayedFrom;
+    readonly from: ReplayStart;
     /** Overrides the recorded membership. */
     readonly membership?: Membership;
     readonly freeBytes?: (directory: string) => Promise<number>;
@@ -26,25 +26,25 @@ export async function playRecording(
   const entries = readEntries(folder);
   const [first, last] = [entries.at(0), entries.at(-1)];
   if (first === undefined || last === undefined) throw new Error('the recording is empty');
-  const membership = to.membership ?? snapshot.membership;
+  const membership = options.membership ?? snapshot.membership;
   const start = { id: '', index: LogIndex(0), term: first.term, membership };
-  const restores = join(to.directory, 'restores');
+  const restores = join(options.directory, 'restores');
   mkdirSync(restores, { recursive: true });
-  for (const name of savedFiles(folder)) copyFileSync(join(folder, name), join(restores, name));
+  for (const name of listSavedSnapshots(folder)) copyFileSync(join(folder, name), join(restores, name));
   const node = await openRecordedNode({
-    image: imageOf(entries, to.from === 'the snapshot' ? { ...snapshot, membership } : start),
-    directory: to.directory,
+    image: buildLogImage(entries, options.from === 'the snapshot' ? { ...snapshot, membership } : start),
+    directory: options.directory,
     clusterId,
     staticKey: Buffer.from(staticKey, 'hex'),
     startMs: endMs,
-    ...(to.freeBytes === undefined ? {} : { freeBytes: to.freeBytes }),
+    ...(options.freeBytes === undefined ? {} : { freeBytes: options.freeBytes }),
   });
   await until('the log is applied', () => node.state.appliedIndex >= last.index);
   return node;
 }
 
 /** Builds an in-memory log from the committed entries after `snapshot`. */
-function imageOf(entries: readonly Entry[], snapshot: SnapshotMeta): MemoryLogImage {
+function buildLogImage(entries: readonly Entry[], snapshot: SnapshotMeta): MemoryLogImage {
   const last = entries.at(-1);
   if (last === undefined) throw new Error('the recording is empty');
   return {

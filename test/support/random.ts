@@ -1,5 +1,5 @@
 /** Returns a seeded xorshift32 generator (Marsaglia 2003) of numbers in [0, 1). Not cryptographically secure. */
-export function seededRandom(seed: number): () => number {
+export function createSeededRandom(seed: number): () => number {
   let state = seed >>> 0 || 1;
   return () => {
     state ^= state << 13;

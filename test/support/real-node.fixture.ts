@@ -1,14 +1,14 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type AdminAnswer, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
 import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
-import { openLog } from '@lockstep/server/telemetry/log';
-import { type OpenNode, openNode } from '@lockstep/server/node/open-node';
+import { createLogger } from '@lockstep/server/telemetry/log';
+import { type RunningNode, openNode } from '@lockstep/server/node/open-node';
 
-export interface RealCall {
+export interface TestCallOptions {
   readonly body?: { readonly [name: string]: unknown };
   /** Token to send. Defaults to the root token. */
   readonly token?: string;
@@ -16,10 +16,10 @@ export interface RealCall {
 }
 
 /** Timeout for startup, which needs a single-node election and one fsync. */
-const readyWithinMs = 20_000;
-const askEveryMs = 10;
+const readyTimeoutMs = 20_000;
+const pollIntervalMs = 10;
 /** Request timeout, generous enough for a busy machine. */
-const answerWithinMs = 60_000;
+const responseTimeoutMs = 60_000;
 
 export interface RealNodeOptions {
   /** Whether the HTTP listener uses TLS, with a certificate from the cluster's CA. */
@@ -29,7 +29,7 @@ export interface RealNodeOptions {
   /** Request body for `sys/init`. */
   readonly init?: { readonly [name: string]: unknown };
   /** Decrypts the root token if `sys/init` returns it encrypted. */
-  readonly readToken?: (told: string) => string;
+  readonly readToken?: (encrypted: string) => string;
 }
 
 export async function openRealNode(options: RealNodeOptions = {}): Promise<RealNode> {
@@ -37,7 +37,7 @@ export async function openRealNode(options: RealNodeOptions = {}): Promise<RealN
   const cluster = await openClusterFiles({
     directory,
     nodes: 1,
-    basePort: anyBasePort(),
+    basePort: nextBasePort(),
     plainHttp: options.hasTls !== true,
   });
   const node = new RealNode(cluster, options);
@@ -51,15 +51,15 @@ export class RealNode {
   readonly files: DevNodeFiles;
   rootToken = '';
   /** Response body of `sys/init`. */
-  initialised: AdminAnswer['body'] = {};
+  initResponse: AdminResponse['body'] = {};
   /** Simulated free disk space. */
   freeBytes: number = 2 ** 40;
   readonly #cluster: ClusterFiles;
   readonly #lines: string[] = [];
   readonly #init: { readonly [name: string]: unknown };
-  readonly #readToken: (told: string) => string;
-  #aheadMs = 0;
-  #node: OpenNode | undefined;
+  readonly #readToken: (encrypted: string) => string;
+  #clockOffsetMs = 0;
+  #node: RunningNode | undefined;
 
   constructor(cluster: ClusterFiles, { change = (config) => config, init = {}, readToken = String }: RealNodeOptions) {
     const [files] = cluster.nodes;
@@ -96,20 +96,20 @@ export class RealNode {
   /** Opens the node, initializes it on the first start, and waits until it serves requests. */
   async start(): Promise<void> {
     await this.open();
-    await until(async () => (await this.call('GET', 'sys/leader')).body['is_self'] === true);
+    await waitUntil(async () => (await this.call('GET', 'sys/leader')).body['is_self'] === true);
     if (this.rootToken === '') {
-      this.initialised = (await this.call('PUT', 'sys/init', { body: this.#init })).body;
-      this.rootToken = this.#readToken(String(this.initialised['root_token']));
+      this.initResponse = (await this.call('PUT', 'sys/init', { body: this.#init })).body;
+      this.rootToken = this.#readToken(String(this.initResponse['root_token']));
     }
-    await until(async () => (await this.call('GET', 'sys/mounts')).status === 200);
+    await waitUntil(async () => (await this.call('GET', 'sys/mounts')).status === 200);
   }
 
   /** Opens the node without waiting until it is ready. */
   async open(): Promise<void> {
-    const wallMs = (): number => Date.now() + this.#aheadMs;
-    const log = openLog({ node: this.files.name, wallMs, write: (line) => this.#lines.push(line) });
-    const onFatal = (fault: unknown): never => {
-      throw fault;
+    const wallMs = (): number => Date.now() + this.#clockOffsetMs;
+    const log = createLogger({ node: this.files.name, wallMs, write: (line) => this.#lines.push(line) });
+    const onFatal = (error: unknown): never => {
+      throw error;
     };
     this.#node = await openNode(this.config, log, onFatal, {
       wallMs,
@@ -117,14 +117,14 @@ export class RealNode {
     });
   }
 
-  async call(method: string, path: string, { body, token, headers }: RealCall = {}): Promise<AdminAnswer> {
+  async call(method: string, path: string, { body, token, headers }: TestCallOptions = {}): Promise<AdminResponse> {
     return await adminCall({
       address: this.files.http,
       caFile: this.#cluster.caFile,
       method,
       path,
       token: token ?? this.rootToken,
-      withinMs: answerWithinMs,
+      withinMs: responseTimeoutMs,
       ...(body === undefined ? {} : { body }),
       ...(headers === undefined ? {} : { headers }),
     });
@@ -132,7 +132,7 @@ export class RealNode {
 
   /** Advances the node's wall clock. */
   advance(ms: number): void {
-    this.#aheadMs += ms;
+    this.#clockOffsetMs += ms;
   }
 
   /** Stops the node and keeps its directory for inspection or a restart. */
@@ -149,10 +149,10 @@ export class RealNode {
 }
 
 /** Polls until `condition` returns true. Throws after `readyTimeoutMs`. */
-export async function until(isSo: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + readyWithinMs;
-  while (!(await isSo())) {
-    if (performance.now() > deadline) throw new Error(`condition not met within ${readyWithinMs} ms`);
-    await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+export async function waitUntil(condition: () => Promise<boolean>): Promise<void> {
+  const deadline = performance.now() + readyTimeoutMs;
+  while (!(await condition())) {
+    if (performance.now() > deadline) throw new Error(`condition not met within ${readyTimeoutMs} ms`);
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
   }
 }

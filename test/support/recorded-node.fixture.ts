@@ -1,9 +1,9 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { Devices } from '@lockstep/audit/devices';
+import { AuditBroker } from '@lockstep/audit/devices';
 import { openFileSink } from '@lockstep/audit/file/file-sink';
-import { usualForm } from '@lockstep/audit/line-form';
-import { Trail } from '@lockstep/audit/trail';
+import { defaultLineFormat } from '@lockstep/audit/line-form';
+import { AuditTrail } from '@lockstep/audit/trail';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { Operation, Reply } from '@lockstep/contract/engine';
 import { NodeId } from '@lockstep/contract/ids';
@@ -13,25 +13,25 @@ import { type ConsensusNode, startNode } from '@lockstep/core/node';
 import { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
 import type { Clock } from '@lockstep/core/clocks/timings';
 import { Barrier } from '@lockstep/seal/barrier';
-import { staticSeal } from '@lockstep/seal/static/static-seal';
-import { deviceRoutes } from '@lockstep/server/features/audit/device-routes';
-import type { OpenAudit } from '@lockstep/server/node/open-audit';
-import { AuditedRequests } from '@lockstep/server/request/audited-requests';
-import { sealInForce } from '@lockstep/server/apply/control-entry';
-import type { DoorRequest } from '@lockstep/server/request/door';
-import { freeBytesOf } from '@lockstep/server/disk/node-disk';
+import { createStaticSeal } from '@lockstep/seal/static/static-seal';
+import { createAuditDeviceRoutes } from '@lockstep/server/features/audit/device-routes';
+import type { AuditSubsystem } from '@lockstep/server/node/open-audit';
+import { RequestAuditor } from '@lockstep/server/request/audited-requests';
+import { decodeActiveSeal } from '@lockstep/server/apply/control-entry';
+import type { ApiRequest } from '@lockstep/server/request/door';
+import { getFreeDiskBytes } from '@lockstep/server/disk/node-disk';
 import { Host } from '@lockstep/server/request/host';
-import { Machine } from '@lockstep/server/apply/machine';
-import { KeptThings } from '@lockstep/server/request/kept';
-import { Offload } from '@lockstep/server/request/offload';
+import { NodeStateMachine } from '@lockstep/server/apply/machine';
+import { MountResourceCache } from '@lockstep/server/request/kept';
+import { WorkerPool } from '@lockstep/server/request/offload';
 import { PendingWrites } from '@lockstep/server/apply/pending-writes';
 import { handleRequest } from '@lockstep/server/request/request';
-import { RestoreFolder } from '@lockstep/server/features/snapshots/restore/restore-folder';
-import { Restores } from '@lockstep/server/features/snapshots/restore/restores';
-import { SealKeeper } from '@lockstep/server/apply/seal-keeper';
+import { RestoreFileStore } from '@lockstep/server/features/snapshots/restore/restore-folder';
+import { RestoreInstaller } from '@lockstep/server/features/snapshots/restore/restores';
+import { SealController } from '@lockstep/server/apply/seal-keeper';
 import { version } from '@lockstep/server/version';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
-import { Waits } from '@lockstep/server/apply/wait';
+import { DeadlineTracker } from '@lockstep/server/apply/wait';
 import { registerFeatures } from '@lockstep/server/node/register-features';
 
 /** ID of the only voter in a recorded cluster. */
@@ -40,7 +40,7 @@ export const recordedNodeId: NodeId = NodeId(1);
 export const recordedDeadlineMs = 90_000;
 const pollMs = 5;
 
-export interface Asked {
+export interface RecordedRequest {
   readonly operation: Operation;
   readonly path: string;
   readonly data?: { readonly [name: string]: unknown };
@@ -52,19 +52,19 @@ export interface RecordedNode {
   readonly clusterId: string;
   readonly host: Host;
   readonly state: StateDb;
-  readonly keeper: SealKeeper;
+  readonly sealController: SealController;
   readonly consensus: ConsensusNode;
   readonly pendingWrites: PendingWrites;
-  readonly machine: Machine;
-  readonly restores: Restores;
-  readonly folder: RestoreFolder;
+  readonly machine: NodeStateMachine;
+  readonly restores: RestoreInstaller;
+  readonly folder: RestoreFileStore;
   /** Errors from auto-unseal and snapshot restores. */
   readonly failures: readonly unknown[];
   /** Returns the current contents of the Raft log. */
   readonly image: () => MemoryLogImage;
-  readonly clock: SkippingClock;
+  readonly clock: ManualWallClock;
   /** Sends a request through the pipeline, bypassing the listeners. Throws if the request fails. */
-  readonly ask: (asked: Asked) => Promise<Reply>;
+  readonly send: (request: RecordedRequest) => Promise<Reply>;
   readonly close: () => Promise<void>;
 }
 
@@ -82,34 +82,34 @@ export interface RecordedNodeOptions {
  * Starts a single-node cluster with the real driver, state machine, storage and request pipeline on an in-memory log,
  * for recording or replay. Resolves once the node is the leader.
  */
-export async function openRecordedNode(of: RecordedNodeOptions): Promise<RecordedNode> {
-  const clock = new SkippingClock(of.startMs);
-  const { onUnsealed, ...own } = await openMachine(of, clock);
-  const { state, keeper, pendingWrites, machine, restores } = own;
-  const log = new MemoryLog(of.image, { schedule: (work) => void setImmediate(work) });
-  const consensus = startAlone({ machine, log, clock });
+export async function openRecordedNode(options: RecordedNodeOptions): Promise<RecordedNode> {
+  const clock = new ManualWallClock(options.startMs);
+  const { onUnsealed, ...components } = await openMachine(options, clock);
+  const { state, sealController, pendingWrites, machine, restores } = components;
+  const log = new MemoryLog(options.image, { schedule: (work) => void setImmediate(work) });
+  const consensus = startSingleVoter({ machine, log, clock });
   onUnsealed(() => {
     machine.restoreTime();
     restores.wake();
     consensus.resumeApply();
   });
   const record = state.controlRecord;
-  if (record !== undefined) keeper.adopt(sealInForce(record));
-  await keeper.openByItself(new AbortController().signal);
-  const { audit, auditRoutes } = await auditIn(of.directory, { keeper, wallMs: clock.wallMs });
-  const offload = new Offload();
-  const members = { clusterId: of.clusterId, founderAuthority: () => undefined };
+  if (record !== undefined) sealController.adopt(decodeActiveSeal(record));
+  await sealController.autoUnseal(new AbortController().signal);
+  const { audit, auditRoutes } = await openFileAudit(options.directory, { sealController, wallMs: clock.wallMs });
+  const offload = new WorkerPool();
+  const members = { clusterId: options.clusterId, readBootstrapCa: () => undefined };
   const host = new Host({
     state,
     consensus,
     pendingWrites,
     audit,
     offload,
-    keeper,
-    kept: new KeptThings(throwIt),
+    sealController,
+    resources: new MountResourceCache(rethrow),
     environment: {},
     random: randomBytes,
-    clusterId: of.clusterId,
+    clusterId: options.clusterId,
     features: (created) =>
       registerFeatures(created, {
         consensus,
@@ -117,20 +117,20 @@ export async function openRecordedNode(of: RecordedNodeOptions): Promise<Recorde
         plugins: { databasePlugins: [], pluginDirectory: undefined },
         members,
       }),
-    logFault: throwIt,
+    logFault: rethrow,
   });
   consensus.campaign();
   await until('the node is the leader', () => consensus.status().raft.role === 'leader');
   return {
-    ...own,
-    clusterId: of.clusterId,
+    ...components,
+    clusterId: options.clusterId,
     host,
     consensus,
     clock,
     image: () => log.durableImage(log.unsyncedCount()),
-    ask: async (asked) => {
-      const reply = await handleRequest(host, doorRequest(asked));
-      if (reply.kind !== 'reply') throw new Error(`${asked.operation} ${asked.path}: ${JSON.stringify(reply)}`);
+    send: async (request) => {
+      const reply = await handleRequest(host, buildApiRequest(request));
+      if (reply.kind !== 'reply') throw new Error(`${request.operation} ${request.path}: ${JSON.stringify(reply)}`);
       return reply.reply;
     },
     close: async () => {
@@ -146,7 +146,7 @@ export async function openRecordedNode(of: RecordedNodeOptions): Promise<Recorde
  * A clock whose wall time changes only through `advance`, so that responses do not depend on machine speed. Monotonic
  * time runs normally for Raft.
  */
-export class SkippingClock implements Clock {
+export class ManualWallClock implements Clock {
   readonly #startMs: number;
   #skippedMs = 0;
 
@@ -161,43 +161,46 @@ export class SkippingClock implements Clock {
     return () => clearTimeout(timer);
   };
 
-  skip(ms: number): void {
+  advance(ms: number): void {
     this.#skippedMs += ms;
   }
 }
 
 /** Opens the state machine and its dependencies, which must exist before Raft starts. */
 async function openMachine(
-  of: RecordedNodeOptions,
+  options: RecordedNodeOptions,
   clock: Clock,
 ): Promise<
-  Pick<RecordedNode, 'state' | 'keeper' | 'pendingWrites' | 'machine' | 'restores' | 'folder' | 'failures'> & {
+  Pick<RecordedNode, 'state' | 'sealController' | 'pendingWrites' | 'machine' | 'restores' | 'folder' | 'failures'> & {
     readonly onUnsealed: (run: () => void) => void;
   }
 > {
   let resume = (): void => undefined;
-  const barrier = new Barrier({ clusterId: of.clusterId, random: randomBytes });
+  const barrier = new Barrier({ clusterId: options.clusterId, random: randomBytes });
   const state = await openState({
-    directory: join(of.directory, 'state'),
-    clusterId: of.clusterId,
+    directory: join(options.directory, 'state'),
+    clusterId: options.clusterId,
     values: () => barrier.values(),
     hashKey: () => barrier.stateHashKey(),
-    onFatal: throwIt,
-    onSnapshotFailure: throwIt,
+    onFatal: rethrow,
+    onSnapshotFailure: rethrow,
   });
-  const keeper = new SealKeeper({
+  const sealController = new SealController({
     barrier,
-    autoSeals: [staticSeal({ key: new Secret(Buffer.from(of.staticKey)), random: randomBytes })],
+    autoSeals: [createStaticSeal({ key: new Secret(Buffer.from(options.staticKey)), random: randomBytes })],
     random: randomBytes,
     onUnsealed: () => resume(),
-    onSealed: () => state.forgetPlaintext(),
+    onSealed: () => state.clearPlaintext(),
   });
   const pendingWrites = new PendingWrites(state.appliedIndex);
   const failures: unknown[] = [];
   const failed = (error: unknown): void => void failures.push(error);
-  const onSealConfiguration = (): void => void keeper.openByItself(new AbortController().signal).catch(failed);
-  const folder = await RestoreFolder.open(join(of.directory, 'restores'), of.freeBytes ?? freeBytesOf);
-  const restores = new Restores({
+  const onSealConfiguration = (): void => void sealController.autoUnseal(new AbortController().signal).catch(failed);
+  const folder = await RestoreFileStore.open(
+    join(options.directory, 'restores'),
+    options.freeBytes ?? getFreeDiskBytes,
+  );
+  const restores = new RestoreInstaller({
     folder,
     state,
     sealer: () => barrier.snapshots(),
@@ -209,24 +212,28 @@ async function openMachine(
     setTimer: clock.setTimer,
     nowMs: clock.nowMs,
   });
-  const machine = new Machine({
+  const machine = new NodeStateMachine({
     state,
-    keeper,
+    sealController,
     pendingWrites,
-    onFatal: throwIt,
+    onFatal: rethrow,
     onSealConfiguration,
     restores,
-    onDiffers: () => undefined,
+    onDivergence: () => undefined,
   });
   const onUnsealed = (run: () => void): void => {
     resume = run;
   };
-  return { state, keeper, pendingWrites, machine, restores, folder, failures, onUnsealed };
+  return { state, sealController, pendingWrites, machine, restores, folder, failures, onUnsealed };
 }
 
 /** Starts the Raft driver as the only voter. Messages to peers are dropped. */
-function startAlone(of: { readonly machine: Machine; readonly log: MemoryLog; readonly clock: Clock }): ConsensusNode {
-  const { machine, log, clock } = of;
+function startSingleVoter(options: {
+  readonly machine: NodeStateMachine;
+  readonly log: MemoryLog;
+  readonly clock: Clock;
+}): ConsensusNode {
+  const { machine, log, clock } = options;
   const network = new MemoryNetwork(() => undefined);
   return startNode({
     id: recordedNodeId,
@@ -243,56 +250,59 @@ function startAlone(of: { readonly machine: Machine; readonly log: MemoryLog; re
     build: { speaks: newestFactVersion, program: version },
     members: [{ node: recordedNodeId, address: '127.0.0.1:1' }],
     log: () => undefined,
-    onFatal: throwIt,
+    onFatal: rethrow,
   });
 }
 
-function doorRequest(asked: Asked): DoorRequest {
+function buildApiRequest(request: RecordedRequest): ApiRequest {
   return {
-    operation: asked.operation,
-    path: asked.path,
-    data: asked.data ?? {},
-    token: asked.token === undefined ? undefined : new Secret(Buffer.from(asked.token)),
+    operation: request.operation,
+    path: request.path,
+    data: request.data ?? {},
+    token: request.token === undefined ? undefined : new Secret(Buffer.from(request.token)),
     remoteAddress: '127.0.0.1',
-    door: 'http',
+    transport: 'http',
     requestId: randomUUID(),
     namespace: undefined,
-    idempotencyKey: asked.idempotencyKey,
+    idempotencyKey: request.idempotencyKey,
     wrapTtl: undefined,
     deadlineMs: recordedDeadlineMs,
     signal: new AbortController().signal,
   };
 }
 
-function throwIt(error: unknown): never {
+function rethrow(error: unknown): never {
   throw error;
 }
 
 /** Waits for a condition; fails after `recordedDeadlineMs`. */
-export function until(what: string, holds: () => boolean): Promise<void> {
-  return new Waits().until<void>(
+export function until(description: string, predicate: () => boolean): Promise<void> {
+  return new DeadlineTracker().until<void>(
     performance.now() + recordedDeadlineMs,
     (resolve) => {
-      const look = (): void => {
-        if (holds()) resolve();
-        else setTimeout(look, pollMs);
+      const poll = (): void => {
+        if (predicate()) resolve();
+        else setTimeout(poll, pollMs);
       };
-      look();
+      poll();
     },
-    (_, reject) => reject(new Error(`${what}: timed out after ${recordedDeadlineMs} ms`)),
+    (_, reject) => reject(new Error(`${description}: timed out after ${recordedDeadlineMs} ms`)),
   );
 }
 
-async function auditIn(
+async function openFileAudit(
   directory: string,
-  of: { readonly keeper: SealKeeper; readonly wallMs: () => number },
-): Promise<Pick<OpenAudit, 'audit' | 'auditRoutes'>> {
+  options: { readonly sealController: SealController; readonly wallMs: () => number },
+): Promise<Pick<AuditSubsystem, 'audit' | 'auditRoutes'>> {
   const sink = await openFileSink(join(directory, 'audit.log'));
-  const trail = new Trail({ sink, wallMs: of.wallMs, run: randomUUID() });
-  const lines = new Devices([{ name: 'file', form: usualForm, trail }]);
-  const audit = new AuditedRequests({ lines, keeper: of.keeper });
+  const trail = new AuditTrail({ sink, wallMs: options.wallMs, run: randomUUID() });
+  const lines = new AuditBroker([{ name: 'file', form: defaultLineFormat, trail }]);
+  const audit = new RequestAuditor({ lines, sealController: options.sealController });
   // Audit devices that the scenario enables are never opened.
   const devices = { try: () => Promise.resolve() };
-  const fingerprintOf = (text: string): string => audit.fingerprintOf(text);
-  return { audit, auditRoutes: deviceRoutes({ configured: [], devices, fingerprintOf, newId: randomUUID }) };
+  const fingerprintOf = (text: string): string => audit.fingerprint(text);
+  return {
+    audit,
+    auditRoutes: createAuditDeviceRoutes({ configured: [], devices, fingerprint: fingerprintOf, newId: randomUUID }),
+  };
 }

@@ -10,13 +10,13 @@ import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { Barrier } from '@lockstep/seal/barrier';
 import { openRootKey } from '@lockstep/seal/open-root-key';
 import type { SealConfiguration } from '@lockstep/seal/seal-configuration';
-import { staticSeal } from '@lockstep/seal/static/static-seal';
-import { decodeControlEntry, foundingPlace, sealInForce } from '@lockstep/server/apply/control-entry';
+import { createStaticSeal } from '@lockstep/seal/static/static-seal';
+import { decodeControlEntry, bootstrapPosition, decodeActiveSeal } from '@lockstep/server/apply/control-entry';
 import { rootMounts } from '@lockstep/storage/mounts';
 import { SnapshotReader } from '@lockstep/storage/snapshot-file';
-import { openCell } from '@lockstep/storage/stored-value';
+import { openStateValue } from '@lockstep/storage/stored-value';
 import { decodeTransaction, type Transaction } from '@lockstep/server/apply/transaction';
-import type { Asked } from './recorded-node.fixture.ts';
+import type { RecordedRequest } from './recorded-node.fixture.ts';
 
 // Files in a recording's directory:
 // - recording.json: keys and expected results
@@ -36,7 +36,7 @@ export interface Recording {
   /** Hash of every key, version and plaintext value in the snapshot. `digest` is the same hash after the last entry. */
   readonly snapshotDigest: string;
   readonly digest: string;
-  readonly answers: readonly { readonly asked: Asked; readonly data: JsonObject }[];
+  readonly answers: readonly { readonly asked: RecordedRequest; readonly data: JsonObject }[];
 }
 
 export const recordingsFolder: string = join(import.meta.dirname, '../integration/recordings/testdata');
@@ -68,7 +68,7 @@ export function readRecording(folder: string): Recording {
 }
 
 /** Returns the file names of the saved snapshots that the recorded log restores. */
-export function savedFiles(folder: string): readonly string[] {
+export function listSavedSnapshots(folder: string): readonly string[] {
   return readdirSync(folder).filter((name) => name.endsWith('.saved'));
 }
 
@@ -82,17 +82,17 @@ export function readEntries(folder: string): readonly Entry[] {
 }
 
 /** Hashes the key, version and plaintext of every record in a snapshot, in key order. */
-export async function digestOfSnapshot(path: string, id: string, staticKey: Uint8Array): Promise<string> {
+export async function computeSnapshotDigest(path: string, id: string, staticKey: Uint8Array): Promise<string> {
   const reader = await SnapshotReader.open(path, id);
   try {
     const { clusterId, control } = reader.header;
     if (control === undefined) throw new Error('the snapshot has no control entry');
-    const sealer = (await openBarrier({ clusterId, staticKey, seal: sealInForce(control.data) })).values();
+    const sealer = (await openBarrier({ clusterId, staticKey, seal: decodeActiveSeal(control.data) })).values();
     if (sealer === undefined) throw new Error('the barrier must be unsealed');
     const hash = createHash('sha256');
     for await (const records of reader.records()) {
       for (const { key, value } of records) {
-        const cell = openCell(sealer, key.toString(), value);
+        const cell = openStateValue(sealer, key.toString(), value);
         hash.update(`${key.length}:`).update(key);
         hash.update(`${cell.version}:${cell.value.length}:`).update(cell.value);
       }
@@ -104,7 +104,7 @@ export async function digestOfSnapshot(path: string, id: string, staticKey: Uint
 }
 
 /** Decrypts log entries and returns their transactions in order. */
-export async function transactionsOf(
+export async function decodeLogTransactions(
   entries: readonly Entry[],
   keys: { readonly clusterId: string; readonly staticKey: Uint8Array },
 ): Promise<readonly Transaction[]> {
@@ -115,8 +115,8 @@ export async function transactionsOf(
     if (control?.seal !== undefined) barrier = await openBarrier({ ...keys, seal: control.seal });
     const sealed = control?.bootstrap ?? (type === 'transactions' ? data : undefined);
     if (sealed === undefined || sealed.length === 0 || barrier === undefined) continue;
-    const place = control === undefined ? { index, term } : foundingPlace;
-    transactions.push(...barrier.openEntry({ ...place, sealed }).transactions.map(decodeTransaction));
+    const position = control === undefined ? { index, term } : bootstrapPosition;
+    transactions.push(...barrier.openEntry({ ...position, sealed }).transactions.map(decodeTransaction));
   }
   return transactions;
 }
@@ -125,22 +125,22 @@ export async function transactionsOf(
  * Returns the distinct fact types as `<engine kind> <fact number>`. A mount's engine is taken from the fact that
  * enabled it.
  */
-export function factKinds(transactions: readonly Transaction[]): ReadonlySet<string> {
+export function collectFactKinds(transactions: readonly Transaction[]): ReadonlySet<string> {
   const engines = new Map<string, string>();
   const found = new Set<string>();
   for (const { mount, fact } of transactions.flatMap((transaction) => transaction.facts)) {
     const system = mount === rootMounts.system ? systemFacts.decode(fact) : undefined;
     if (system?.type === 'mountEnabled') engines.set(system.id, system.kind);
-    found.add(`${engines.get(mount) ?? mount} ${factNumber(fact)}`);
+    found.add(`${engines.get(mount) ?? mount} ${readFactNumber(fact)}`);
   }
   return found;
 }
 
-export function factNumber(fact: Uint8Array): number {
+export function readFactNumber(fact: Uint8Array): number {
   return Math.floor(new WireReader(fact).varint() / 8);
 }
 
-async function openBarrier(of: {
+async function openBarrier(options: {
   readonly clusterId: string;
   readonly staticKey: Uint8Array;
   readonly seal: SealConfiguration;
@@ -148,8 +148,8 @@ async function openBarrier(of: {
   const noRandom = (): never => {
     throw new Error('reading must not use randomness');
   };
-  const barrier = new Barrier({ clusterId: of.clusterId, random: noRandom });
-  const seal = staticSeal({ key: new Secret(Buffer.from(of.staticKey)), random: noRandom });
-  barrier.unseal(of.seal, await openRootKey(of.seal, [seal], new AbortController().signal));
+  const barrier = new Barrier({ clusterId: options.clusterId, random: noRandom });
+  const seal = createStaticSeal({ key: new Secret(Buffer.from(options.staticKey)), random: noRandom });
+  barrier.unseal(options.seal, await openRootKey(options.seal, [seal], new AbortController().signal));
   return barrier;
 }

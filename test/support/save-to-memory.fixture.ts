@@ -2,10 +2,10 @@ import type { RecordedNode } from './recorded-node.fixture.ts';
 import { SnapshotSaver } from '@lockstep/server/features/snapshots/save-snapshot';
 
 /** Creates a snapshot saver for a test node. */
-export function saverOf(node: RecordedNode): SnapshotSaver {
+export function createTestSnapshotSaver(node: RecordedNode): SnapshotSaver {
   return new SnapshotSaver({
     state: node.state,
-    keeper: node.keeper,
+    sealController: node.sealController,
     consensus: node.consensus,
     factVersion: () => node.host.factVersion,
     logTimeMs: node.machine.lastTimeMs,
@@ -16,8 +16,8 @@ export function saverOf(node: RecordedNode): SnapshotSaver {
 }
 
 /** Saves a snapshot and returns the whole file. */
-export async function saveToMemory(node: RecordedNode): Promise<Buffer> {
-  const { chunks, close } = await saverOf(node).save();
+export async function saveSnapshotToBuffer(node: RecordedNode): Promise<Buffer> {
+  const { chunks, close } = await createTestSnapshotSaver(node).save();
   const pieces: Uint8Array[] = [];
   for await (const piece of chunks) pieces.push(piece);
   await close();

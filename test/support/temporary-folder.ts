@@ -1,7 +1,7 @@
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { atEnd } from './at-end.ts';
+import { registerExitCleanup } from './at-end.ts';
 
 export interface TemporaryFolder {
   /** Absolute path with symbolic links resolved. */
@@ -12,16 +12,16 @@ export interface TemporaryFolder {
 }
 
 /** Creates a temporary directory that is removed at process exit unless `keep` is called. */
-export function temporaryFolder(prefix: string): TemporaryFolder {
+export function createTemporaryFolder(prefix: string): TemporaryFolder {
   const path = realpathSync(mkdtempSync(join(tmpdir(), prefix)));
   // Retry, because nodes that are exiting may still write to the directory.
   const remove = (): void => rmSync(path, { recursive: true, force: true, maxRetries: 5 });
-  const forget = atEnd(remove);
+  const unregister = registerExitCleanup(remove);
   return {
     path,
-    keep: forget,
+    keep: unregister,
     remove: () => {
-      forget();
+      unregister();
       remove();
     },
   };

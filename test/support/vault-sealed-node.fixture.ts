@@ -1,31 +1,32 @@
 import { Secret } from '@lockstep/contract/secret';
-import { type AzureOfTests, startAzure } from '@lockstep/seal/azure-key-vault/azure.fixture';
-import { azureKeyVault } from '@lockstep/seal/azure-key-vault/azure-key-vault';
-import { envelopeSeal } from '@lockstep/seal/envelope-seal';
+import { type FakeAzure, startFakeAzure } from '@lockstep/seal/azure-key-vault/azure.fixture';
+import { createAzureKeyVaultService } from '@lockstep/seal/azure-key-vault/azure-key-vault';
+import { createEnvelopeSeal } from '@lockstep/seal/envelope-seal';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import { openRealNode, type RealNode } from './real-node.fixture.ts';
 
-export interface VaultSealedNode {
+export interface AzureSealedNode {
   readonly node: RealNode;
-  readonly azure: AzureOfTests;
+  readonly azure: FakeAzure;
   /** Base64-encoded recovery keys. */
   readonly recoveryKeys: readonly string[];
   readonly close: () => Promise<void>;
 }
 
 /** Starts a node with three seals: a key file, an Azure Key Vault named `azure`, and recovery keys. */
-export async function openVaultSealedNode(init: {
+export async function openAzureSealedNode(init: {
   readonly recovery_shares: number;
   readonly recovery_threshold: number;
-}): Promise<VaultSealedNode> {
-  const azure = await startAzure();
+}): Promise<AzureSealedNode> {
+  const azure = await startFakeAzure();
   const { clientSecret: secret, ...settings } = azure.settings;
   const clientSecret = Secret.fromText(secret);
   const vault: ConfiguredSeal = {
     type: 'azurekeyvault',
     name: 'azure',
     settings,
-    open: async ({ random }) => envelopeSeal(await azureKeyVault({ name: 'azure', ...settings, clientSecret }), random),
+    open: async ({ random }) =>
+      createEnvelopeSeal(await createAzureKeyVaultService({ name: 'azure', ...settings, clientSecret }), random),
   };
   const node = await openRealNode({
     change: (config) => ({
@@ -35,7 +36,7 @@ export async function openVaultSealedNode(init: {
     }),
     init,
   });
-  const keys = node.initialised['recovery_keys_base64'];
+  const keys = node.initResponse['recovery_keys_base64'];
   return {
     node,
     azure,

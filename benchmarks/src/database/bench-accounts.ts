@@ -1,18 +1,18 @@
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { OtherLoad } from '../busy-cores.ts';
-import { cpuSeconds } from '@lockstep/test/support/cpu-time';
-import { rounded } from '@lockstep/test/support/histogram';
+import { BackgroundCpuMeter } from '../busy-cores.ts';
+import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
+import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { type LoadResult, runLoad } from '../load.ts';
-import { machineReport } from '@lockstep/test/support/machine';
-import { clientOf, type Door } from '@lockstep/test/support/pki-cluster';
-import { temporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { describeMachine } from '@lockstep/test/support/machine';
+import { openNodeClient, type Transport } from '@lockstep/test/support/pki-cluster';
+import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { enableAccounts } from '@lockstep/test/faults/database/enable-accounts';
 
 export interface AccountBenchOptions {
   readonly seconds: number;
   readonly concurrency: number;
-  readonly door: Door;
+  readonly door: Transport;
 }
 
 const warmUpMs = 5_000;
@@ -21,31 +21,31 @@ const ttlSeconds = 3_600;
 
 /** Measures how many leased PostgreSQL accounts per second a local three-node cluster issues. */
 export async function benchAccounts(options: AccountBenchOptions, report: (line: string) => void): Promise<object> {
-  const folder = temporaryFolder('lockstep-bench-');
+  const folder = createTemporaryFolder('lockstep-bench-');
   const postgresql = await startDevPostgresql(18_400);
   if (!('port' in postgresql)) throw new Error(`no PostgreSQL: ${postgresql.missing}`);
   try {
-    const choice = { directory: folder.path, nodes: 3, basePort: 18_200, plainHttp: false };
-    const cluster = await DevCluster.start(choice, { report });
+    const clusterOptions = { directory: folder.path, nodes: 3, basePort: 18_200, plainHttp: false };
+    const cluster = await DevCluster.start(clusterOptions, { report });
     try {
       await enableAccounts(cluster, postgresql, ttlSeconds);
       report(`warming up for ${warmUpMs / 1_000} s`);
-      await askFor(cluster, options, warmUpMs);
+      await requestAccounts(cluster, options, warmUpMs);
       report(`measuring for ${options.seconds} s`);
-      const named = [...cluster.nodes.map(({ name, process: { pid } }) => ({ name, pid: pid ?? 0 })), client];
-      const before = named.map(({ pid }) => cpuSeconds(pid) ?? Number.NaN);
-      const others = new OtherLoad(named.map(({ pid }) => pid));
-      const result = await askFor(cluster, options, options.seconds * 1_000);
-      const spent = named.map(({ name, pid }, at) => {
-        const seconds = (cpuSeconds(pid) ?? Number.NaN) - (before[at] ?? Number.NaN);
-        return [name, rounded((seconds * 1_000) / Math.max(1, result.counts.applied))];
+      const processes = [...cluster.nodes.map(({ name, process: { pid } }) => ({ name, pid: pid ?? 0 })), client];
+      const before = processes.map(({ pid }) => readCpuSeconds(pid) ?? Number.NaN);
+      const others = new BackgroundCpuMeter(processes.map(({ pid }) => pid));
+      const result = await requestAccounts(cluster, options, options.seconds * 1_000);
+      const spent = processes.map(({ name, pid }, at) => {
+        const seconds = (readCpuSeconds(pid) ?? Number.NaN) - (before[at] ?? Number.NaN);
+        return [name, roundToHundredths((seconds * 1_000) / Math.max(1, result.counts.applied))];
       });
       return {
         bench: 'database-users',
         ...options,
-        machine: machineReport(),
+        machine: describeMachine(),
         leader: (await cluster.leader())?.name ?? 'none',
-        ...summary(result),
+        ...summarize(result),
         cpu_ms_per_user: Object.fromEntries(spent),
         cores_busy_with_postgresql_and_others: others.read(),
       };
@@ -60,23 +60,23 @@ export async function benchAccounts(options: AccountBenchOptions, report: (line:
 
 const client = { name: 'client', pid: process.pid };
 
-function summary({ counts, elapsedMs, latencies }: LoadResult): object {
+function summarize({ counts, elapsedMs, latencies }: LoadResult): object {
   return {
     users: counts.applied,
     failed: counts.refused + counts.unknown,
     rate_per_second: Math.round((counts.applied * 1_000) / elapsedMs),
-    p50_ms: rounded(latencies.quantile(0.5)),
-    p99_ms: rounded(latencies.quantile(0.99)),
+    p50_ms: roundToHundredths(latencies.quantile(0.5)),
+    p99_ms: roundToHundredths(latencies.quantile(0.99)),
   };
 }
 
 /** Requests accounts for `ms` milliseconds, spreading the load evenly over the nodes. */
-async function askFor(
+async function requestAccounts(
   cluster: DevCluster,
-  { concurrency, door }: AccountBenchOptions,
+  { concurrency, door: transport }: AccountBenchOptions,
   ms: number,
 ): Promise<LoadResult> {
-  const clients = cluster.nodes.map((node) => clientOf(cluster, node, door));
+  const clients = cluster.nodes.map((node) => openNodeClient(cluster, node, transport));
   try {
     return await runLoad({
       workers: concurrency,

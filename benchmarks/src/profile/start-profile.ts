@@ -14,13 +14,13 @@ export function startProfile(): StopProfile {
   session.post('Profiler.setSamplingInterval', { interval: sampleEveryMicroseconds });
   session.post('Profiler.start');
   return () => {
-    let taken: Profiler.Profile | undefined;
+    let profile: Profiler.Profile | undefined;
     // A same-thread inspector session invokes the callback synchronously.
-    session.post('Profiler.stop', (fault, result) => {
-      if (fault === null) taken = result.profile;
+    session.post('Profiler.stop', (error, result) => {
+      if (error === null) profile = result.profile;
     });
     session.disconnect();
-    if (taken === undefined) throw new Error('the inspector returned no profile');
-    return taken;
+    if (profile === undefined) throw new Error('the inspector returned no profile');
+    return profile;
   };
 }

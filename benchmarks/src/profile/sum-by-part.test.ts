@@ -1,10 +1,10 @@
 import type { Profiler } from 'node:inspector';
 import { expect, test } from 'vitest';
-import { sumByPart } from './sum-by-part.ts';
+import { sumByCategory } from './sum-by-part.ts';
 
 type Row = readonly [id: number, functionName: string, url: string, children: readonly number[], microseconds: number];
 
-function profileOf(rows: readonly Row[]): Profiler.Profile {
+function buildProfile(rows: readonly Row[]): Profiler.Profile {
   return {
     startTime: 0,
     endTime: 0,
@@ -21,8 +21,8 @@ function profileOf(rows: readonly Row[]): Profiler.Profile {
 const file = (path: string): string => `file:///a%20folder/packages/${path}.ts`;
 
 test('attributes Node.js internals to the caller and ignores idle and inspector time', () => {
-  const shares = sumByPart(
-    profileOf([
+  const shares = sumByCategory(
+    buildProfile([
       [1, '(root)', '', [2, 5, 6, 7], 0],
       [2, 'record', file('audit/src/trail'), [3], 10],
       [3, 'hash', 'node:internal/crypto/hash', [4], 20],
@@ -37,8 +37,8 @@ test('attributes Node.js internals to the caller and ignores idle and inspector 
 
 test('attributes a shared library to its caller', () => {
   const grpc = '/node_modules/@grpc/grpc-js/build/src/call.js';
-  const shares = sumByPart(
-    profileOf([
+  const shares = sumByCategory(
+    buildProfile([
       [1, '(root)', '', [2, 4], 0],
       [2, 'send', file('core/src/peers/sending-stream'), [3], 0],
       [3, 'write', grpc, [], 30],
@@ -51,5 +51,5 @@ test('attributes a shared library to its caller', () => {
 });
 
 test('returns no shares for an idle profile', () => {
-  expect(sumByPart(profileOf([[1, '(idle)', '', [], 5]])).size).toBe(0);
+  expect(sumByCategory(buildProfile([[1, '(idle)', '', [], 5]])).size).toBe(0);
 });

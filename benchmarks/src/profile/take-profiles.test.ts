@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { isOutside } from './parts.ts';
-import { recorderArguments, startProfiles } from './take-profiles.ts';
+import { isIgnoredFrame } from './parts.ts';
+import { buildProfilerArguments, startProfiles } from './take-profiles.ts';
 
 const busy = `
   function burn() { for (const until = performance.now() + 20; performance.now() < until;); setImmediate(burn); }
@@ -15,7 +15,7 @@ const busy = `
 
 test('profiles another process into a directory whose name needs escaping', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'profile & 100% '));
-  const child = spawn(process.execPath, [...recorderArguments(folder), '--eval', busy], {
+  const child = spawn(process.execPath, [...buildProfilerArguments(folder), '--eval', busy], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   onTestFinished(() => {
@@ -27,5 +27,5 @@ test('profiles another process into a directory whose name needs escaping', asyn
   const { nodes, own } = await stop();
   const [profile] = nodes;
   expect(profile?.nodes.some((node) => node.callFrame.functionName === 'burn')).toBe(true);
-  expect(own.nodes.filter((node) => !isOutside(node.callFrame)).length).toBeGreaterThan(0);
+  expect(own.nodes.filter((node) => !isIgnoredFrame(node.callFrame)).length).toBeGreaterThan(0);
 });

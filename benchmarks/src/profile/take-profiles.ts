@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { startProfile } from './start-profile.ts';
 
 /** Timeout for a profile file. A 20 s profile is a few megabytes, which a busy node writes within a second. */
-const writtenWithinMs = 30_000;
-const lookEveryMs = 20;
+const writeTimeoutMs = 30_000;
+const pollIntervalMs = 20;
 
 /** Returns the Node.js arguments that let a process be profiled into `folder`. */
-export function recorderArguments(folder: string): readonly string[] {
+export function buildProfilerArguments(folder: string): readonly string[] {
   const recorder = new URL('./recorder.ts', import.meta.url);
   recorder.searchParams.set('folder', folder);
   return ['--import', recorder.href];
 }
 
-export interface TakenProfiles {
+export interface CpuProfiles {
   readonly own: Profiler.Profile;
   /** Node profiles, in the order of `pids`. */
   readonly nodes: readonly Profiler.Profile[];
@@ -24,10 +24,10 @@ export interface TakenProfiles {
  * Profiles this process and `pids` until the returned function is called. The other processes must have been started
  * with `buildProfilerArguments(folder)`.
  */
-export async function startProfiles(folder: string, pids: readonly number[]): Promise<() => Promise<TakenProfiles>> {
+export async function startProfiles(folder: string, pids: readonly number[]): Promise<() => Promise<CpuProfiles>> {
   for (const pid of pids) process.kill(pid, 'SIGUSR2');
   // Wait for confirmation, because signals sent in quick succession may be coalesced.
-  await Promise.all(pids.map((pid) => whenWritten(join(folder, `${pid}.started`))));
+  await Promise.all(pids.map((pid) => waitForFile(join(folder, `${pid}.started`))));
   const stop = startProfile();
   return async () => {
     for (const pid of pids) process.kill(pid, 'SIGUSR2');
@@ -37,15 +37,15 @@ export async function startProfiles(folder: string, pids: readonly number[]): Pr
 }
 
 async function readProfile(file: string): Promise<Profiler.Profile> {
-  await whenWritten(file);
+  await waitForFile(file);
   const profile: Profiler.Profile = JSON.parse(readFileSync(file, 'utf8'));
   return profile;
 }
 
-async function whenWritten(file: string): Promise<void> {
-  const deadline = performance.now() + writtenWithinMs;
+async function waitForFile(file: string): Promise<void> {
+  const deadline = performance.now() + writeTimeoutMs;
   while (!existsSync(file)) {
-    if (performance.now() > deadline) throw new Error(`timed out after ${writtenWithinMs / 1000} s waiting for ${file}`);
-    await new Promise((resolve) => setTimeout(resolve, lookEveryMs));
+    if (performance.now() > deadline) throw new Error(`timed out after ${writeTimeoutMs / 1000} s waiting for ${file}`);
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
   }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { whereTimeGoes } from './where-time-goes.ts';
+import { computeCpuBreakdown } from './where-time-goes.ts';
 
 test('splits main-thread time by category, lists other threads and omits zeros', () => {
   const threads = new Map([
@@ -11,7 +11,7 @@ test('splits main-thread time by category, lists other threads and omits zeros',
     ['audit', 0.25],
     ['gc', 0.75],
   ] as const);
-  expect(whereTimeGoes([{ name: 'node-1', threads, shares }], 10_000)).toEqual({
+  expect(computeCpuBreakdown([{ name: 'node-1', threads, shares }], 10_000)).toEqual({
     'node-1': { audit: 50, gc: 150, 'thread libuv-worker': 50 },
   });
 });

@@ -1,24 +1,24 @@
-import type { Question } from './question.ts';
+import type { BenchCommand } from './question.ts';
 
 /** A request sent as JSON over a child process's IPC channel. */
-export interface Asked {
+export interface IpcRequest {
   readonly id: number;
-  readonly question: Question;
+  readonly question: BenchCommand;
 }
 
-export interface Answered {
+export interface IpcResponse {
   readonly id: number;
   readonly answer?: unknown;
   readonly error?: string;
 }
 
 /** Handles IPC requests in a child process, and exits when the parent disconnects. */
-export function answerParent(answer: (question: Question) => Promise<unknown>): void {
-  const reply = (answered: Answered): void => void process.send?.(JSON.stringify(answered));
+export function serveParentRequests(handle: (command: BenchCommand) => Promise<unknown>): void {
+  const reply = (response: IpcResponse): void => void process.send?.(JSON.stringify(response));
   process.on('message', (text) => {
-    const { id, question }: Asked = JSON.parse(String(text));
-    answer(question).then(
-      (given) => reply({ id, answer: given }),
+    const { id, question: command }: IpcRequest = JSON.parse(String(text));
+    handle(command).then(
+      (result) => reply({ id, answer: result }),
       (error: unknown) => reply({ id, error: error instanceof Error ? (error.stack ?? error.message) : String(error) }),
     );
   });

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { machineReport } from '@lockstep/test/support/machine';
-import { medianOf } from './median.ts';
-import { oneDecimal, type Phase, type PhaseResult, type PhaseTimes, runPhase } from './phase.ts';
+import { describeMachine } from '@lockstep/test/support/machine';
+import { computeMedianResult } from './median.ts';
+import { roundToTenths, type BenchPhase, type PhaseResult, type PhaseTimes, runPhase } from './phase.ts';
 import { RaftCluster } from './raft-cluster.ts';
-import { targets } from './targets.ts';
+import { throughputTargets } from './targets.ts';
 
 export interface RaftBenchOptions {
   readonly nodes: number;
@@ -16,7 +16,7 @@ export interface RaftBenchOptions {
   readonly directory: string;
 }
 
-export type Report = (line: string) => void;
+export type ProgressReporter = (line: string) => void;
 
 const inFlightChoices = [1, 64, 256] as const;
 const snapshotBytes = 1024 * 1024;
@@ -26,7 +26,7 @@ const snapshotBytes = 1024 * 1024;
  * The phases are gone through in rounds, and the median of each figure over the rounds is told:
  * on a shared machine a single long run says most about the neighbours.
  */
-export async function benchRaft(options: RaftBenchOptions, report: Report): Promise<object> {
+export async function benchRaft(options: RaftBenchOptions, report: ProgressReporter): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-raft-'));
   try {
     const cluster = await RaftCluster.start({ directory, nodes: options.nodes, snapshotBytes });
@@ -34,7 +34,7 @@ export async function benchRaft(options: RaftBenchOptions, report: Report): Prom
       const results = await runRounds({ options, directory, cluster }, report);
       await cluster.requireEqualStates();
       const elections = (await cluster.usages()).reduce((sum, { electionsStarted }) => sum + electionsStarted, 0);
-      return summary(options, results, elections - 1);
+      return summarize(options, results, elections - 1);
     } finally {
       await cluster.stop();
     }
@@ -44,17 +44,17 @@ export async function benchRaft(options: RaftBenchOptions, report: Report): Prom
 }
 
 async function runRounds(
-  of: {
+  params: {
     readonly options: RaftBenchOptions;
     readonly directory: string;
     readonly cluster: RaftCluster;
   },
-  report: Report,
+  report: ProgressReporter,
 ): Promise<ReadonlyMap<string, readonly PhaseResult[]>> {
-  const { options, directory, cluster } = of;
+  const { options, directory, cluster } = params;
   const results = new Map<string, PhaseResult[]>();
   for (let round = 1; round <= options.rounds; round++) {
-    for (const phase of await phasesOf({ cluster, bytes: options.bytes })) {
+    for (const phase of await buildPhases({ cluster, bytes: options.bytes })) {
       const result = await runPhase(phase, { directory, times: options.times });
       results.set(phase.name, [...(results.get(phase.name) ?? []), result]);
       report(`round ${round}: ${line(phase.name, result)}`);
@@ -64,17 +64,20 @@ async function runRounds(
 }
 
 /** Builds one round's phases around the current leader, which may change between rounds. */
-async function phasesOf(of: { readonly cluster: RaftCluster; readonly bytes: number }): Promise<readonly Phase[]> {
-  const { cluster, bytes } = of;
-  const leader = await cluster.settled();
+async function buildPhases(options: {
+  readonly cluster: RaftCluster;
+  readonly bytes: number;
+}): Promise<readonly BenchPhase[]> {
+  const { cluster, bytes } = options;
+  const leader = await cluster.waitUntilSettled();
   const followers = cluster.others(leader).map(({ child }) => child);
   const children = [leader.child, ...followers];
-  const phases: Phase[] = [];
+  const phases: BenchPhase[] = [];
   for (const inFlight of inFlightChoices) {
     const writes = { what: 'writes', pace: { inFlight }, bytes, children } as const;
     phases.push(
-      { ...writes, name: `commits, ${inFlight} in flight on the leader`, callersIn: [leader.child] },
-      { ...writes, name: `commits, ${inFlight} in flight on followers`, callersIn: followers },
+      { ...writes, name: `commits, ${inFlight} in flight on the leader`, loadGenerators: [leader.child] },
+      { ...writes, name: `commits, ${inFlight} in flight on followers`, loadGenerators: followers },
     );
   }
   for (const [where, callersIn] of [
@@ -87,10 +90,10 @@ async function phasesOf(of: { readonly cluster: RaftCluster; readonly bytes: num
       bytes,
       children,
       name: `reads, 256 in flight on ${where}`,
-      callersIn,
+      loadGenerators: callersIn,
     });
   }
-  return phases.filter(({ callersIn }) => callersIn.length > 0);
+  return phases.filter(({ loadGenerators: callersIn }) => callersIn.length > 0);
 }
 
 function line(name: string, result: PhaseResult): string {
@@ -104,25 +107,25 @@ function line(name: string, result: PhaseResult): string {
   ].join('; ');
 }
 
-function summary(
+function summarize(
   options: RaftBenchOptions,
   results: ReadonlyMap<string, readonly PhaseResult[]>,
   electionsUnprovoked: number,
 ): object {
-  const figures = Object.fromEntries([...results].map(([name, rounds]) => [name, medianOf(rounds)]));
+  const figures = Object.fromEntries([...results].map(([name, rounds]) => [name, computeMedianResult(rounds)]));
   return {
     bench: 'raft',
     nodes: options.nodes,
     seconds: options.times.measureMs / 1_000,
     rounds: options.rounds,
     payload_bytes: options.bytes,
-    machine: machineReport(),
-    load_average: loadavg().map(oneDecimal),
+    machine: describeMachine(),
+    load_average: loadavg().map(roundToTenths),
     what_is_measured:
       'processes on one machine and one disk; peers over mutual TLS, the log in LevelDB with fsync on, a state machine that counts. A commit is a payload that its caller proposed and then saw applied in its own process; all that arrive in one turn share an entry',
     unprovoked_elections: electionsUnprovoked,
     figures,
-    targets: targets.flatMap(({ figure, least }) => {
+    targets: throughputTargets.flatMap(({ figure, least }) => {
       const found = figures[figure];
       if (found === undefined) return [];
       return [{ figure, least, measured: found.per_second, is_met: found.per_second >= least }];

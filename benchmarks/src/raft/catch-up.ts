@@ -3,11 +3,11 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { pause } from '@lockstep/test/support/wait';
 import { Histogram } from '@lockstep/test/support/histogram';
-import { rounded } from '@lockstep/test/support/histogram';
-import { machineReport } from '@lockstep/test/support/machine';
-import { diskRate } from './disk-rate.ts';
-import { oneDecimal } from './phase.ts';
-import type { LoadSeen, Usage } from './question.ts';
+import { roundToHundredths } from '@lockstep/test/support/histogram';
+import { describeMachine } from '@lockstep/test/support/machine';
+import { measureDiskRate } from './disk-rate.ts';
+import { roundToTenths } from './phase.ts';
+import type { RaftLoadStats, NodeUsage } from './question.ts';
 import { type Member, RaftCluster } from './raft-cluster.ts';
 
 export interface CatchUpOptions {
@@ -22,23 +22,23 @@ export interface CatchUpOptions {
 const MiB = 1024 * 1024;
 const inFlight = 64;
 /** Duration of the baseline measurement before the follower restarts. */
-const servingMs = 5_000;
+const baselineMs = 5_000;
 const pollMs = 50;
 const diskMs = 1_000;
 /** Lag, in entries, below which the follower counts as caught up. Allows for entries in flight. */
-const closeEntries = 1_000;
+const caughtUpLagMax = 1_000;
 const catchUpMsMax = 600_000;
 const snapshotsMax = 2;
 
 /** Kills a follower, appends entries, restarts it, and measures its catch-up while the leader is under load. */
 export async function benchCatchUp(options: CatchUpOptions, report: (line: string) => void): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-catch-up-'));
-  const disk = diskRate(directory, diskMs);
+  const disk = measureDiskRate(directory, diskMs);
   try {
     const { nodes, snapshotMiB } = options;
     const cluster = await RaftCluster.start({ directory, nodes, snapshotBytes: snapshotMiB * MiB });
     try {
-      return { ...(await measured(cluster, options, report)), ...disk };
+      return { ...(await measure(cluster, options, report)), ...disk };
     } finally {
       await cluster.stop();
     }
@@ -47,57 +47,53 @@ export async function benchCatchUp(options: CatchUpOptions, report: (line: strin
   }
 }
 
-async function measured(
-  cluster: RaftCluster,
-  options: CatchUpOptions,
-  report: (line: string) => void,
-): Promise<object> {
+async function measure(cluster: RaftCluster, options: CatchUpOptions, report: (line: string) => void): Promise<object> {
   const { entries, bytes } = options;
-  const behind = cluster.others(await cluster.settled()).at(-1);
+  const behind = cluster.others(await cluster.waitUntilSettled()).at(-1);
   if (behind === undefined) throw new Error('a cluster of one has no follower');
   await cluster.kill(behind);
   report(`killed node ${behind.id}; appending ${entries} entries`);
-  const leader = await appended(cluster.others(behind), { cluster, entries, bytes });
+  const leader = await appendEntries(cluster.others(behind), { cluster, entries, bytes });
 
   const load = { what: 'writes', pace: { inFlight }, bytes, warmUpMs: 0 } as const;
-  await leader.child.ask({ kind: 'load', load });
-  await pause(servingMs);
+  await leader.child.request({ kind: 'load', load });
+  await pause(baselineMs);
   const alone = await leader.child.endLoad();
-  await leader.child.ask({ kind: 'load', load });
+  await leader.child.request({ kind: 'load', load });
   await cluster.restart(behind);
   const before = await leader.child.usage();
-  const caughtUp = await untilCaughtUp({ cluster, leader, behind }, report);
+  const caughtUp = await waitForCatchUp({ cluster, leader, behind }, report);
   const during = await leader.child.endLoad();
   await cluster.requireEqualStates();
   const [after, follower] = await cluster.usages([leader, behind]);
-  return summary(options, { alone, during, before, after, follower, ms: caughtUp });
+  return summarize(options, { alone, during, before, after, follower, ms: caughtUp });
 }
 
 /** Appends the entries and returns the leader. Continues with the next leader if a slow disk causes an election. */
-async function appended(
+async function appendEntries(
   members: readonly Member[],
-  of: { readonly cluster: RaftCluster; readonly entries: number; readonly bytes: number },
+  options: { readonly cluster: RaftCluster; readonly entries: number; readonly bytes: number },
 ): Promise<Member> {
-  let leader = await of.cluster.settled(members);
-  for (let left = of.entries; left > 0; leader = await of.cluster.settled(members)) {
-    const answer = await leader.child.ask({ kind: 'control-entries', count: left, bytes: of.bytes });
-    const { taken }: { readonly taken: number } = JSON.parse(JSON.stringify(answer));
+  let leader = await options.cluster.waitUntilSettled(members);
+  for (let left = options.entries; left > 0; leader = await options.cluster.waitUntilSettled(members)) {
+    const response = await leader.child.request({ kind: 'control-entries', count: left, bytes: options.bytes });
+    const { taken }: { readonly taken: number } = JSON.parse(JSON.stringify(response));
     left -= taken;
   }
   return leader;
 }
 
 /** Waits until the follower has caught up with the leader, and returns the elapsed milliseconds. */
-async function untilCaughtUp(
-  of: { readonly cluster: RaftCluster; readonly leader: Member; readonly behind: Member },
+async function waitForCatchUp(
+  options: { readonly cluster: RaftCluster; readonly leader: Member; readonly behind: Member },
   report: (line: string) => void,
 ): Promise<number> {
   const startMs = performance.now();
   let reportedMs = startMs;
   while (performance.now() - startMs < catchUpMsMax) {
-    const [leader, behind] = await of.cluster.usages([of.leader, of.behind]);
+    const [leader, behind] = await options.cluster.usages([options.leader, options.behind]);
     const lag = (leader?.lastIndex ?? 0) - (behind?.appliedIndex ?? 0);
-    if (lag < closeEntries) return performance.now() - startMs;
+    if (lag < caughtUpLagMax) return performance.now() - startMs;
     if (performance.now() - reportedMs > 2_000) {
       reportedMs = performance.now();
       report(`${lag} entries behind, ${behind?.snapshotsInstalled ?? 0} snapshots installed`);
@@ -107,14 +103,14 @@ async function untilCaughtUp(
   throw new Error(`the follower did not catch up in ${catchUpMsMax} ms`);
 }
 
-function summary(
+function summarize(
   options: CatchUpOptions,
   seen: {
-    readonly alone: LoadSeen;
-    readonly during: LoadSeen;
-    readonly before: Usage;
-    readonly after: Usage | undefined;
-    readonly follower: Usage | undefined;
+    readonly alone: RaftLoadStats;
+    readonly during: RaftLoadStats;
+    readonly before: NodeUsage;
+    readonly after: NodeUsage | undefined;
+    readonly follower: NodeUsage | undefined;
     readonly ms: number;
   },
 ): object {
@@ -126,15 +122,15 @@ function summary(
     entries_behind: options.entries,
     entry_bytes: options.bytes,
     snapshot_mib: options.snapshotMiB,
-    machine: machineReport(),
-    load_average: loadavg().map(oneDecimal),
+    machine: describeMachine(),
+    load_average: loadavg().map(roundToTenths),
     what_is_measured:
       'a follower is killed, comes back after so many entries of which its leader has compacted most, and is close behind again while the leader orders writes of 64 callers all the time',
     caught_up_after_ms: Math.round(seen.ms),
     snapshots_installed: snapshots,
     snapshots_taken: (seen.after?.snapshotsTaken ?? 0) - seen.before.snapshotsTaken,
-    leader_alone: servedBy(seen.alone),
-    leader_meanwhile: { ...servedBy(seen.during), longest_time_without_a_commit_ms: Math.round(longestGapMs) },
+    leader_alone: summarizeLoad(seen.alone),
+    leader_meanwhile: { ...summarizeLoad(seen.during), longest_time_without_a_commit_ms: Math.round(longestGapMs) },
     elections: (seen.after?.term ?? 0) - seen.before.term,
     targets: [
       { figure: 'snapshots installed', most: snapshotsMax, measured: snapshots, is_met: snapshots <= snapshotsMax },
@@ -143,13 +139,13 @@ function summary(
   };
 }
 
-function servedBy(seen: LoadSeen): object {
+function summarizeLoad(seen: RaftLoadStats): object {
   const histogram = new Histogram();
   histogram.addAll(seen.histogram);
   return {
-    commits_per_second: Math.round((seen.done * 1000) / seen.warmMs),
-    p50_ms: rounded(histogram.quantile(0.5)),
-    p99_ms: rounded(histogram.quantile(0.99)),
+    commits_per_second: Math.round((seen.done * 1000) / seen.measuredMs),
+    p50_ms: roundToHundredths(histogram.quantile(0.5)),
+    p99_ms: roundToHundredths(histogram.quantile(0.99)),
     refused: seen.refused,
     unknown: seen.unknown,
   };

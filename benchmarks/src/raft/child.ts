@@ -1,23 +1,23 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { runtimeArguments, runtimeEnvironment } from '@lockstep/dev-cluster/runtime-options';
-import type { Answered } from './answering.ts';
-import type { LoadSeen, Question, Usage } from './question.ts';
+import type { IpcResponse } from './answering.ts';
+import type { RaftLoadStats, BenchCommand, NodeUsage } from './question.ts';
 
 /** Time to wait for a child's response before failing the benchmark. */
-const answerMsMax = 120_000;
+const responseTimeoutMs = 120_000;
 
-interface Waiting {
-  readonly resolve: (answer: unknown) => void;
+interface PendingRequest {
+  readonly resolve: (response: unknown) => void;
   readonly reject: (error: Error) => void;
   readonly timer: NodeJS.Timeout;
 }
 
 /** A benchmark child process, controlled over IPC. */
-export class Child {
+export class BenchProcess {
   readonly name: string;
   readonly #process: ChildProcess;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #pending = new Map<number, PendingRequest>();
   readonly #exited: Promise<void>;
   #nextId = 1;
 
@@ -30,11 +30,11 @@ export class Child {
       env: { ...process.env, ...runtimeEnvironment },
     });
     this.#process.on('message', (text) => {
-      if (typeof text === 'string') this.#answered(JSON.parse(text));
+      if (typeof text === 'string') this.#handleResponse(JSON.parse(text));
     });
     this.#exited = new Promise((resolve) => {
       this.#process.once('exit', () => {
-        for (const [id] of this.#waiting) this.#answered({ id, error: 'the process exited' });
+        for (const [id] of this.#pending) this.#handleResponse({ id, error: 'the process exited' });
         resolve();
       });
     });
@@ -44,28 +44,28 @@ export class Child {
     return this.#process.pid ?? 0;
   }
 
-  async ask(question: Question): Promise<unknown> {
+  async request(command: BenchCommand): Promise<unknown> {
     const id = this.#nextId++;
     return await new Promise((resolve, reject) => {
       const timer = setTimeout(
-        () => this.#answered({ id, error: `no response to ${question.kind} within ${answerMsMax} ms` }),
-        answerMsMax,
+        () => this.#handleResponse({ id, error: `no response to ${command.kind} within ${responseTimeoutMs} ms` }),
+        responseTimeoutMs,
       );
-      this.#waiting.set(id, { resolve, reject, timer });
-      this.#process.send(JSON.stringify({ id, question }), (error) => {
-        if (error !== null) this.#answered({ id, error: error.message });
+      this.#pending.set(id, { resolve, reject, timer });
+      this.#process.send(JSON.stringify({ id, question: command }), (error) => {
+        if (error !== null) this.#handleResponse({ id, error: error.message });
       });
     });
   }
 
-  async usage(): Promise<Usage> {
-    const usage: Usage = JSON.parse(JSON.stringify(await this.ask({ kind: 'usage' })));
+  async usage(): Promise<NodeUsage> {
+    const usage: NodeUsage = JSON.parse(JSON.stringify(await this.request({ kind: 'usage' })));
     return usage;
   }
 
-  async endLoad(): Promise<LoadSeen> {
-    const seen: LoadSeen = JSON.parse(JSON.stringify(await this.ask({ kind: 'end-load' })));
-    return seen;
+  async endLoad(): Promise<RaftLoadStats> {
+    const stats: RaftLoadStats = JSON.parse(JSON.stringify(await this.request({ kind: 'end-load' })));
+    return stats;
   }
 
   async kill(): Promise<void> {
@@ -73,12 +73,12 @@ export class Child {
     await this.#exited;
   }
 
-  #answered({ id, answer, error }: Answered): void {
-    const waiting = this.#waiting.get(id);
-    if (waiting === undefined) return;
-    this.#waiting.delete(id);
-    clearTimeout(waiting.timer);
-    if (error === undefined) waiting.resolve(answer);
-    else waiting.reject(new Error(`${this.name}: ${error}`));
+  #handleResponse({ id, answer: response, error }: IpcResponse): void {
+    const pending = this.#pending.get(id);
+    if (pending === undefined) return;
+    this.#pending.delete(id);
+    clearTimeout(pending.timer);
+    if (error === undefined) pending.resolve(response);
+    else pending.reject(new Error(`${this.name}: ${error}`));
   }
 }

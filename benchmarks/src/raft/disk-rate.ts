@@ -1,6 +1,6 @@
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { rounded } from '@lockstep/test/support/histogram';
+import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { Histogram } from '@lockstep/test/support/histogram';
 
 const blockBytes = 4096;
@@ -12,7 +12,7 @@ export interface DiskRate {
 }
 
 /** Measures sequential 4 KiB appends, each followed by fdatasync, for `ms` milliseconds. */
-export function diskRate(directory: string, ms: number): DiskRate {
+export function measureDiskRate(directory: string, ms: number): DiskRate {
   const path = join(directory, 'disk-rate');
   const file = openSync(path, 'a', 0o600);
   const histogram = new Histogram();
@@ -30,7 +30,7 @@ export function diskRate(directory: string, ms: number): DiskRate {
   rmSync(path);
   return {
     fdatasync_per_second: Math.round((histogram.count * 1000) / (nowMs - startedMs)),
-    fdatasync_p50_ms: rounded(histogram.quantile(0.5)),
-    fdatasync_p99_ms: rounded(histogram.quantile(0.99)),
+    fdatasync_p50_ms: roundToHundredths(histogram.quantile(0.5)),
+    fdatasync_p99_ms: roundToHundredths(histogram.quantile(0.99)),
   };
 }

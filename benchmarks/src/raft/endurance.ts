@@ -1,11 +1,11 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { OtherLoad } from '../busy-cores.ts';
+import { BackgroundCpuMeter } from '../busy-cores.ts';
 import { pause } from '@lockstep/test/support/wait';
-import { machineReport } from '@lockstep/test/support/machine';
-import { oneDecimal } from './phase.ts';
-import type { Usage } from './question.ts';
+import { describeMachine } from '@lockstep/test/support/machine';
+import { roundToTenths } from './phase.ts';
+import type { NodeUsage } from './question.ts';
 import { RaftCluster } from './raft-cluster.ts';
 
 export interface EnduranceOptions {
@@ -37,7 +37,7 @@ export async function benchEndurance(options: EnduranceOptions, report: (line: s
   try {
     const cluster = await RaftCluster.start({ directory, nodes: options.nodes, snapshotBytes });
     try {
-      return await measured({ options, directory, cluster }, report);
+      return await measure({ options, directory, cluster }, report);
     } finally {
       await cluster.stop();
     }
@@ -46,15 +46,15 @@ export async function benchEndurance(options: EnduranceOptions, report: (line: s
   }
 }
 
-async function measured(
-  of: { readonly options: EnduranceOptions; readonly directory: string; readonly cluster: RaftCluster },
+async function measure(
+  input: { readonly options: EnduranceOptions; readonly directory: string; readonly cluster: RaftCluster },
   report: (line: string) => void,
 ): Promise<object> {
-  const { options, directory, cluster } = of;
-  const others = new OtherLoad([process.pid, ...cluster.members.map(({ child }) => child.pid)]);
-  const leader = await cluster.settled();
+  const { options, directory, cluster } = input;
+  const others = new BackgroundCpuMeter([process.pid, ...cluster.members.map(({ child }) => child.pid)]);
+  const leader = await cluster.waitUntilSettled();
   const { inFlight, bytes } = options;
-  await leader.child.ask({ kind: 'load', load: { what: 'writes', pace: { inFlight }, bytes, warmUpMs: 0 } });
+  await leader.child.request({ kind: 'load', load: { what: 'writes', pace: { inFlight }, bytes, warmUpMs: 0 } });
   const samples = cluster.members.map((): Sample[] => []);
   const startMs = performance.now();
   const begun = await leader.child.usage();
@@ -62,7 +62,7 @@ async function measured(
   for (let ranMs = 0; ranMs < options.minutes * 60_000; ranMs = performance.now() - startMs) {
     await pause(sampleMs);
     const usages = await cluster.usages();
-    for (const [at, { rssBytes, heapBytes, outsideHeapBytes }] of usages.entries()) {
+    for (const [at, { rssBytes, heapBytes, externalBytes: outsideHeapBytes }] of usages.entries()) {
       samples[at]?.push({
         minute: (performance.now() - startMs) / 60_000,
         rssMiB: rssBytes / MiB,
@@ -81,7 +81,7 @@ async function measured(
   const seen = await leader.child.endLoad();
   await cluster.requireEqualStates();
   const usages = await cluster.usages();
-  const sum = (of: (usage: Usage) => number): number => usages.reduce((total, usage) => total + of(usage), 0);
+  const sum = (input: (usage: NodeUsage) => number): number => usages.reduce((total, usage) => total + input(usage), 0);
   // Exclude the initial election.
   const elections = sum(({ electionsStarted }) => electionsStarted) - 1;
   const lostToDisk = sum(({ stallsThatCostLeadership }) => stallsThatCostLeadership);
@@ -91,8 +91,8 @@ async function measured(
     minutes: options.minutes,
     in_flight: options.inFlight,
     payload_bytes: options.bytes,
-    machine: machineReport(),
-    load_average: loadavg().map(oneDecimal),
+    machine: describeMachine(),
+    load_average: loadavg().map(roundToTenths),
     other_busy_cores: others.read(),
     commits: ended.transactions - begun.transactions,
     commits_per_second: Math.round(((ended.transactions - begun.transactions) * 1000) / (ended.atMs - begun.atMs)),
@@ -104,17 +104,17 @@ async function measured(
     disk_stalls_that_cost_leadership: lostToDisk,
     unprovoked_elections: Math.max(0, elections - lostToDisk),
     compactions: usages.map(({ compactions }) => compactions),
-    processes: samples.map((of, at) => ({ node: at + 1, is_leader: at + 1 === leader.id, ...trendOf(of) })),
+    processes: samples.map((input, at) => ({ node: at + 1, is_leader: at + 1 === leader.id, ...computeTrends(input) })),
   };
 }
 
 /** Returns per-window medians, which smooth out garbage collections, and their slope after warm-up. */
-function trendOf(samples: readonly Sample[]): object {
+function computeTrends(samples: readonly Sample[]): object {
   const size = Math.max(1, Math.floor(samples.length / windowCount));
   const windows = Array.from({ length: Math.floor(samples.length / size) }, (_, at) =>
     samples.slice(at * size, (at + 1) * size),
   );
-  const told = (field: Exclude<keyof Sample, 'minute'>): object => {
+  const summarizeField = (field: Exclude<keyof Sample, 'minute'>): object => {
     const medians = windows.map((window) => median(window.map((sample) => sample[field])));
     const minutes = windows.map((window) => median(window.map(({ minute }) => minute)));
     const warm = Math.min(warmWindows, medians.length - 2);
@@ -124,10 +124,10 @@ function trendOf(samples: readonly Sample[]): object {
     };
   };
   return {
-    resident: told('rssMiB'),
-    heap: told('heapMiB'),
-    outside_heap: told('externalMiB'),
-    log_on_disk: told('diskMiB'),
+    resident: summarizeField('rssMiB'),
+    heap: summarizeField('heapMiB'),
+    outside_heap: summarizeField('externalMiB'),
+    log_on_disk: summarizeField('diskMiB'),
   };
 }
 
@@ -137,15 +137,15 @@ function median(values: readonly number[]): number {
 
 /** Returns the slope of the least-squares regression line. */
 function slope(xs: readonly number[], ys: readonly number[]): number {
-  const mean = (of: readonly number[]): number => of.reduce((sum, one) => sum + one, 0) / of.length;
+  const mean = (input: readonly number[]): number => input.reduce((sum, one) => sum + one, 0) / input.length;
   const [meanX, meanY] = [mean(xs), mean(ys)];
-  let along = 0;
-  let across = 0;
+  let covariance = 0;
+  let variance = 0;
   for (const [at, x] of xs.entries()) {
-    along += (x - meanX) * ((ys[at] ?? 0) - meanY);
-    across += (x - meanX) ** 2;
+    covariance += (x - meanX) * ((ys[at] ?? 0) - meanY);
+    variance += (x - meanX) ** 2;
   }
-  return across === 0 ? 0 : along / across;
+  return variance === 0 ? 0 : covariance / variance;
 }
 
 function folderBytes(path: string): number {

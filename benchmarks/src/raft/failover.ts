@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { pause } from '@lockstep/test/support/wait';
-import { rounded } from '@lockstep/test/support/histogram';
-import { machineReport } from '@lockstep/test/support/machine';
-import { diskRate } from './disk-rate.ts';
-import { oneDecimal } from './phase.ts';
-import { type LoadSeen, machineMs } from './question.ts';
+import { roundToHundredths } from '@lockstep/test/support/histogram';
+import { describeMachine } from '@lockstep/test/support/machine';
+import { measureDiskRate } from './disk-rate.ts';
+import { roundToTenths } from './phase.ts';
+import { type RaftLoadStats, monotonicNowMs } from './question.ts';
 import { type Member, RaftCluster } from './raft-cluster.ts';
 
 export interface FailoverOptions {
@@ -19,7 +19,7 @@ export interface FailoverOptions {
 const inFlightPerNode = 16;
 /** Time under load before each kill. Jitter is added so that kills fall anywhere between two heartbeats. */
 const loadedMs = 500;
-const loadedMoreMs = 300;
+const jitterMs = 300;
 /** Recovery time after which the benchmark fails. */
 const recoveryMsMax = 30_000;
 const recoveryPollMs = 50;
@@ -36,7 +36,7 @@ const targetMs = { p50: 2_000, p99: 4_000 };
  */
 export async function benchFailover(options: FailoverOptions, report: (line: string) => void): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-failover-'));
-  const disk = diskRate(directory, diskMs);
+  const disk = measureDiskRate(directory, diskMs);
   const gaps: number[] = [];
   try {
     const cluster = await RaftCluster.start({ directory, nodes: options.nodes, snapshotBytes });
@@ -54,14 +54,14 @@ export async function benchFailover(options: FailoverOptions, report: (line: str
     rmSync(directory, { recursive: true, force: true });
   }
   const sorted = gaps.toSorted((a, b) => a - b);
-  const at = (share: number): number => rounded(sorted[Math.ceil(sorted.length * share) - 1] ?? Number.NaN);
+  const at = (share: number): number => roundToHundredths(sorted[Math.ceil(sorted.length * share) - 1] ?? Number.NaN);
   const [p50, p99] = [at(0.5), at(0.99)];
   return {
     bench: 'raft failover',
     nodes: options.nodes,
     kills: options.kills,
-    machine: machineReport(),
-    load_average: loadavg().map(oneDecimal),
+    machine: describeMachine(),
+    load_average: loadavg().map(roundToTenths),
     ...disk,
     what_is_measured:
       'longest time without an acknowledged write on any one surviving node after a SIGKILL of the leader; default timings, continuous writes on all survivors',
@@ -74,23 +74,23 @@ export async function benchFailover(options: FailoverOptions, report: (line: str
 }
 
 async function killOnce(cluster: RaftCluster, bytes: number): Promise<number> {
-  const leader = await cluster.settled();
+  const leader = await cluster.waitUntilSettled();
   const survivors = cluster.others(leader);
   for (const { child } of survivors)
-    await child.ask({
+    await child.request({
       kind: 'load',
       load: { what: 'writes', pace: { inFlight: inFlightPerNode }, bytes, warmUpMs: 0 },
     });
-  await pause(loadedMs + Math.random() * loadedMoreMs);
-  const killedMs = machineMs();
+  await pause(loadedMs + Math.random() * jitterMs);
+  const killedMs = monotonicNowMs();
   await cluster.kill(leader);
-  await servedAgain(cluster, survivors);
+  await waitForRecovery(cluster, survivors);
   const seen = await Promise.all(survivors.map(({ child }) => child.endLoad()));
   await cluster.restart(leader);
-  return Math.max(...seen.map((one) => gapAround(one, killedMs)));
+  return Math.max(...seen.map((one) => findLongestGapMs(one, killedMs)));
 }
 
-async function servedAgain(cluster: RaftCluster, survivors: readonly Member[]): Promise<void> {
+async function waitForRecovery(cluster: RaftCluster, survivors: readonly Member[]): Promise<void> {
   const before = await cluster.usages(survivors);
   const untilMs = performance.now() + recoveryMsMax;
   while (performance.now() < untilMs) {
@@ -104,6 +104,6 @@ async function servedAgain(cluster: RaftCluster, survivors: readonly Member[]): 
   throw new Error(`the survivors did not serve again in ${recoveryMsMax} ms`);
 }
 
-function gapAround({ gaps }: LoadSeen, killedMs: number): number {
+function findLongestGapMs({ gaps }: RaftLoadStats, killedMs: number): number {
   return Math.max(0, ...gaps.filter(([, toMs]) => toMs >= killedMs).map(([fromMs, toMs]) => toMs - fromMs));
 }

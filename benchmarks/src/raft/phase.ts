@@ -1,10 +1,10 @@
-import type { Child } from './child.ts';
+import type { BenchProcess } from './child.ts';
 import { pause } from '@lockstep/test/support/wait';
-import { OtherLoad } from '../busy-cores.ts';
+import { BackgroundCpuMeter } from '../busy-cores.ts';
 import { Histogram } from '@lockstep/test/support/histogram';
-import { rounded } from '@lockstep/test/support/histogram';
-import { type DiskRate, diskRate } from './disk-rate.ts';
-import type { LoadChoice, Pace, Usage } from './question.ts';
+import { roundToHundredths } from '@lockstep/test/support/histogram';
+import { type DiskRate, measureDiskRate } from './disk-rate.ts';
+import type { RaftLoadOptions, LoadPace, NodeUsage } from './question.ts';
 
 export interface PhaseTimes {
   /** Duration of the disk measurement before each phase. */
@@ -15,15 +15,15 @@ export interface PhaseTimes {
 }
 
 /** The load and the processes for one measurement. */
-export interface Phase {
+export interface BenchPhase {
   readonly name: string;
-  readonly what: LoadChoice['what'];
-  readonly pace: Pace;
+  readonly what: RaftLoadOptions['what'];
+  readonly pace: LoadPace;
   readonly bytes: number;
   /** All processes of the cluster, the leader first. */
-  readonly children: readonly Child[];
+  readonly children: readonly BenchProcess[];
   /** Processes that generate the load, in equal shares. */
-  readonly callersIn: readonly Child[];
+  readonly loadGenerators: readonly BenchProcess[];
 }
 
 export interface PhaseResult extends DiskRate {
@@ -42,29 +42,30 @@ export interface PhaseResult extends DiskRate {
 
 /** Runs one phase and returns its results. Write throughput is measured at the leader, using its clock. */
 export async function runPhase(
-  phase: Phase,
+  phase: BenchPhase,
   at: { readonly directory: string; readonly times: PhaseTimes },
 ): Promise<PhaseResult> {
   const { diskMs, warmUpMs, measureMs } = at.times;
-  const disk = diskRate(at.directory, diskMs);
-  const others = new OtherLoad([process.pid, ...phase.children.map(({ pid }) => pid)]);
-  const callers = phase.callersIn.map((child, position) => ({ child, pace: shareOf(phase, position) }));
+  const disk = measureDiskRate(at.directory, diskMs);
+  const others = new BackgroundCpuMeter([process.pid, ...phase.children.map(({ pid }) => pid)]);
+  const callers = phase.loadGenerators.map((child, position) => ({ child, pace: splitPace(phase, position) }));
   for (const { child, pace } of callers)
-    await child.ask({ kind: 'load', load: { what: phase.what, pace, bytes: phase.bytes, warmUpMs } });
+    await child.request({ kind: 'load', load: { what: phase.what, pace, bytes: phase.bytes, warmUpMs } });
   await pause(warmUpMs);
-  const before = await usagesOf(phase.children);
+  const before = await readUsages(phase.children);
   others.read();
   await pause(measureMs);
-  const after = await usagesOf(phase.children);
+  const after = await readUsages(phase.children);
   const otherCores = others.read();
-  const seen = await Promise.all(callers.map(({ child }) => child.endLoad()));
+  const stats = await Promise.all(callers.map(({ child }) => child.endLoad()));
   const histogram = new Histogram();
-  for (const { histogram: counts } of seen) histogram.addAll(counts);
-  const sum = (of: (one: (typeof seen)[number]) => number): number => seen.reduce((total, one) => total + of(one), 0);
+  for (const { histogram: counts } of stats) histogram.addAll(counts);
+  const sum = (input: (one: (typeof stats)[number]) => number): number =>
+    stats.reduce((total, one) => total + input(one), 0);
   return {
-    ...summed(phase, { before, after, perSecond: sum(({ done, warmMs }) => (done * 1000) / warmMs) }),
-    p50_ms: rounded(histogram.quantile(0.5)),
-    p99_ms: rounded(histogram.quantile(0.99)),
+    ...summarize(phase, { before, after, perSecond: sum(({ done, measuredMs: warmMs }) => (done * 1000) / warmMs) }),
+    p50_ms: roundToHundredths(histogram.quantile(0.5)),
+    p99_ms: roundToHundredths(histogram.quantile(0.99)),
     refused: sum(({ refused }) => refused),
     unknown: sum(({ unknown }) => unknown),
     ...disk,
@@ -72,38 +73,38 @@ export async function runPhase(
   };
 }
 
-function shareOf({ pace, callersIn }: Phase, position: number): Pace {
+function splitPace({ pace, loadGenerators: callersIn }: BenchPhase, position: number): LoadPace {
   if ('perSecond' in pace) return { perSecond: pace.perSecond / callersIn.length };
   const least = Math.floor(pace.inFlight / callersIn.length);
   return { inFlight: least + (position < pace.inFlight % callersIn.length ? 1 : 0) };
 }
 
-function usagesOf(children: readonly Child[]): Promise<Usage[]> {
+function readUsages(children: readonly BenchProcess[]): Promise<NodeUsage[]> {
   return Promise.all(children.map((child) => child.usage()));
 }
 
-function summed(
-  phase: Phase,
-  of: { readonly before: readonly Usage[]; readonly after: readonly Usage[]; readonly perSecond: number },
+function summarize(
+  phase: BenchPhase,
+  input: { readonly before: readonly NodeUsage[]; readonly after: readonly NodeUsage[]; readonly perSecond: number },
 ): Pick<PhaseResult, 'per_second' | 'cpu_microseconds' | 'per_entry' | 'per_leader_sync'> {
   const change = (at: number, field: 'atMs' | 'cpuMicros' | 'transactions' | 'lastIndex' | 'syncs'): number =>
-    (of.after[at]?.[field] ?? 0) - (of.before[at]?.[field] ?? 0);
-  const done = phase.what === 'writes' ? change(0, 'transactions') : (of.perSecond * change(0, 'atMs')) / 1000;
+    (input.after[at]?.[field] ?? 0) - (input.before[at]?.[field] ?? 0);
+  const done = phase.what === 'writes' ? change(0, 'transactions') : (input.perSecond * change(0, 'atMs')) / 1000;
   const cpu = phase.children.map((_, at) => change(at, 'cpuMicros') / Math.max(1, done));
   const followers = cpu.slice(1);
   const mean = followers.reduce((total, one) => total + one, 0) / Math.max(1, followers.length);
   return {
     per_second: Math.round((done * 1000) / change(0, 'atMs')),
-    cpu_microseconds: { leader: oneDecimal(cpu[0] ?? 0), follower: oneDecimal(mean) },
+    cpu_microseconds: { leader: roundToTenths(cpu[0] ?? 0), follower: roundToTenths(mean) },
     per_entry: ratio(done, change(0, 'lastIndex'), phase),
     per_leader_sync: ratio(done, change(0, 'syncs'), phase),
   };
 }
 
-function ratio(done: number, by: number, { what }: Phase): number {
-  return what === 'writes' && by > 0 ? oneDecimal(done / by) : 0;
+function ratio(done: number, by: number, { what }: BenchPhase): number {
+  return what === 'writes' && by > 0 ? roundToTenths(done / by) : 0;
 }
 
-export function oneDecimal(value: number): number {
+export function roundToTenths(value: number): number {
   return Math.round(value * 10) / 10;
 }

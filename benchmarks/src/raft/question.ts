@@ -1,11 +1,11 @@
 import type { PeerAddress } from '@lockstep/core/peers/peers';
 
 /** A command from the benchmark to a node process. */
-export type Question =
+export type BenchCommand =
   | { readonly kind: 'start'; readonly members: readonly PeerAddress[] }
   | { readonly kind: 'address' }
   | { readonly kind: 'campaign' }
-  | { readonly kind: 'load'; readonly load: LoadChoice }
+  | { readonly kind: 'load'; readonly load: RaftLoadOptions }
   /** Stops the load and returns its statistics. */
   | { readonly kind: 'end-load' }
   | { readonly kind: 'usage' }
@@ -14,36 +14,36 @@ export type Question =
   | { readonly kind: 'stop' };
 
 /** A closed loop with fixed concurrency, or an open loop with a fixed request rate. */
-export type Pace = { readonly inFlight: number } | { readonly perSecond: number };
+export type LoadPace = { readonly inFlight: number } | { readonly perSecond: number };
 
-export interface LoadChoice {
+export interface RaftLoadOptions {
   readonly what: 'writes' | 'reads';
-  readonly pace: Pace;
+  readonly pace: LoadPace;
   readonly bytes: number;
   /** Initial period that is excluded from the statistics. */
   readonly warmUpMs: number;
 }
 
 /** Statistics of a load after warm-up. */
-export interface LoadSeen {
+export interface RaftLoadStats {
   readonly done: number;
   readonly refused: number;
   readonly unknown: number;
   /** Duration of the measurement. */
-  readonly warmMs: number;
+  readonly measuredMs: number;
   readonly histogram: readonly number[];
   /** Long intervals without an acknowledged operation, in milliseconds on the system's monotonic clock. */
   readonly gaps: readonly (readonly [fromMs: number, toMs: number])[];
 }
 
 /** A process's counters since it started. */
-export interface Usage {
+export interface NodeUsage {
   /** Sample time on the system's monotonic clock. */
   readonly atMs: number;
   readonly cpuMicros: number;
   readonly rssBytes: number;
   readonly heapBytes: number;
-  readonly outsideHeapBytes: number;
+  readonly externalBytes: number;
   /** Transactions applied. */
   readonly transactions: number;
   readonly digest: number;
@@ -67,6 +67,6 @@ export interface Usage {
 }
 
 /** Returns the system's monotonic time, which is comparable across processes. */
-export function machineMs(): number {
+export function monotonicNowMs(): number {
   return Number(process.hrtime.bigint() / 1000n) / 1000;
 }

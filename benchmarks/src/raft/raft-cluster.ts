@@ -2,16 +2,16 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { NodeId } from '@lockstep/contract/ids';
-import { pinOf } from '@lockstep/core/peers/peer-pin';
+import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import type { PeerAddress } from '@lockstep/core/peers/peers';
 import type { PeerTls } from '@lockstep/core/peers/pinned-credentials';
-import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
+import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { pause } from '@lockstep/test/support/wait';
-import { Child } from './child.ts';
-import type { Usage } from './question.ts';
+import { BenchProcess } from './child.ts';
+import type { NodeUsage } from './question.ts';
 
 /** Configuration passed to a node process as a JSON file. */
-export interface NodePlan {
+export interface BenchNodeConfig {
   readonly id: number;
   readonly directory: string;
   readonly clusterId: string;
@@ -22,7 +22,7 @@ export interface NodePlan {
   readonly snapshotBytes: number;
 }
 
-export interface ClusterChoice {
+export interface RaftClusterOptions {
   readonly directory: string;
   readonly nodes: number;
   readonly snapshotBytes: number;
@@ -34,28 +34,28 @@ const settledPollMs = 20;
 
 export interface Member {
   readonly id: number;
-  child: Child;
+  child: BenchProcess;
   port: number;
 }
 
 /** A cluster of local benchmark node processes, numbered from 1. */
 export class RaftCluster {
   readonly members: Member[] = [];
-  readonly #plans: readonly NodePlan[];
+  readonly #plans: readonly BenchNodeConfig[];
 
-  static async start(choice: ClusterChoice): Promise<RaftCluster> {
-    const cluster = new RaftCluster(await plansFor(choice));
+  static async start(clusterOptions: RaftClusterOptions): Promise<RaftCluster> {
+    const cluster = new RaftCluster(await buildNodeConfigs(clusterOptions));
     for (const plan of cluster.#plans) {
       const child = openChild(plan);
-      cluster.members.push({ id: plan.id, child, port: await portOf(child) });
+      cluster.members.push({ id: plan.id, child, port: await getPeerPort(child) });
     }
-    for (const { child } of cluster.members) await child.ask({ kind: 'start', members: cluster.#addresses() });
-    await cluster.member(1).child.ask({ kind: 'campaign' });
-    await cluster.settled();
+    for (const { child } of cluster.members) await child.request({ kind: 'start', members: cluster.#addresses() });
+    await cluster.member(1).child.request({ kind: 'campaign' });
+    await cluster.waitUntilSettled();
     return cluster;
   }
 
-  private constructor(plans: readonly NodePlan[]) {
+  private constructor(plans: readonly BenchNodeConfig[]) {
     this.#plans = plans;
   }
 
@@ -65,22 +65,22 @@ export class RaftCluster {
     return member;
   }
 
-  others(than: Member): readonly Member[] {
-    return this.members.filter((member) => member !== than);
+  others(excluded: Member): readonly Member[] {
+    return this.members.filter((member) => member !== excluded);
   }
 
-  usages(members: readonly Member[] = this.members): Promise<Usage[]> {
+  usages(members: readonly Member[] = this.members): Promise<NodeUsage[]> {
     return Promise.all(members.map(({ child }) => child.usage()));
   }
 
   /** Waits until all `members` agree on a leader and have applied its whole log. Returns the leader. */
-  async settled(members: readonly Member[] = this.members): Promise<Member> {
+  async waitUntilSettled(members: readonly Member[] = this.members): Promise<Member> {
     const untilMs = performance.now() + settledMsMax;
     while (performance.now() < untilMs) {
       const usages = await this.usages(members);
       const at = usages.findIndex(({ role }) => role === 'leader');
       const leader = members[at];
-      const isSame = ({ leader: id, appliedIndex }: Usage): boolean =>
+      const isSame = ({ leader: id, appliedIndex }: NodeUsage): boolean =>
         id === leader?.id && appliedIndex === usages[at]?.lastIndex;
       if (leader !== undefined && usages.every(isSame)) return leader;
       await pause(settledPollMs);
@@ -97,12 +97,12 @@ export class RaftCluster {
     const plan = this.#plans[member.id - 1];
     if (plan === undefined) throw new Error(`there is no node ${member.id}`);
     member.child = openChild({ ...plan, port: member.port });
-    await member.child.ask({ kind: 'start', members: this.#addresses() });
+    await member.child.request({ kind: 'start', members: this.#addresses() });
   }
 
   /** Throws unless all nodes have applied the same entries. */
   async requireEqualStates(): Promise<void> {
-    await this.settled();
+    await this.waitUntilSettled();
     const states = (await this.usages()).map(
       ({ appliedIndex, transactions, digest }) => `${appliedIndex} ${transactions} ${digest}`,
     );
@@ -110,7 +110,7 @@ export class RaftCluster {
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.members.map(({ child }) => child.ask({ kind: 'stop' }).catch(() => undefined)));
+    await Promise.all(this.members.map(({ child }) => child.request({ kind: 'stop' }).catch(() => undefined)));
     await Promise.all(this.members.map(({ child }) => child.kill()));
   }
 
@@ -124,15 +124,19 @@ export class RaftCluster {
   }
 }
 
-async function plansFor({ directory, nodes, snapshotBytes }: ClusterChoice): Promise<readonly NodePlan[]> {
-  const authority = await createAuthority({ nowMs: Date.now() });
+async function buildNodeConfigs({
+  directory,
+  nodes,
+  snapshotBytes,
+}: RaftClusterOptions): Promise<readonly BenchNodeConfig[]> {
+  const ca = await createDevCa({ nowMs: Date.now() });
   const clusterId = randomBytes(16).toString('hex');
   const issued: { id: number; certPem: string; keyPem: string }[] = [];
   for (let id = 1; id <= nodes; id++) {
-    const { certificatePem, privateKeyPem } = await authority.issue({ name: `node-${id}`, host: '127.0.0.1' });
+    const { certificatePem, privateKeyPem } = await ca.issue({ name: `node-${id}`, host: '127.0.0.1' });
     issued.push({ id, certPem: certificatePem, keyPem: privateKeyPem });
   }
-  const pins = issued.map(({ id, certPem }) => [id, pinOf(certPem)] as const);
+  const pins = issued.map(({ id, certPem }) => [id, computeKeyPin(certPem)] as const);
   return issued.map(({ id, certPem, keyPem }) => ({
     id,
     directory: join(directory, `node-${id}`),
@@ -144,14 +148,14 @@ async function plansFor({ directory, nodes, snapshotBytes }: ClusterChoice): Pro
   }));
 }
 
-function openChild(plan: NodePlan): Child {
+function openChild(plan: BenchNodeConfig): BenchProcess {
   mkdirSync(plan.directory, { recursive: true, mode: 0o700 });
   const file = join(plan.directory, 'plan.json');
   writeFileSync(file, JSON.stringify(plan), { mode: 0o600 });
-  return new Child(`node-${plan.id}`, './node/main.ts', [file]);
+  return new BenchProcess(`node-${plan.id}`, './node/main.ts', [file]);
 }
 
-export async function portOf(child: Child): Promise<number> {
-  const answer: { readonly port: number } = JSON.parse(JSON.stringify(await child.ask({ kind: 'address' })));
-  return answer.port;
+export async function getPeerPort(child: BenchProcess): Promise<number> {
+  const response: { readonly port: number } = JSON.parse(JSON.stringify(await child.request({ kind: 'address' })));
+  return response.port;
 }

@@ -2,14 +2,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { pause } from '@lockstep/test/support/wait';
-import { machineReport } from '@lockstep/test/support/machine';
-import { medianOf } from './median.ts';
-import { oneDecimal, type PhaseResult, type PhaseTimes, runPhase } from './phase.ts';
+import { describeMachine } from '@lockstep/test/support/machine';
+import { computeMedianResult } from './median.ts';
+import { roundToTenths, type PhaseResult, type PhaseTimes, runPhase } from './phase.ts';
 import { RaftCluster } from './raft-cluster.ts';
-import type { Pace } from './question.ts';
-import { ratioOf, ratioReport, ratiosOf } from '../width-ratio.ts';
+import type { LoadPace } from './question.ts';
+import { summarizeRatios, compareRatioToTarget, computeRoundRatios } from '../width-ratio.ts';
 
-export interface WidthOptions {
+export interface RaftClusterSizeOptions {
   readonly nodes: number;
   readonly againstNodes: number;
   readonly times: PhaseTimes;
@@ -25,23 +25,23 @@ const inFlightChoices = [1, 64, 256] as const;
 const rateShareMin = 0.95;
 const snapshotBytes = 1024 * 1024;
 /** Warm-up per cluster. V8 keeps optimizing for about this long, and longest in a large, slow cluster. */
-const compiledMs = 10_000;
+const jitWarmUpMs = 10_000;
 
-interface WidthLoad {
+interface NamedLoad {
   readonly name: string;
-  readonly pace: Pace;
+  readonly pace: LoadPace;
 }
 
-const atRates: readonly WidthLoad[] = rates.map((perSecond) => ({
+const openLoopLoads: readonly NamedLoad[] = rates.map((perSecond) => ({
   name: `${perSecond}/s asked of the leader`,
   pace: { perSecond },
 }));
-const atOwnSpeed: readonly WidthLoad[] = inFlightChoices.map((inFlight) => ({
+const closedLoopLoads: readonly NamedLoad[] = inFlightChoices.map((inFlight) => ({
   name: `${inFlight} in flight on the leader`,
   pace: { inFlight },
 }));
 
-function figureOf(nodes: number, load: WidthLoad): string {
+function formatPhaseName(nodes: number, load: NamedLoad): string {
   return `${nodes} nodes, ${load.name}`;
 }
 
@@ -49,7 +49,10 @@ function figureOf(nodes: number, load: WidthLoad): string {
  * Compares the leader's CPU time per commit in a small and a large cluster, in alternating runs. Fixed-rate runs
  * isolate the effect of cluster size. In fixed-concurrency runs, the larger cluster's nodes also compete for CPU.
  */
-export async function benchWidth(options: WidthOptions, report: (line: string) => void): Promise<object> {
+export async function benchRaftClusterSize(
+  options: RaftClusterSizeOptions,
+  report: (line: string) => void,
+): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-width-'));
   const clusters: { readonly nodes: number; readonly cluster: RaftCluster }[] = [];
   const results = new Map<string, PhaseResult[]>();
@@ -60,13 +63,13 @@ export async function benchWidth(options: WidthOptions, report: (line: string) =
     }
     for (const { cluster } of clusters) await warmUp(cluster, options.bytes);
     for (let round = 1; round <= options.rounds; round++) {
-      for (const load of [...atRates, ...atOwnSpeed]) {
+      for (const load of [...openLoopLoads, ...closedLoopLoads]) {
         for (const { nodes, cluster } of clusters) {
-          const leader = await cluster.settled();
+          const leader = await cluster.waitUntilSettled();
           const children = [leader.child, ...cluster.others(leader).map(({ child }) => child)];
-          const name = figureOf(nodes, load);
-          const of = { name, what: 'writes', pace: load.pace, bytes: options.bytes } as const;
-          const phase = { ...of, children, callersIn: [leader.child] };
+          const name = formatPhaseName(nodes, load);
+          const base = { name, what: 'writes', pace: load.pace, bytes: options.bytes } as const;
+          const phase = { ...base, children, loadGenerators: [leader.child] };
           const result = await runPhase(phase, { directory, times: options.times });
           results.set(name, [...(results.get(name) ?? []), result]);
           const { cpu_microseconds: cpu, per_second, p50_ms } = result;
@@ -81,28 +84,28 @@ export async function benchWidth(options: WidthOptions, report: (line: string) =
     await Promise.all(clusters.map(({ cluster }) => cluster.stop()));
     rmSync(directory, { recursive: true, force: true });
   }
-  return summary(options, results);
+  return summarize(options, results);
 }
 
 async function warmUp(cluster: RaftCluster, bytes: number): Promise<void> {
-  const { child } = await cluster.settled();
-  await child.ask({
+  const { child } = await cluster.waitUntilSettled();
+  await child.request({
     kind: 'load',
     load: { what: 'writes', pace: { inFlight: Math.max(...inFlightChoices) }, bytes, warmUpMs: 0 },
   });
-  await pause(compiledMs);
+  await pause(jitWarmUpMs);
   await child.endLoad();
 }
 
-function summary(options: WidthOptions, results: ReadonlyMap<string, readonly PhaseResult[]>): object {
-  const figures = Object.fromEntries([...results].map(([name, rounds]) => [name, medianOf(rounds)]));
+function summarize(options: RaftClusterSizeOptions, results: ReadonlyMap<string, readonly PhaseResult[]>): object {
+  const figures = Object.fromEntries([...results].map(([name, rounds]) => [name, computeMedianResult(rounds)]));
   const { nodes, againstNodes } = options;
-  const ratioAt = <Of>(load: WidthLoad, report: (figure: string, ratios: readonly number[]) => Of): Of => {
-    const [wide, small] = [results.get(figureOf(againstNodes, load)), results.get(figureOf(nodes, load))];
+  const ratioAt = <Of>(load: NamedLoad, report: (figure: string, ratios: readonly number[]) => Of): Of => {
+    const [wide, small] = [results.get(formatPhaseName(againstNodes, load)), results.get(formatPhaseName(nodes, load))];
     const name = `leader's CPU a commit, ${againstNodes} nodes over ${nodes}, ${load.name}`;
     return report(
       name,
-      ratiosOf(wide, small, (round) => costOf(round, load)),
+      computeRoundRatios(wide, small, (round) => getLeaderCpu(round, load)),
     );
   };
   return {
@@ -112,15 +115,15 @@ function summary(options: WidthOptions, results: ReadonlyMap<string, readonly Ph
     seconds: options.times.measureMs / 1_000,
     rounds: options.rounds,
     payload_bytes: options.bytes,
-    machine: machineReport(),
-    load_average: loadavg().map(oneDecimal),
+    machine: describeMachine(),
+    load_average: loadavg().map(roundToTenths),
     figures,
-    targets: atRates.map((load) => ratioAt(load, ratioReport)),
+    targets: openLoopLoads.map((load) => ratioAt(load, compareRatioToTarget)),
     // These rates differ between clusters. The slower one has colder caches and more fixed overhead per commit.
-    each_at_its_own_speed: atOwnSpeed.map((load) => ratioAt(load, ratioOf)),
+    each_at_its_own_speed: closedLoopLoads.map((load) => ratioAt(load, summarizeRatios)),
   };
 }
 
-function costOf({ per_second, cpu_microseconds: cpu }: PhaseResult, { pace }: WidthLoad): number {
+function getLeaderCpu({ per_second, cpu_microseconds: cpu }: PhaseResult, { pace }: NamedLoad): number {
   return 'perSecond' in pace && per_second < pace.perSecond * rateShareMin ? Number.NaN : cpu.leader;
 }

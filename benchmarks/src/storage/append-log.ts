@@ -1,7 +1,7 @@
 import { closeSync, fdatasync, openSync, read, rmSync, write } from 'node:fs';
 import { join } from 'node:path';
 import { LogIndex } from '@lockstep/contract/ids';
-import { decodeRecord, RecordEncoding } from '@lockstep/core/log/entry-records';
+import { decodeRecord, RecordEncoder } from '@lockstep/core/log/entry-records';
 import { encodeHardState } from '@lockstep/core/log/log-records';
 import type { LogStore, LogStoreStats } from '@lockstep/core/log/log-store';
 import type { Entry, PersistBatch, SnapshotMeta } from '@lockstep/core/raft/types';
@@ -17,7 +17,7 @@ interface Segment {
   lastIndex: number;
 }
 
-interface Place {
+interface RecordLocation {
   readonly start: number;
   readonly last: number;
   readonly segment: Segment;
@@ -31,9 +31,9 @@ interface Place {
  */
 export class AppendLog implements LogStore {
   readonly #directory: string;
-  readonly #encoding = new RecordEncoding();
+  readonly #encoding = new RecordEncoder();
   readonly #segments: Segment[] = [];
-  #places: Place[] = [];
+  #locations: RecordLocation[] = [];
   #chain = 0;
   #queue: Promise<void> = Promise.resolve();
   #written = 0;
@@ -49,10 +49,10 @@ export class AppendLog implements LogStore {
       const chunks: Uint8Array[] = [];
       for (const batch of batches) this.#add(batch, chunks);
       const segment = this.#lastSegment();
-      await written(segment.file, Buffer.concat(chunks));
+      await writeFully(segment.file, Buffer.concat(chunks));
       this.#written++;
       if (batches.some(({ mustSync }) => mustSync)) {
-        await synced(segment.file);
+        await syncFile(segment.file);
         this.#syncs++;
       }
       if (segment.bytes >= segmentBytes) this.#newSegment();
@@ -64,8 +64,8 @@ export class AppendLog implements LogStore {
     this.#enqueue(async () => {
       const entries: Entry[] = [];
       let bytes = 0;
-      for (const place of this.#places.filter(({ start, last }) => last >= from && start < until)) {
-        for (const entry of decodeRecord(LogIndex(place.start), await bytesAt(place)).entries) {
+      for (const location of this.#locations.filter(({ start, last }) => last >= from && start < until)) {
+        for (const entry of decodeRecord(LogIndex(location.start), await readRecord(location)).entries) {
           if (entry.index < from || entry.index >= until) continue;
           bytes += entry.data.length;
           if (bytes > bytesMax && entries.length > 0) return done(entries);
@@ -78,7 +78,7 @@ export class AppendLog implements LogStore {
 
   readonly compact: LogStore['compact'] = (snapshot: SnapshotMeta, done) => {
     this.#enqueue(async () => {
-      this.#places = this.#places.filter(({ last }) => last > snapshot.index);
+      this.#locations = this.#locations.filter(({ last }) => last > snapshot.index);
       while (
         this.#segments.length > 1 &&
         (this.#segments[0]?.lastIndex ?? Number.POSITIVE_INFINITY) <= snapshot.index
@@ -118,7 +118,7 @@ export class AppendLog implements LogStore {
     const segment = this.#lastSegment();
     segment.lastIndex = last.index;
     const offset = segment.bytes + headBytes;
-    this.#places.push({ start: first.index, last: last.index, segment, offset, length: value.length });
+    this.#locations.push({ start: first.index, last: last.index, segment, offset, length: value.length });
     this.#chunk(chunks, value);
   }
 
@@ -143,7 +143,7 @@ export class AppendLog implements LogStore {
   }
 }
 
-function written(file: number, bytes: Uint8Array): Promise<void> {
+function writeFully(file: number, bytes: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     write(file, bytes, (error, count) => {
       if (error !== null) reject(error);
@@ -153,11 +153,11 @@ function written(file: number, bytes: Uint8Array): Promise<void> {
   });
 }
 
-function synced(file: number): Promise<void> {
+function syncFile(file: number): Promise<void> {
   return new Promise((resolve, reject) => fdatasync(file, (error) => (error === null ? resolve() : reject(error))));
 }
 
-function bytesAt({ segment, offset, length }: Place): Promise<Uint8Array> {
+function readRecord({ segment, offset, length }: RecordLocation): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     read(segment.file, Buffer.allocUnsafe(length), 0, length, offset, (error, _count, bytes) =>
       error === null ? resolve(bytes) : reject(error),

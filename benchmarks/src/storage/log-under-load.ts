@@ -8,7 +8,7 @@ import { Histogram } from '@lockstep/test/support/histogram';
 const compactionEntries = 10_000;
 const tailEntries = 5_000;
 
-export interface WriteKind {
+export interface WritePattern {
   readonly entries: number;
   readonly bytes: number;
 }
@@ -37,7 +37,7 @@ export class LogUnderLoad {
     this.#settleMs = settleMs;
   }
 
-  async writeFor(ms: number, kind: WriteKind): Promise<WriteCost> {
+  async writeFor(ms: number, kind: WritePattern): Promise<WriteCost> {
     // Ciphertext doesn't compress.
     const payload = randomBytes(kind.bytes);
     const histogram = new Histogram();
@@ -81,7 +81,7 @@ export class LogUnderLoad {
     return this.#store.close();
   }
 
-  #write(kind: WriteKind, data: Uint8Array): Promise<void> {
+  #write(kind: WritePattern, data: Uint8Array): Promise<void> {
     const entries: Entry[] = [];
     for (let count = 0; count < kind.entries; count++)
       entries.push({ index: LogIndex(++this.#last), term: Term(1), type: 'transactions', data });

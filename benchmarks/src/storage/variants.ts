@@ -1,18 +1,18 @@
 import { mkdirSync } from 'node:fs';
 import { NodeId } from '@lockstep/contract/ids';
-import { defaultLayout, type LogLayout, openLevelLog } from '@lockstep/core/log/level-log';
+import { defaultLogLayout, type LogLayout, openLevelLog } from '@lockstep/core/log/level-log';
 import type { LogStore } from '@lockstep/core/log/log-store';
 import { AppendLog } from './append-log.ts';
 
 const MiB = 1024 * 1024;
 
 /** Name of the baseline variant: one record per entry, with LevelDB's default settings. */
-export const naiveName = 'a record for each entry, LevelDB as it comes';
-export const defaultName = 'the default: a record for each write';
+export const naiveVariantName = 'a record for each entry, LevelDB as it comes';
+export const defaultVariantName = 'the default: a record for each write';
 
 const naive: LogLayout = {
   recordEntriesMax: 1,
-  giveBackBytesMin: Number.POSITIVE_INFINITY,
+  reclaimBytesMin: Number.POSITIVE_INFINITY,
   compression: true,
   writeBufferBytes: 4 * MiB,
   blockCacheBytes: 8 * MiB,
@@ -20,23 +20,23 @@ const naive: LogLayout = {
 };
 
 const layouts: { readonly [name: string]: LogLayout } = {
-  [naiveName]: naive,
-  'a record for each entry, otherwise the default': { ...defaultLayout, recordEntriesMax: 1 },
-  'a record for each write, LevelDB as it comes': { ...naive, recordEntriesMax: defaultLayout.recordEntriesMax },
-  [defaultName]: defaultLayout,
-  'the default with a write buffer of 4 MiB': { ...defaultLayout, writeBufferBytes: 4 * MiB },
-  'the default with a write buffer of 128 MiB': { ...defaultLayout, writeBufferBytes: 128 * MiB },
-  'the default with blocks of 64 KiB': { ...defaultLayout, blockBytes: 64 * 1024 },
-  'the default with a cache of 64 MiB': { ...defaultLayout, blockCacheBytes: 64 * MiB },
-  'the default with compression': { ...defaultLayout, compression: true },
+  [naiveVariantName]: naive,
+  'a record for each entry, otherwise the default': { ...defaultLogLayout, recordEntriesMax: 1 },
+  'a record for each write, LevelDB as it comes': { ...naive, recordEntriesMax: defaultLogLayout.recordEntriesMax },
+  [defaultVariantName]: defaultLogLayout,
+  'the default with a write buffer of 4 MiB': { ...defaultLogLayout, writeBufferBytes: 4 * MiB },
+  'the default with a write buffer of 128 MiB': { ...defaultLogLayout, writeBufferBytes: 128 * MiB },
+  'the default with blocks of 64 KiB': { ...defaultLogLayout, blockBytes: 64 * 1024 },
+  'the default with a cache of 64 MiB': { ...defaultLogLayout, blockCacheBytes: 64 * MiB },
+  'the default with compression': { ...defaultLogLayout, compression: true },
 };
 
-export interface Variant {
+export interface StorageVariant {
   readonly name: string;
   readonly open: (directory: string) => Promise<LogStore>;
 }
 
-export const variants: readonly Variant[] = [
+export const storageVariants: readonly StorageVariant[] = [
   ...Object.entries(layouts).map(([name, layout]) => ({ name, open: (path: string) => openLevel(path, layout) })),
   {
     name: 'no LevelDB: files that are only appended to',

@@ -1,13 +1,13 @@
-import { cpuSeconds } from '@lockstep/test/support/cpu-time';
-import { machineReport } from '@lockstep/test/support/machine';
-import { temporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { ratiosOf, ratioReport } from '../width-ratio.ts';
-import { type ScenarioOptions, warmUpMs, withRequests } from './bench-scenario.ts';
-import { Clients } from './clients.ts';
+import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
+import { describeMachine } from '@lockstep/test/support/machine';
+import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { computeRoundRatios, compareRatioToTarget } from '../width-ratio.ts';
+import { type ScenarioOptions, warmUpMs, withScenarios } from './bench-scenario.ts';
+import { LoadClients } from './clients.ts';
 import { basePorts } from '@lockstep/test/support/targets/running-target';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 
-export interface WidthOptions extends ScenarioOptions {
+export interface ClusterSizeOptions extends ScenarioOptions {
   readonly nodes: number;
   readonly againstNodes: number;
   readonly rounds: number;
@@ -26,9 +26,9 @@ interface Sample {
  * Compares the leader's CPU time per request in a small and a large cluster, in alternating runs with load on all
  * nodes.
  */
-export async function benchWidth(options: WidthOptions, report: Report): Promise<object> {
-  const { scenario, nodes, againstNodes, ...told } = options;
-  const folder = temporaryFolder('lockstep-bench-');
+export async function benchClusterSize(options: ClusterSizeOptions, report: Report): Promise<object> {
+  const { scenario, nodes, againstNodes, ...settings } = options;
+  const folder = createTemporaryFolder('lockstep-bench-');
   const clusters: Cluster[] = [];
   const start = async (count: number, basePort: number): Promise<Cluster> => {
     const cluster = await startLockstep({ directory: `${folder.path}/${count}`, nodes: count, basePort }, report);
@@ -37,19 +37,19 @@ export async function benchWidth(options: WidthOptions, report: Report): Promise
   };
   try {
     const small = await start(nodes, basePorts.first);
-    const wide = await start(againstNodes, basePorts.second);
-    const [ofSmall, ofWide] = await sampleBoth([small, wide], options, report);
+    const large = await start(againstNodes, basePorts.second);
+    const [ofSmall, ofWide] = await sampleBoth([small, large], options, report);
     return {
       bench: `${scenario} width`,
       nodes,
       againstNodes,
-      ...told,
-      machine: machineReport(),
-      figures: { [`${nodes} nodes`]: figuresOf(ofSmall), [`${againstNodes} nodes`]: figuresOf(ofWide) },
+      ...settings,
+      machine: describeMachine(),
+      figures: { [`${nodes} nodes`]: summarizeSamples(ofSmall), [`${againstNodes} nodes`]: summarizeSamples(ofWide) },
       targets: [
-        ratioReport(
+        compareRatioToTarget(
           `leader's CPU a request, ${againstNodes} nodes over ${nodes}, ${options.door}`,
-          ratiosOf(ofWide, ofSmall, ({ leaderMicros }) => leaderMicros),
+          computeRoundRatios(ofWide, ofSmall, ({ leaderMicros }) => leaderMicros),
         ),
       ],
     };
@@ -60,21 +60,21 @@ export async function benchWidth(options: WidthOptions, report: Report): Promise
 }
 
 async function sampleBoth(
-  [small, wide]: readonly [Cluster, Cluster],
-  options: WidthOptions,
+  [small, large]: readonly [Cluster, Cluster],
+  options: ClusterSizeOptions,
   report: Report,
 ): Promise<readonly [readonly Sample[], readonly Sample[]]> {
-  return await withRequests(small, async (ofSmall) => {
-    return await withRequests(wide, async (ofWide) => {
+  return await withScenarios(small, async (ofSmall) => {
+    return await withScenarios(large, async (ofWide) => {
       const pair = [
-        { target: small, clients: new Clients(small, ofSmall(options.scenario), options), samples: [] as Sample[] },
-        { target: wide, clients: new Clients(wide, ofWide(options.scenario), options), samples: [] as Sample[] },
+        { target: small, clients: new LoadClients(small, ofSmall(options.scenario), options), samples: [] as Sample[] },
+        { target: large, clients: new LoadClients(large, ofWide(options.scenario), options), samples: [] as Sample[] },
       ] as const;
       report(`warming up for ${(pair.length * warmUpMs) / 1000} s`);
       for (const { clients } of pair) await clients.run(warmUpMs);
       for (let round = 1; round <= options.rounds; round++)
         for (const { target, clients, samples } of pair) {
-          const sample = await sampleOf(target, clients, options.seconds);
+          const sample = await takeSample(target, clients, options.seconds);
           samples.push(sample);
           const { leaderMicros, perSecond } = sample;
           report(
@@ -87,12 +87,12 @@ async function sampleBoth(
   });
 }
 
-async function sampleOf({ cluster }: Cluster, clients: Clients, seconds: number): Promise<Sample> {
+async function takeSample({ cluster }: Cluster, clients: LoadClients, seconds: number): Promise<Sample> {
   const leader = await cluster.waitForLeader();
   const pid = leader.process.pid ?? 0;
-  const before = cpuSeconds(pid) ?? Number.NaN;
+  const before = readCpuSeconds(pid) ?? Number.NaN;
   const { counts, elapsedMs } = await clients.run(seconds * 1000);
-  const spent = (cpuSeconds(pid) ?? Number.NaN) - before;
+  const spent = (readCpuSeconds(pid) ?? Number.NaN) - before;
   if ((await cluster.leader())?.name !== leader.name)
     throw new Error(`${leader.name} lost leadership during the measurement; run the benchmark again`);
   return {
@@ -101,7 +101,7 @@ async function sampleOf({ cluster }: Cluster, clients: Clients, seconds: number)
   };
 }
 
-function figuresOf(samples: readonly Sample[]): object {
+function summarizeSamples(samples: readonly Sample[]): object {
   return {
     leader_cpu_microseconds_per_request: samples.map(({ leaderMicros }) => leaderMicros),
     rate_per_second: samples.map(({ perSecond }) => perSecond),

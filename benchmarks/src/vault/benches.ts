@@ -1,13 +1,18 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import type { Bench } from '../benches.ts';
-import { type Choices, UsageError } from '@lockstep/test/support/choices';
-import { type AgainstOptions, benchAgainst } from './bench-against.ts';
-import { benchAddress, benchOwnCluster, type Drawn, type ScenarioOptions } from './bench-scenario.ts';
-import { benchWidth } from './bench-width.ts';
-import { findBao } from '@lockstep/test/support/targets/find-bao';
-import { pageOf } from './page.ts';
+import type { Benchmark } from '../benches.ts';
+import { type BenchmarkArgs, UsageError } from '@lockstep/test/support/choices';
+import { type ComparisonOptions, runComparison } from './bench-against.ts';
+import {
+  benchExternalCluster,
+  benchLocalCluster,
+  type BenchmarkOutput,
+  type ScenarioOptions,
+} from './bench-scenario.ts';
+import { benchClusterSize } from './bench-width.ts';
+import { findOpenBaoExecutable } from '@lockstep/test/support/targets/find-bao';
+import { renderHtmlReport } from './page.ts';
 import { type Scenario, scenarios } from './scenarios.ts';
-import type { Target } from '@lockstep/test/support/targets/target';
+import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 
 const secondsMax = 3_600;
 const nodesMax = 9;
@@ -16,7 +21,7 @@ const perSecondMax = 1_000_000;
 const diskDelayMsMax = 1_000;
 const roundsMax = 100;
 /** Options shared by all Vault API benchmarks. */
-const shapeOptions = ['seconds', 'connections', 'rate', 'door', 'nodes', 'rounds', 'html'] as const;
+const commonOptions = ['seconds', 'connections', 'rate', 'door', 'nodes', 'rounds', 'html'] as const;
 
 const usage = `  ${scenarios.join(' | ')}
               throughput and latency: from real processes on this machine with TLS and audit on, or from any
@@ -37,14 +42,14 @@ const usage = `  ${scenarios.join(' | ')}
     --html FILE       write an HTML report with plots
 `;
 
-const scenarioBench: Bench = {
+const scenarioBench: Benchmark = {
   usage,
-  options: [...shapeOptions, 'against-nodes', 'disk-delay', 'address', 'ca-file'],
+  options: [...commonOptions, 'against-nodes', 'disk-delay', 'address', 'ca-file'],
   flags: ['profile', 'kill-leader'],
-  run: (choices, report) => runScenario(choices, report),
+  run: (args, report) => runScenario(args, report),
 };
 
-export const vaultBenches: { readonly [name: string]: Bench } = {
+export const vaultApiBenchmarks: { readonly [name: string]: Benchmark } = {
   ...Object.fromEntries(scenarios.map((scenario) => [scenario, scenarioBench])),
   against: {
     usage: `  against     alternate the same load between Lockstep and another cluster, and report ratios
@@ -55,90 +60,92 @@ export const vaultBenches: { readonly [name: string]: Bench } = {
     --rounds 3        number of rounds; medians are reported
     --connections, --rate, --door, --nodes, --html as above
 `,
-    options: [...shapeOptions, 'scenarios', 'bao', 'node-options'],
-    words: ['bao', 'options'],
-    run: (choices, report) => runAgainst(choices, report),
+    options: [...commonOptions, 'scenarios', 'bao', 'node-options'],
+    positionals: ['bao', 'options'],
+    run: (args, report) => runAgainst(args, report),
   },
 };
 
-function shapeOf(choices: Choices): Pick<ScenarioOptions, 'connections' | 'door' | 'perSecond'> {
+function parseLoadShape(args: BenchmarkArgs): Pick<ScenarioOptions, 'connections' | 'door' | 'perSecond'> {
   return {
-    connections: choices.count('connections', 64, connectionsMax),
-    door: choices.oneOf('door', ['http', 'grpc']),
-    perSecond: choices.has('rate') ? choices.count('rate', 1, perSecondMax) : undefined,
+    connections: args.count('connections', 64, connectionsMax),
+    door: args.oneOf('door', ['http', 'grpc']),
+    perSecond: args.has('rate') ? args.count('rate', 1, perSecondMax) : undefined,
   };
 }
 
-async function runScenario(choices: Choices, report: (line: string) => void): Promise<object> {
-  choices.requireAtMostOne(['against-nodes', 'profile', 'kill-leader', 'address']);
-  choices.requireAtMostOne(['address', 'disk-delay']);
-  choices.requireAtMostOne(['address', 'nodes']);
-  choices.requireAtMostOne(['against-nodes', 'disk-delay']);
-  choices.requireAtMostOne(['against-nodes', 'html']);
-  const scenario = choices.oneOf('name', scenarios);
-  const options = { scenario, seconds: choices.count('seconds', 20, secondsMax), ...shapeOf(choices) };
-  if (choices.has('address')) {
+async function runScenario(args: BenchmarkArgs, report: (line: string) => void): Promise<object> {
+  args.requireAtMostOne(['against-nodes', 'profile', 'kill-leader', 'address']);
+  args.requireAtMostOne(['address', 'disk-delay']);
+  args.requireAtMostOne(['address', 'nodes']);
+  args.requireAtMostOne(['against-nodes', 'disk-delay']);
+  args.requireAtMostOne(['against-nodes', 'html']);
+  const scenario = args.oneOf('name', scenarios);
+  const options = { scenario, seconds: args.count('seconds', 20, secondsMax), ...parseLoadShape(args) };
+  if (args.has('address')) {
     if (options.door === 'grpc') throw new UsageError('--address supports only HTTP');
-    return drawnOn(choices, await benchAddress(targetOf(choices), options, report));
+    return writeHtmlIfRequested(args, await benchExternalCluster(parseTarget(args), options, report));
   }
-  const nodes = choices.count('nodes', 3, nodesMax);
-  if (choices.has('against-nodes')) {
-    const rounds = choices.count('rounds', 3, roundsMax);
-    return await benchWidth({ ...options, nodes, againstNodes: choices.otherWidth(nodes, nodesMax), rounds }, report);
+  const nodes = args.count('nodes', 3, nodesMax);
+  if (args.has('against-nodes')) {
+    const rounds = args.count('rounds', 3, roundsMax);
+    return await benchClusterSize(
+      { ...options, nodes, againstNodes: args.comparisonClusterSize(nodes, nodesMax), rounds },
+      report,
+    );
   }
-  if (choices.has('rounds'))
-    throw new UsageError('--rounds is for --against-nodes: without it there is one measurement');
+  if (args.has('rounds')) throw new UsageError('--rounds is for --against-nodes: without it there is one measurement');
   const own = {
     nodes,
-    profile: choices.has('profile'),
-    killLeader: choices.has('kill-leader'),
-    diskDelayMs: choices.has('disk-delay') ? choices.count('disk-delay', 1, diskDelayMsMax) : undefined,
+    profile: args.has('profile'),
+    killLeader: args.has('kill-leader'),
+    diskDelayMs: args.has('disk-delay') ? args.count('disk-delay', 1, diskDelayMsMax) : undefined,
   };
-  return drawnOn(choices, await benchOwnCluster({ ...options, ...own }, report));
+  return writeHtmlIfRequested(args, await benchLocalCluster({ ...options, ...own }, report));
 }
 
-function targetOf(choices: Choices): Target {
+function parseTarget(args: BenchmarkArgs): BenchmarkTarget {
   const token = process.env['VAULT_TOKEN'];
   if (token === undefined || token === '')
     throw new UsageError('set VAULT_TOKEN to a token that can mount engines on the target');
-  const addresses = choices.text('address', '').split(',');
+  const addresses = args.text('address', '').split(',');
   const wrong = addresses.find((address) => !/^https?:\/\/[^/]+$/.test(address));
   if (wrong !== undefined) throw new UsageError(`--address must be like https://host:8200, not ${wrong}`);
-  const ca = choices.has('ca-file') ? readFileSync(choices.text('ca-file', ''), 'utf8') : undefined;
+  const ca = args.has('ca-file') ? readFileSync(args.text('ca-file', ''), 'utf8') : undefined;
   return { name: addresses.join(','), addresses, ca, token };
 }
 
-async function runAgainst(choices: Choices, report: (line: string) => void): Promise<object> {
-  const options: AgainstOptions = {
-    ...shapeOf(choices),
-    nodes: choices.count('nodes', 3, nodesMax),
-    seconds: choices.count('seconds', 5, secondsMax),
-    rounds: choices.count('rounds', 3, roundsMax),
-    scenarios: scenariosOf(choices),
-    other: otherOf(choices),
+async function runAgainst(args: BenchmarkArgs, report: (line: string) => void): Promise<object> {
+  const options: ComparisonOptions = {
+    ...parseLoadShape(args),
+    nodes: args.count('nodes', 3, nodesMax),
+    seconds: args.count('seconds', 5, secondsMax),
+    rounds: args.count('rounds', 3, roundsMax),
+    scenarios: parseScenarios(args),
+    other: parseComparisonTarget(args),
   };
   if ('bao' in options.other && options.door === 'grpc') throw new UsageError('OpenBao supports only HTTP');
-  return drawnOn(choices, await benchAgainst(options, report));
+  return writeHtmlIfRequested(args, await runComparison(options, report));
 }
 
-function otherOf(choices: Choices): AgainstOptions['other'] {
-  const whom = choices.oneOf('word', ['bao', 'options']);
-  switch (whom) {
+function parseComparisonTarget(args: BenchmarkArgs): ComparisonOptions['other'] {
+  const kind = args.oneOf('word', ['bao', 'options']);
+  switch (kind) {
     case 'bao':
-      return { bao: findBao(choices.has('bao') ? choices.text('bao', '') : undefined) };
+      return { bao: findOpenBaoExecutable(args.has('bao') ? args.text('bao', '') : undefined) };
     case 'options': {
-      if (!choices.has('node-options'))
+      if (!args.has('node-options'))
         throw new UsageError('missing option, for example --node-options "--max-semi-space-size=64"');
-      return { nodeArguments: choices.text('node-options', '').split(' ') };
+      return { nodeArguments: args.text('node-options', '').split(' ') };
     }
     default:
-      return whom satisfies never;
+      return kind satisfies never;
   }
 }
 
-function scenariosOf(choices: Choices): readonly Scenario[] {
-  if (!choices.has('scenarios')) return scenarios;
-  return choices
+function parseScenarios(args: BenchmarkArgs): readonly Scenario[] {
+  if (!args.has('scenarios')) return scenarios;
+  return args
     .text('scenarios', '')
     .split(',')
     .map((name) => {
@@ -148,7 +155,7 @@ function scenariosOf(choices: Choices): readonly Scenario[] {
     });
 }
 
-function drawnOn(choices: Choices, { result, curves }: Drawn): object {
-  if (choices.has('html')) writeFileSync(choices.text('html', ''), pageOf(choices.text('name', ''), result, curves));
+function writeHtmlIfRequested(args: BenchmarkArgs, { result, curves }: BenchmarkOutput): object {
+  if (args.has('html')) writeFileSync(args.text('html', ''), renderHtmlReport(args.text('name', ''), result, curves));
   return result;
 }

@@ -1,42 +1,46 @@
 import { openClient } from '@lockstep/client/grpc-client';
 import { type LoadOutcome, type LoadResult, runLoad } from '../load.ts';
-import type { Door } from '@lockstep/test/support/pki-cluster';
+import type { Transport } from '@lockstep/test/support/pki-cluster';
 import { GrpcSender } from './grpc-sender.ts';
 import type { RunningTarget } from '@lockstep/test/support/targets/running-target';
-import type { Requests } from './scenarios.ts';
-import { HttpSender, Refusals, type Sender } from './sender.ts';
-import type { Target } from '@lockstep/test/support/targets/target';
+import type { RequestFactory } from './scenarios.ts';
+import { HttpSender, FailureCounts, type RequestSender } from './sender.ts';
+import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 
-export interface Shape {
+export interface LoadShape {
   /** Number of concurrent clients. HTTP clients have one connection each, and gRPC clients share one per node. */
   readonly connections: number;
-  readonly door: Door;
+  readonly door: Transport;
   /** Request rate for an open loop, or undefined for a closed loop. */
   readonly perSecond?: number | undefined;
 }
 
 /** Callback invoked with the outcome of each request. */
-export type Observer = (worker: number, outcome: LoadOutcome, sentMs: number) => void;
+export type RequestObserver = (worker: number, outcome: LoadOutcome, sentMs: number) => void;
 
 /** A pool of clients that send a scenario's requests to one target. */
-export class Clients {
-  readonly refusals: Refusals = new Refusals();
-  readonly #senders: readonly Sender[];
-  readonly #requests: Requests;
+export class LoadClients {
+  readonly refusals: FailureCounts = new FailureCounts();
+  readonly #senders: readonly RequestSender[];
+  readonly #requests: RequestFactory;
   readonly #perSecond: number | undefined;
   #sent = 0;
 
-  constructor(target: Target | RunningTarget, requests: Requests, { connections, door, perSecond }: Shape) {
+  constructor(
+    target: BenchmarkTarget | RunningTarget,
+    requests: RequestFactory,
+    { connections, door: transport, perSecond }: LoadShape,
+  ) {
     this.#requests = requests;
     this.#perSecond = perSecond;
-    const shared = door === 'grpc' ? grpcSenders(target, this.refusals) : [];
+    const shared = transport === 'grpc' ? createGrpcSenders(target, this.refusals) : [];
     this.#senders = Array.from(
       { length: connections },
       (_, at) => shared[at % shared.length] ?? new HttpSender(target, at, this.refusals),
     );
   }
 
-  async run(ms: number, observe: Observer = () => undefined): Promise<LoadResult> {
+  async run(ms: number, observe: RequestObserver = () => undefined): Promise<LoadResult> {
     return await runLoad({
       workers: this.#senders.length,
       ms,
@@ -56,7 +60,7 @@ export class Clients {
   }
 }
 
-function grpcSenders(target: Target | RunningTarget, refusals: Refusals): readonly Sender[] {
+function createGrpcSenders(target: BenchmarkTarget | RunningTarget, refusals: FailureCounts): readonly RequestSender[] {
   const cluster = 'cluster' in target ? target.cluster : undefined;
   if (cluster === undefined) throw new Error(`${target.name} has no gRPC listener`);
   const addresses = cluster.nodes.map((node) => node.grpc);

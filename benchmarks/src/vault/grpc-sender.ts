@@ -1,16 +1,16 @@
 import type { Client, Json } from '@lockstep/client/client';
 import type { LoadOutcome } from '../load.ts';
-import type { Refusals, Sender } from './sender.ts';
+import type { FailureCounts, RequestSender } from './sender.ts';
 import type { VaultRequest } from '@lockstep/test/support/targets/target';
 
 const operations = { GET: 'read', POST: 'write', DELETE: 'delete' } as const;
 
 /** Sends requests through a Lockstep gRPC client. Workers can share it, because HTTP/2 multiplexes their requests. */
-export class GrpcSender implements Sender {
+export class GrpcSender implements RequestSender {
   readonly #client: Client;
-  readonly #refusals: Refusals;
+  readonly #refusals: FailureCounts;
 
-  constructor(client: Client, refusals: Refusals) {
+  constructor(client: Client, refusals: FailureCounts) {
     this.#client = client;
     this.#refusals = refusals;
   }
@@ -21,7 +21,7 @@ export class GrpcSender implements Sender {
       mount === undefined || role === undefined
         ? await this.#client.request(operations[method], path, data, { token })
         : await this.#client.issueCertificate(
-            { mount, role, common_name: textOf(data?.['common_name']), ttl: textOf(data?.['ttl']) },
+            { mount, role, common_name: toStringOrEmpty(data?.['common_name']), ttl: toStringOrEmpty(data?.['ttl']) },
             { token },
           );
     if (outcome.kind !== 'applied') this.#refusals.add(`${outcome.kind}: ${outcome.message}`);
@@ -33,6 +33,6 @@ export class GrpcSender implements Sender {
   }
 }
 
-function textOf(value: Json | undefined): string {
+function toStringOrEmpty(value: Json | undefined): string {
   return typeof value === 'string' ? value : '';
 }

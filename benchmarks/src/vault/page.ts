@@ -1,9 +1,9 @@
-import { Histogram, rounded } from '@lockstep/test/support/histogram';
+import { Histogram, roundToHundredths } from '@lockstep/test/support/histogram';
 import type { LoadResult } from '../load.ts';
-import { type Line, plot, textOf } from './plot.ts';
+import { type PlotLine, renderSvgPlot, escapeXml } from './plot.ts';
 
 /** Plot data for one load. */
-export interface Curve {
+export interface LoadSeries {
   readonly name: string;
   /** Time slices of all rounds, in chronological order. */
   readonly slices: readonly {
@@ -16,9 +16,9 @@ export interface Curve {
   readonly latencies: Histogram;
 }
 
-export function curveOf(name: string, rounds: readonly LoadResult[]): Curve {
+export function buildLoadSeries(name: string, rounds: readonly LoadResult[]): LoadSeries {
   const latencies = new Histogram();
-  const slices: Curve['slices'][number][] = [];
+  const slices: LoadSeries['slices'][number][] = [];
   let fromMs = 0;
   for (const round of rounds) {
     latencies.addAll(round.latencies.counts);
@@ -37,39 +37,54 @@ export function curveOf(name: string, rounds: readonly LoadResult[]): Curve {
 }
 
 /** Quantiles to plot, denser in the tail. */
-const shares = [0, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.995, 0.999, 0.9995, 0.9999] as const;
-const shownShares = [0.5, 0.9, 0.99, 0.999] as const;
+const quantiles = [0, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.995, 0.999, 0.9995, 0.9999] as const;
+const tableQuantiles = [0.5, 0.9, 0.99, 0.999] as const;
 
 /** Renders a self-contained HTML page with a benchmark's result and plots. */
-export function pageOf(title: string, result: object, curves: readonly Curve[]): string {
-  const overTime = (of: (slice: Curve['slices'][number]) => number): readonly Line[] =>
-    curves.map(({ name, slices }) => ({ name, points: slices.map((slice) => [slice.atSeconds, of(slice)]) }));
+export function renderHtmlReport(title: string, result: object, curves: readonly LoadSeries[]): string {
+  const overTime = (select: (slice: LoadSeries['slices'][number]) => number): readonly PlotLine[] =>
+    curves.map(({ name, slices }) => ({ name, points: slices.map((slice) => [slice.atSeconds, select(slice)]) }));
   // Use a logarithmic axis, so that p90, p99 and p99.9 are evenly spaced.
   const nines = curves.map(({ name, latencies }) => ({
     name,
-    points: shares.map((share): readonly [number, number] => [-Math.log10(1 - share), latencies.quantile(share)]),
+    points: quantiles.map((quantile): readonly [number, number] => [
+      -Math.log10(1 - quantile),
+      latencies.quantile(quantile),
+    ]),
   }));
   const plots = [
-    plot({ title: 'Requests per second', unit: '', across: 'seconds', lines: overTime((slice) => slice.perSecond) }),
-    plot({ title: 'Failed', unit: '', across: 'seconds', lines: overTime((slice) => slice.failed) }),
-    plot({ title: 'Median latency', unit: ' ms', across: 'seconds', lines: overTime((slice) => slice.p50Ms) }),
-    plot({ title: 'p99', unit: ' ms', across: 'seconds', lines: overTime((slice) => slice.p99Ms) }),
-    plot({ title: 'Latency by percentile', unit: ' ms', across: 'nines: 1 is 90 %, 2 is 99 %, 3 is 99.9 %', lines: nines }),
+    renderSvgPlot({
+      title: 'Requests per second',
+      unit: '',
+      xLabel: 'seconds',
+      lines: overTime((slice) => slice.perSecond),
+    }),
+    renderSvgPlot({ title: 'Failed', unit: '', xLabel: 'seconds', lines: overTime((slice) => slice.failed) }),
+    renderSvgPlot({ title: 'Median latency', unit: ' ms', xLabel: 'seconds', lines: overTime((slice) => slice.p50Ms) }),
+    renderSvgPlot({ title: 'p99', unit: ' ms', xLabel: 'seconds', lines: overTime((slice) => slice.p99Ms) }),
+    renderSvgPlot({
+      title: 'Latency by percentile',
+      unit: ' ms',
+      xLabel: 'nines: 1 is 90 %, 2 is 99 %, 3 is 99.9 %',
+      lines: nines,
+    }),
   ];
   return `<!doctype html>
-<html lang="en"><head><meta charset="utf-8"><title>${textOf(title)}</title><style>
+<html lang="en"><head><meta charset="utf-8"><title>${escapeXml(title)}</title><style>
 body { font: 15px/1.5 system-ui, sans-serif; max-width: 60rem; margin: 2rem auto; padding: 0 1rem; color: #222; background: #fff }
 svg { width: 100%; height: auto } table { border-collapse: collapse } td, th { padding: .2rem .8rem; text-align: right }
 td:first-child, th:first-child { text-align: left } tr + tr { border-top: 1px solid #ddd } pre { overflow: auto; background: #f6f6f6; padding: 1rem }
-</style></head><body><h1>${textOf(title)}</h1>
-<table><tr><th></th><th>requests</th>${shownShares.map((share) => `<th>p${share * 100}</th>`).join('')}</tr>
-${curves.map(rowOf).join('\n')}</table>
+</style></head><body><h1>${escapeXml(title)}</h1>
+<table><tr><th></th><th>requests</th>${tableQuantiles.map((quantile) => `<th>p${quantile * 100}</th>`).join('')}</tr>
+${curves.map(renderRow).join('\n')}</table>
 ${plots.join('\n')}
-<h2>All figures</h2><pre>${textOf(JSON.stringify(result, null, 2))}</pre></body></html>
+<h2>All figures</h2><pre>${escapeXml(JSON.stringify(result, null, 2))}</pre></body></html>
 `;
 }
 
-function rowOf({ name, latencies }: Curve): string {
-  const cells = shownShares.map((share) => `<td>${rounded(latencies.quantile(share))} ms</td>`).join('');
-  return `<tr><td>${textOf(name)}</td><td>${latencies.count}</td>${cells}</tr>`;
+function renderRow({ name, latencies }: LoadSeries): string {
+  const cells = tableQuantiles
+    .map((quantile) => `<td>${roundToHundredths(latencies.quantile(quantile))} ms</td>`)
+    .join('');
+  return `<tr><td>${escapeXml(name)}</td><td>${latencies.count}</td>${cells}</tr>`;
 }

@@ -1,4 +1,4 @@
-export interface Line {
+export interface PlotLine {
   readonly name: string;
   readonly points: readonly (readonly [x: number, y: number])[];
 }
@@ -7,8 +7,8 @@ export interface Plot {
   readonly title: string;
   /** Suffix of the y-axis tick labels. */
   readonly unit: string;
-  readonly across: string;
-  readonly lines: readonly Line[];
+  readonly xLabel: string;
+  readonly lines: readonly PlotLine[];
 }
 
 const size = { width: 900, height: 260, left: 70, bottom: 46, top: 34, right: 12 } as const;
@@ -17,7 +17,7 @@ const colours = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#e69f00', '#56b4e9
 const ticks = 4;
 
 /** Renders a line chart as an HTML heading and inline SVG. */
-export function plot({ title, unit, across, lines }: Plot): string {
+export function renderSvgPlot({ title, unit, xLabel: across, lines }: Plot): string {
   const all = lines.flatMap(({ points }) => points.filter(([x, y]) => Number.isFinite(x) && Number.isFinite(y)));
   const xMax = Math.max(1e-9, ...all.map(([x]) => x));
   const yMax = roundUp(Math.max(1e-9, ...all.map(([, y]) => y)));
@@ -28,24 +28,25 @@ export function plot({ title, unit, across, lines }: Plot): string {
   const steps = Array.from({ length: ticks + 1 }, (_, step) => step / ticks);
   const grid = steps.map(
     (step) =>
-      `<path d="M${size.left} ${y(step * yMax)}H${right}" stroke="#ddd"/><text x="${size.left - 6}" y="${y(step * yMax)}" dy="4" text-anchor="end">${short(step * yMax)}${unit}</text><text x="${x(step * xMax)}" y="${foot + 16}" text-anchor="middle">${short(step * xMax)}</text>`,
+      `<path d="M${size.left} ${y(step * yMax)}H${right}" stroke="#ddd"/><text x="${size.left - 6}" y="${y(step * yMax)}" dy="4" text-anchor="end">${formatTick(step * yMax)}${unit}</text><text x="${x(step * xMax)}" y="${foot + 16}" text-anchor="middle">${formatTick(step * xMax)}</text>`,
   );
-  const drawn = lines.map(({ points }, at) => {
+  const paths = lines.map(({ points }, at) => {
     const path = points
       .filter(([px, py]) => Number.isFinite(px) && Number.isFinite(py))
       .map(([px, py], point) => `${point === 0 ? 'M' : 'L'}${x(px)} ${y(py)}`);
     return `<path d="${path.join('')}" fill="none" stroke="${colours[at % colours.length]}" stroke-width="1.5"/>`;
   });
   const names = lines.map(
-    ({ name }, at) => `<tspan fill="${colours[at % colours.length]}" dx="${at === 0 ? 0 : 14}">${textOf(name)}</tspan>`,
+    ({ name }, at) =>
+      `<tspan fill="${colours[at % colours.length]}" dx="${at === 0 ? 0 : 14}">${escapeXml(name)}</tspan>`,
   );
-  return `<h2>${textOf(title)}</h2><svg viewBox="0 0 ${size.width} ${size.height}" font-size="12" role="img" aria-label="${textOf(title)}">
-<text x="${size.left}" y="16">${names.join('')}</text>${grid.join('')}${drawn.join('')}
-<text x="${right}" y="${size.height - 8}" text-anchor="end">${textOf(across)}</text></svg>`;
+  return `<h2>${escapeXml(title)}</h2><svg viewBox="0 0 ${size.width} ${size.height}" font-size="12" role="img" aria-label="${escapeXml(title)}">
+<text x="${size.left}" y="16">${names.join('')}</text>${grid.join('')}${paths.join('')}
+<text x="${right}" y="${size.height - 8}" text-anchor="end">${escapeXml(across)}</text></svg>`;
 }
 
 /** Escapes text for XML content and double-quoted attributes. */
-export function textOf(text: string): string {
+export function escapeXml(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
 }
 
@@ -55,6 +56,6 @@ function roundUp(value: number): number {
   return Math.ceil(value / unit / ticks) * unit * ticks;
 }
 
-function short(value: number): string {
+function formatTick(value: number): string {
   return value >= 100 ? String(Math.round(value)) : String(Number(value.toPrecision(3)));
 }

@@ -1,9 +1,9 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { createServer } from 'node:https';
-import { type Authority } from '@lockstep/dev-cluster/node-certificates';
+import { type DevCa } from '@lockstep/dev-cluster/node-certificates';
 
 /** Fake Kubernetes API server that responds to TokenReview requests for one service account. */
-export interface ReviewServer {
+export interface TokenReviewServer {
   readonly address: string;
   /** PEM certificate of the CA that issued the server's certificate. */
   readonly ca: string;
@@ -19,10 +19,10 @@ const host = '127.0.0.1';
 const daySeconds = 86_400;
 
 /** Starts a server that approves every TokenReview, so that reviews cost the same for every target. */
-export async function startReviewServer(authority: Authority, nowMs: number): Promise<ReviewServer> {
-  const { certificatePem: cert, privateKeyPem: key } = await authority.issue({ name: 'kubernetes', host });
+export async function startTokenReviewServer(ca: DevCa, nowMs: number): Promise<TokenReviewServer> {
+  const { certificatePem: cert, privateKeyPem: key } = await ca.issue({ name: 'kubernetes', host });
   const uid = randomUUID();
-  const jwt = tokenOf(uid, Math.floor(nowMs / 1000));
+  const jwt = buildToken(uid, Math.floor(nowMs / 1000));
   const user = { username: `system:serviceaccount:${account.namespace}:${account.name}`, uid, groups: [] };
   const review = JSON.stringify({
     kind: 'TokenReview',
@@ -40,7 +40,7 @@ export async function startReviewServer(authority: Authority, nowMs: number): Pr
   if (address === null || typeof address === 'string') throw new Error('the server has no port');
   return {
     address: `https://${host}:${address.port}`,
-    ca: authority.certificatePem,
+    ca: ca.certificatePem,
     account,
     jwt,
     close: () => {
@@ -51,7 +51,7 @@ export async function startReviewServer(authority: Authority, nowMs: number): Pr
 }
 
 /** Builds a service account JWT with a random signature, which is never verified. */
-function tokenOf(uid: string, nowSeconds: number): string {
+function buildToken(uid: string, nowSeconds: number): string {
   const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
   const claims = {
     iss: issuer,

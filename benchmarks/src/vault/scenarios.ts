@@ -1,5 +1,5 @@
-import type { Administrator } from '@lockstep/test/support/targets/administrator';
-import type { ReviewServer } from './review-server.ts';
+import type { AdminClient } from '@lockstep/test/support/targets/administrator';
+import type { TokenReviewServer } from './review-server.ts';
 import type { VaultRequest } from '@lockstep/test/support/targets/target';
 
 export const scenarios = [
@@ -16,143 +16,149 @@ export const scenarios = [
 export type Scenario = (typeof scenarios)[number];
 
 /** Builds the `n`th request of a load. */
-export type Requests = (n: number) => VaultRequest;
+export type RequestFactory = (n: number) => VaultRequest;
 
 /** Number of distinct KV paths to read, and to write. */
-const secrets = 200;
+const secretCount = 200;
 const secretLength = 256;
 const tokenTtl = '24h';
 
 /** Name prefix of the benchmark's mounts and policy. */
-const place = 'bench-load';
+const namePrefix = 'bench-load';
 const mounts = {
-  pki: `sys/mounts/${place}-pki`,
-  kv: `sys/mounts/${place}-kv`,
-  transit: `sys/mounts/${place}-transit`,
-  approle: `sys/auth/${place}-approle`,
-  kubernetes: `sys/auth/${place}-kubernetes`,
+  pki: `sys/mounts/${namePrefix}-pki`,
+  kv: `sys/mounts/${namePrefix}-kv`,
+  transit: `sys/mounts/${namePrefix}-transit`,
+  approle: `sys/auth/${namePrefix}-approle`,
+  kubernetes: `sys/auth/${namePrefix}-kubernetes`,
 } as const;
 
-const policy = `path "${place}-pki/*" { capabilities = ["create", "update"] }
-path "${place}-transit/*" { capabilities = ["update"] }
-path "${place}-kv/data/*" { capabilities = ["create", "read", "update"] }`;
+const policy = `path "${namePrefix}-pki/*" { capabilities = ["create", "update"] }
+path "${namePrefix}-transit/*" { capabilities = ["update"] }
+path "${namePrefix}-kv/data/*" { capabilities = ["create", "read", "update"] }`;
 
 /**
  * Creates the resources for all scenarios and returns a lookup of their request factories. `reviews` serves Kubernetes
  * logins.
  */
-export async function setUp(admin: Administrator, reviews: ReviewServer): Promise<(scenario: Scenario) => Requests> {
-  await admin.ask('POST', `sys/policies/acl/${place}`, { policy });
-  const token = await admin.askFor('client_token', 'POST', 'auth/token/create', { policies: [place], ttl: tokenTtl });
-  const made = {
+export async function setUpScenarios(
+  admin: AdminClient,
+  reviews: TokenReviewServer,
+): Promise<(scenario: Scenario) => RequestFactory> {
+  await admin.request('POST', `sys/policies/acl/${namePrefix}`, { policy });
+  const token = await admin.requestField('client_token', 'POST', 'auth/token/create', {
+    policies: [namePrefix],
+    ttl: tokenTtl,
+  });
+  const factories = {
     'pki-issue': await setUpPki(admin, token),
     'pki-sign': await setUpSigning(admin, token),
     'kv-read': await setUpKv(admin, token),
-    'kv-write': (n: number) => writeSecret(`written-${n % secrets}`, n, token),
+    'kv-write': (n: number) => writeSecret(`written-${n % secretCount}`, n, token),
     ...(await setUpTransit(admin, token)),
     'approle-login': await setUpAppRole(admin),
     'kubernetes-login': await setUpKubernetes(admin, reviews),
   };
-  return (scenario) => (scenario === 'mixed' ? mixed(made) : made[scenario]);
+  return (scenario) => (scenario === 'mixed' ? mixRequests(factories) : factories[scenario]);
 }
 
 /** Removes the benchmark's mounts and policy if they exist. */
-export async function takeDown(admin: Administrator): Promise<void> {
-  for (const path of [...Object.values(mounts), `sys/policies/acl/${place}`]) await admin.ask('DELETE', path);
+export async function tearDownScenarios(admin: AdminClient): Promise<void> {
+  for (const path of [...Object.values(mounts), `sys/policies/acl/${namePrefix}`]) await admin.request('DELETE', path);
 }
 
-async function setUpPki(admin: Administrator, token: string): Promise<Requests> {
-  await admin.ask('POST', mounts.pki, { type: 'pki', config: { max_lease_ttl: '87600h' } });
+async function setUpPki(admin: AdminClient, token: string): Promise<RequestFactory> {
+  await admin.request('POST', mounts.pki, { type: 'pki', config: { max_lease_ttl: '87600h' } });
   const root = { common_name: 'Load root', ttl: '8760h', key_type: 'ec', key_bits: 256 };
-  await admin.ask('POST', `${place}-pki/root/generate/internal`, root);
+  await admin.request('POST', `${namePrefix}-pki/root/generate/internal`, root);
   const role = { allow_any_name: true, key_type: 'ec', key_bits: 256, max_ttl: '72h' };
-  await admin.ask('POST', `${place}-pki/roles/load`, role);
+  await admin.request('POST', `${namePrefix}-pki/roles/load`, role);
   return (n) => ({
     method: 'POST',
-    path: `${place}-pki/issue/load`,
+    path: `${namePrefix}-pki/issue/load`,
     data: { common_name: `n${n}.load.example.com`, ttl: '1h' },
     token,
   });
 }
 
 /** Sets up the signing scenario. The mount generates the CSR, so that no other tool is needed. */
-async function setUpSigning(admin: Administrator, token: string): Promise<Requests> {
+async function setUpSigning(admin: AdminClient, token: string): Promise<RequestFactory> {
   const wanted = { common_name: 'signed.load.example.com', key_type: 'ec', key_bits: 256 };
-  const csr = await admin.askFor('csr', 'POST', `${place}-pki/intermediate/generate/internal`, wanted);
+  const csr = await admin.requestField('csr', 'POST', `${namePrefix}-pki/intermediate/generate/internal`, wanted);
   return (n) => ({
     method: 'POST',
-    path: `${place}-pki/sign/load`,
+    path: `${namePrefix}-pki/sign/load`,
     data: { csr, common_name: `n${n}.load.example.com`, ttl: '1h' },
     token,
   });
 }
 
-async function setUpKv(admin: Administrator, token: string): Promise<Requests> {
-  await admin.ask('POST', mounts.kv, { type: 'kv', options: { version: '2' } });
-  for (let n = 0; n < secrets; n++) {
+async function setUpKv(admin: AdminClient, token: string): Promise<RequestFactory> {
+  await admin.request('POST', mounts.kv, { type: 'kv', options: { version: '2' } });
+  for (let n = 0; n < secretCount; n++) {
     const { method, path, data } = writeSecret(`read-${n}`, n, token);
     // Vault rejects requests briefly while a new KV mount upgrades to version 2.
-    await admin.askUntilTaken(method, path, data);
+    await admin.requestWithRetry(method, path, data);
   }
-  return (n) => ({ method: 'GET', path: `${place}-kv/data/read-${n % secrets}`, token });
+  return (n) => ({ method: 'GET', path: `${namePrefix}-kv/data/read-${n % secretCount}`, token });
 }
 
 function writeSecret(name: string, n: number, token: string): VaultRequest {
   const secret = String(n).padStart(secretLength, 'x');
-  return { method: 'POST', path: `${place}-kv/data/${name}`, data: { data: { secret } }, token };
+  return { method: 'POST', path: `${namePrefix}-kv/data/${name}`, data: { data: { secret } }, token };
 }
 
 /** Sets up AES-256-GCM encryption and ECDSA P-256 signing, with one input per request. */
 async function setUpTransit(
-  admin: Administrator,
+  admin: AdminClient,
   token: string,
-): Promise<Record<'transit-encrypt' | 'transit-sign', Requests>> {
-  await admin.ask('POST', mounts.transit, { type: 'transit' });
-  await admin.ask('POST', `${place}-transit/keys/encrypt`, { type: 'aes256-gcm96' });
-  await admin.ask('POST', `${place}-transit/keys/sign`, { type: 'ecdsa-p256' });
+): Promise<Record<'transit-encrypt' | 'transit-sign', RequestFactory>> {
+  await admin.request('POST', mounts.transit, { type: 'transit' });
+  await admin.request('POST', `${namePrefix}-transit/keys/encrypt`, { type: 'aes256-gcm96' });
+  await admin.request('POST', `${namePrefix}-transit/keys/sign`, { type: 'ecdsa-p256' });
   const requests =
-    (operation: string, field: string): Requests =>
+    (operation: string, field: string): RequestFactory =>
     (n) => ({
       method: 'POST',
-      path: `${place}-transit/${operation}/${operation}`,
+      path: `${namePrefix}-transit/${operation}/${operation}`,
       data: { [field]: btoa(String(n).padStart(secretLength, 'x')) },
       token,
     });
   return { 'transit-encrypt': requests('encrypt', 'plaintext'), 'transit-sign': requests('sign', 'input') };
 }
 
-const loginRole = { token_policies: [place], token_ttl: '10m' };
+const loginRole = { token_policies: [namePrefix], token_ttl: '10m' };
 
-async function setUpAppRole(admin: Administrator): Promise<Requests> {
-  await admin.ask('POST', mounts.approle, { type: 'approle' });
-  const role = `auth/${place}-approle/role/load`;
-  await admin.ask('POST', role, loginRole);
-  const role_id = await admin.askFor('role_id', 'GET', `${role}/role-id`);
-  const secret_id = await admin.askFor('secret_id', 'POST', `${role}/secret-id`);
+async function setUpAppRole(admin: AdminClient): Promise<RequestFactory> {
+  await admin.request('POST', mounts.approle, { type: 'approle' });
+  const role = `auth/${namePrefix}-approle/role/load`;
+  await admin.request('POST', role, loginRole);
+  const role_id = await admin.requestField('role_id', 'GET', `${role}/role-id`);
+  const secret_id = await admin.requestField('secret_id', 'POST', `${role}/secret-id`);
   return () => ({
     method: 'POST',
-    path: `auth/${place}-approle/login`,
+    path: `auth/${namePrefix}-approle/login`,
     data: { role_id, secret_id },
     token: '',
   });
 }
 
-async function setUpKubernetes(admin: Administrator, reviews: ReviewServer): Promise<Requests> {
-  await admin.ask('POST', mounts.kubernetes, { type: 'kubernetes' });
-  await admin.ask('POST', `auth/${place}-kubernetes/config`, {
+async function setUpKubernetes(admin: AdminClient, reviews: TokenReviewServer): Promise<RequestFactory> {
+  await admin.request('POST', mounts.kubernetes, { type: 'kubernetes' });
+  await admin.request('POST', `auth/${namePrefix}-kubernetes/config`, {
     kubernetes_host: reviews.address,
     kubernetes_ca_cert: reviews.ca,
     token_reviewer_jwt: reviews.jwt,
     disable_local_ca_jwt: true,
   });
-  await admin.ask('POST', `auth/${place}-kubernetes/role/load`, {
+  await admin.request('POST', `auth/${namePrefix}-kubernetes/role/load`, {
     ...loginRole,
     bound_service_account_names: [reviews.account.name],
     bound_service_account_namespaces: [reviews.account.namespace],
   });
   return () => ({
     method: 'POST',
-    path: `auth/${place}-kubernetes/login`,
+    path: `auth/${namePrefix}-kubernetes/login`,
     data: { role: 'load', jwt: reviews.jwt },
     token: '',
   });
@@ -161,7 +167,7 @@ async function setUpKubernetes(admin: Administrator, reviews: ReviewServer): Pro
 type Single = Exclude<Scenario, 'mixed'>;
 
 /** Composition of the mixed scenario, per 20 requests. Reads dominate, as in typical applications. */
-const shares: readonly (readonly [Single, number])[] = [
+const mixedWeights: readonly (readonly [Single, number])[] = [
   ['kv-read', 10],
   ['kv-write', 3],
   ['pki-issue', 3],
@@ -170,8 +176,8 @@ const shares: readonly (readonly [Single, number])[] = [
   ['kubernetes-login', 1],
 ];
 
-function mixed(made: { readonly [scenario in Single]: Requests }): Requests {
-  const turns = shares.flatMap(([scenario, share]) => Array.from({ length: share }, () => made[scenario]));
+function mixRequests(factories: { readonly [scenario in Single]: RequestFactory }): RequestFactory {
+  const turns = mixedWeights.flatMap(([scenario, share]) => Array.from({ length: share }, () => factories[scenario]));
   return (n) => {
     const requests = turns[n % turns.length];
     if (requests === undefined) throw new Error('scenario index out of range');

@@ -1,42 +1,42 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { LoadOutcome } from '../load.ts';
 import { HttpConnection } from '@lockstep/test/support/targets/http-connection';
-import type { Target, VaultRequest } from '@lockstep/test/support/targets/target';
+import type { BenchmarkTarget, VaultRequest } from '@lockstep/test/support/targets/target';
 
 /** A load client that uses one node until it fails, then moves to the next. */
-export interface Sender {
+export interface RequestSender {
   readonly send: (request: VaultRequest) => Promise<LoadOutcome>;
   readonly close: () => void;
 }
 
 /** Counts failures by message. The number of distinct messages is capped, because they can contain arbitrary text. */
-export class Refusals {
+export class FailureCounts {
   readonly #counts = new Map<string, number>();
 
-  add(why: string): void {
-    const kind = this.#counts.has(why) || this.#counts.size < kindsMax ? why : 'others';
+  add(reason: string): void {
+    const kind = this.#counts.has(reason) || this.#counts.size < kindsMax ? reason : 'others';
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
   }
 
-  toJson(): { readonly [why: string]: number } {
+  toJson(): { readonly [reason: string]: number } {
     return Object.fromEntries(this.#counts);
   }
 }
 const kindsMax = 20;
-const whyLengthMax = 160;
+const reasonLengthMax = 160;
 
 /** Backoff after a failed request. */
-const restMs = 20;
+const retryDelayMs = 20;
 
 /** Sends requests over a dedicated HTTP/1.1 connection. */
-export class HttpSender implements Sender {
-  readonly #target: Target;
-  readonly #refusals: Refusals;
+export class HttpSender implements RequestSender {
+  readonly #target: BenchmarkTarget;
+  readonly #refusals: FailureCounts;
   #at: number;
   #connection: HttpConnection | undefined;
 
   /** Starts at node index `first`, modulo the number of nodes. */
-  constructor(target: Target, first: number, refusals: Refusals) {
+  constructor(target: BenchmarkTarget, first: number, refusals: FailureCounts) {
     this.#target = target;
     this.#at = first;
     this.#refusals = refusals;
@@ -46,12 +46,12 @@ export class HttpSender implements Sender {
     const address = this.#target.addresses[this.#at % this.#target.addresses.length] ?? '';
     if (this.#connection?.isOpen !== true) this.#connection = await HttpConnection.open(address, this.#target.ca);
     if (this.#connection === undefined) return await this.#failed('refused', 'connection failed');
-    const answer = await this.#connection.send(httpText(address, request));
-    if (answer === undefined) return await this.#failed('unknown', 'connection lost');
-    if (answer.status < 400) return 'applied';
-    const why = `${answer.status} ${answer.body.trim().slice(0, whyLengthMax)}`;
-    if (answer.status >= 500) return await this.#failed('refused', why);
-    this.#refusals.add(why);
+    const response = await this.#connection.send(formatHttpRequest(address, request));
+    if (response === undefined) return await this.#failed('unknown', 'connection lost');
+    if (response.status < 400) return 'applied';
+    const reason = `${response.status} ${response.body.trim().slice(0, reasonLengthMax)}`;
+    if (response.status >= 500) return await this.#failed('refused', reason);
+    this.#refusals.add(reason);
     return 'refused';
   }
 
@@ -59,16 +59,16 @@ export class HttpSender implements Sender {
     this.#connection?.close();
   }
 
-  async #failed(outcome: LoadOutcome, why: string): Promise<LoadOutcome> {
-    this.#refusals.add(why);
+  async #failed(outcome: LoadOutcome, reason: string): Promise<LoadOutcome> {
+    this.#refusals.add(reason);
     this.#connection?.close();
     this.#at += 1;
-    await pause(restMs);
+    await pause(retryDelayMs);
     return outcome;
   }
 }
 
-function httpText(address: string, { method, path, data, token }: VaultRequest): string {
+function formatHttpRequest(address: string, { method, path, data, token }: VaultRequest): string {
   const body = data === undefined ? '' : JSON.stringify(data);
   const host = address.slice(address.indexOf('//') + 2);
   const authorization = token === '' ? '' : `X-Vault-Token: ${token}\r\n`;

@@ -1,8 +1,8 @@
-import { Histogram, rounded } from '@lockstep/test/support/histogram';
-import type { Observer } from './clients.ts';
+import { Histogram, roundToHundredths } from '@lockstep/test/support/histogram';
+import type { RequestObserver } from './clients.ts';
 
 /** Measures the time from a leader kill to each client's next successful request. */
-export class ServedAgain {
+export class RecoveryTracker {
   readonly #clients: number;
   readonly #waitsMs = new Map<number, number>();
   #killed: { readonly leader: string; readonly atMs: number } | undefined;
@@ -11,12 +11,12 @@ export class ServedAgain {
     this.#clients = clients;
   }
 
-  killed(leader: string, atMs: number): void {
+  recordKill(leader: string, atMs: number): void {
     this.#killed = { leader, atMs };
   }
 
   /** Records each client's first success. Ignores requests sent before the kill, since they do not prove recovery. */
-  readonly observe: Observer = (client, outcome, sentMs) => {
+  readonly observe: RequestObserver = (client, outcome, sentMs) => {
     if (outcome !== 'applied' || this.#killed === undefined || sentMs < this.#killed.atMs) return;
     if (!this.#waitsMs.has(client)) this.#waitsMs.set(client, performance.now() - this.#killed.atMs);
   };
@@ -27,11 +27,11 @@ export class ServedAgain {
     for (const ms of this.#waitsMs.values()) waits.add(ms);
     return {
       leader: this.#killed.leader,
-      after_s: rounded((this.#killed.atMs - startedMs) / 1000),
+      after_s: roundToHundredths((this.#killed.atMs - startedMs) / 1000),
       clients: this.#clients,
       clients_served_again: this.#waitsMs.size,
-      median_wait_ms: rounded(waits.quantile(0.5)),
-      longest_wait_ms: rounded(waits.quantile(1)),
+      median_wait_ms: roundToHundredths(waits.quantile(0.5)),
+      longest_wait_ms: roundToHundredths(waits.quantile(1)),
     };
   }
 }

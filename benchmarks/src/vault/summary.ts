@@ -1,7 +1,7 @@
-import { rounded } from '@lockstep/test/support/histogram';
+import { roundToHundredths } from '@lockstep/test/support/histogram';
 import type { LoadResult } from '../load.ts';
 
-export interface Summary {
+export interface LoadSummary {
   readonly requests: number;
   readonly refused: number;
   readonly unknown: number;
@@ -14,7 +14,7 @@ export interface Summary {
   readonly unsent?: number;
 }
 
-export function summaryOf(result: LoadResult): Summary {
+export function summarizeLoadResult(result: LoadResult): LoadSummary {
   const { latencies, counts, elapsedMs, longestGapMs, unsent } = result;
   return {
     requests: counts.applied,
@@ -22,10 +22,10 @@ export function summaryOf(result: LoadResult): Summary {
     unknown: counts.unknown,
     ...(unsent === 0 ? {} : { unsent }),
     rate_per_second: Math.round((counts.applied * 1000) / elapsedMs),
-    p50_ms: rounded(latencies.quantile(0.5)),
-    p90_ms: rounded(latencies.quantile(0.9)),
-    p99_ms: rounded(latencies.quantile(0.99)),
-    p99_9_ms: rounded(latencies.quantile(0.999)),
-    longest_gap_ms: rounded(longestGapMs),
+    p50_ms: roundToHundredths(latencies.quantile(0.5)),
+    p90_ms: roundToHundredths(latencies.quantile(0.9)),
+    p99_ms: roundToHundredths(latencies.quantile(0.99)),
+    p99_9_ms: roundToHundredths(latencies.quantile(0.999)),
+    longest_gap_ms: roundToHundredths(longestGapMs),
   };
 }

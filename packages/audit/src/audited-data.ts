@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Json, JsonObject } from '@lockstep/contract/json';
-import type { Fingerprints } from './fingerprint.ts';
+import type { AuditHasher } from './fingerprint.ts';
 import { dataDepthMax, valuesPerLineMax } from './limits.ts';
 
 /**
@@ -10,7 +10,7 @@ import { dataDepthMax, valuesPerLineMax } from './limits.ts';
  *
  * @throws {LockstepError} `too-large` if the data is circular or nested deeper than `dataDepthMax`.
  */
-export function auditedData(fingerprints: Fingerprints, data: Json | undefined): string {
+export function fingerprintValues(fingerprints: AuditHasher, data: Json | undefined): string {
   return new DataWriter(fingerprints).write(data, 0);
 }
 
@@ -18,12 +18,12 @@ export function auditedData(fingerprints: Fingerprints, data: Json | undefined):
  * Returns JSON with one fingerprint of the serialized data and its length. Throws `too-large` if the data is circular
  * or too deep.
  */
-export function auditedAsOne(fingerprints: Fingerprints, data: JsonObject): string {
-  const json = jsonOf(data);
-  return JSON.stringify({ fingerprint: fingerprints.ofBytes(Buffer.from(json)), length: json.length });
+export function fingerprintWholeObject(fingerprints: AuditHasher, data: JsonObject): string {
+  const json = stringify(data);
+  return JSON.stringify({ fingerprint: fingerprints.hashBytes(Buffer.from(json)), length: json.length });
 }
 
-function jsonOf(value: object): string {
+function stringify(value: object): string {
   try {
     return JSON.stringify(value);
   } catch (cause) {
@@ -32,10 +32,10 @@ function jsonOf(value: object): string {
 }
 
 class DataWriter {
-  readonly #fingerprints: Fingerprints;
+  readonly #fingerprints: AuditHasher;
   #values = 0;
 
-  constructor(fingerprints: Fingerprints) {
+  constructor(fingerprints: AuditHasher) {
     this.#fingerprints = fingerprints;
   }
 
@@ -44,7 +44,7 @@ class DataWriter {
     if (value === null || value === undefined) return 'null';
     switch (typeof value) {
       case 'string':
-        return this.#quoted(this.#fingerprints.ofText(value));
+        return this.#quote(this.#fingerprints.hashText(value));
       case 'boolean':
         return value ? 'true' : 'false';
       case 'number':
@@ -52,7 +52,7 @@ class DataWriter {
       case 'object':
         return this.#container(value, depth);
       case 'bigint':
-        return this.#quoted(this.#fingerprints.ofText(value.toString()));
+        return this.#quote(this.#fingerprints.hashText(value.toString()));
       default:
         throw new LockstepError('invalid-input', `audit: data contains a ${typeof value}`);
     }
@@ -61,16 +61,16 @@ class DataWriter {
   #container(value: object, depth: number): string {
     if (depth >= dataDepthMax)
       throw new LockstepError('too-large', `audit: data is nested deeper than ${dataDepthMax} levels`);
-    if (value instanceof Uint8Array) return this.#quoted(this.#fingerprints.ofBytes(value));
-    if (this.#values >= valuesPerLineMax) return this.#asAWhole(value);
+    if (value instanceof Uint8Array) return this.#quote(this.#fingerprints.hashBytes(value));
+    if (this.#values >= valuesPerLineMax) return this.#fingerprintWhole(value);
     return Array.isArray(value) ? this.#array(value, depth) : this.#object(value, depth);
   }
 
   #array(items: readonly unknown[], depth: number): string {
     const parts: string[] = [];
-    for (const [at, item] of items.entries()) {
+    for (const [index, item] of items.entries()) {
       if (this.#values >= valuesPerLineMax) {
-        parts.push(this.#asAWhole(items.slice(at)));
+        parts.push(this.#fingerprintWhole(items.slice(index)));
         break;
       }
       parts.push(this.write(item, depth + 1));
@@ -87,12 +87,12 @@ class DataWriter {
     return json === '' ? '{}' : `${json}}`;
   }
 
-  #asAWhole(value: object): string {
-    return this.#quoted(this.#fingerprints.ofText(jsonOf(value)));
+  #fingerprintWhole(value: object): string {
+    return this.#quote(this.#fingerprints.hashText(stringify(value)));
   }
 
   /** Quotes a fingerprint, which never needs JSON escaping. */
-  #quoted(fingerprint: string): string {
+  #quote(fingerprint: string): string {
     this.#values++;
     return `"${fingerprint}"`;
   }

@@ -2,11 +2,11 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { type AuditDevice, Devices } from './devices.ts';
+import { type AuditDevice, AuditBroker } from './devices.ts';
 import { openFileSink } from './file/file-sink.ts';
-import { usualForm } from './line-form.ts';
-import { Trail } from './trail.ts';
-import { verifyTrail } from './verify-trail.ts';
+import { defaultLineFormat } from './line-form.ts';
+import { AuditTrail } from './trail.ts';
+import { verifyAuditTrail } from './verify-trail.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -15,31 +15,31 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const failures: string[] = [];
-async function device(path: string, form = usualForm): Promise<AuditDevice> {
+async function openDevice(path: string, form = defaultLineFormat): Promise<AuditDevice> {
   const onFailure = (error: unknown): number => failures.push(String(error));
   return {
     name: path,
     form,
-    trail: new Trail({ sink: await openFileSink(path), wallMs: () => 0, run: path, onFailure }),
+    trail: new AuditTrail({ sink: await openFileSink(path), wallMs: () => 0, run: path, onFailure }),
   };
 }
 
 it('requires at least one device', () => {
-  expect(() => new Devices([])).toThrow(expect.objectContaining({ code: 'invalid-input' }));
+  expect(() => new AuditBroker([])).toThrow(expect.objectContaining({ code: 'invalid-input' }));
 });
 
 it('succeeds if one device writes the line, and reports the failure of the other', async () => {
   const file = join(folder, 'a.log');
-  const devices = new Devices([await device('/dev/full'), await device(file)]);
+  const devices = new AuditBroker([await openDevice('/dev/full'), await openDevice(file)]);
   for (let n = 0; n < 3; n++) await devices.record('request', () => `"n":${n}`);
   await devices.close();
-  expect(await verifyTrail([file])).toMatchObject({ lines: 3, problemCount: 0 });
+  expect(await verifyAuditTrail([file])).toMatchObject({ lines: 3, problemCount: 0 });
   expect(devices.failures).toEqual({ request: 3, response: 0 });
   expect(failures[0]).toMatch(/audit file \/dev\/full can't be written/);
 });
 
 it('rejects the request and withholds the response if every device fails', async () => {
-  const devices = new Devices([await device('/dev/full'), await device('/dev/full')]);
+  const devices = new AuditBroker([await openDevice('/dev/full'), await openDevice('/dev/full')]);
   await expect(devices.record('request', () => '"n":1')).rejects.toMatchObject({ code: 'unavailable' });
   await expect(devices.record('response', () => '"n":1')).rejects.toMatchObject({ code: 'internal' });
   await devices.close();
@@ -47,12 +47,15 @@ it('rejects the request and withholds the response if every device fails', async
 
 it('gives each device its own format and hash chain', async () => {
   const files = [join(folder, 'a.log'), join(folder, 'b.log')] as const;
-  const devices = new Devices([await device(files[0]), await device(files[1], { ...usualForm, showsAccessors: true })]);
+  const devices = new AuditBroker([
+    await openDevice(files[0]),
+    await openDevice(files[1], { ...defaultLineFormat, showsAccessors: true }),
+  ]);
   for (let n = 0; n < 3; n++) await devices.record('request', (form) => `"shows":${form.showsAccessors}`);
   await devices.close();
-  for (const [at, file] of files.entries()) {
-    expect(await verifyTrail([file])).toMatchObject({ lines: 3, problemCount: 0 });
-    expect(JSON.parse(readFileSync(file, 'utf8').split('\n')[0] ?? '').shows).toBe(at === 1);
+  for (const [index, file] of files.entries()) {
+    expect(await verifyAuditTrail([file])).toMatchObject({ lines: 3, problemCount: 0 });
+    expect(JSON.parse(readFileSync(file, 'utf8').split('\n')[0] ?? '').shows).toBe(index === 1);
   }
   expect(devices.heads().map(({ device: name, sequence }) => [name, sequence])).toEqual(files.map((file) => [file, 3]));
 });

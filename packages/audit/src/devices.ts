@@ -1,22 +1,22 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { LineForm } from './line-form.ts';
-import type { LineType, Trail, TrailHead } from './trail.ts';
+import type { AuditLineFormat } from './line-form.ts';
+import type { AuditLineType, AuditTrail, AuditChainHead } from './trail.ts';
 
 /** An audit log destination and its line format. */
 export interface AuditDevice {
   /** Device name as listed by `sys/audit`, without the trailing slash. */
   readonly name: string;
-  readonly form: LineForm;
-  readonly trail: Trail;
+  readonly form: AuditLineFormat;
+  readonly trail: AuditTrail;
 }
 
 /** Sends each audit line to every device. Fails closed: at least one device must accept the line. */
-export class Devices {
+export class AuditBroker {
   #devices: readonly AuditDevice[];
   readonly #failures = { request: 0, response: 0 };
 
   constructor(devices: readonly AuditDevice[]) {
-    this.#devices = requireOne(devices);
+    this.#devices = requireNonEmpty(devices);
   }
 
   get all(): readonly AuditDevice[] {
@@ -34,8 +34,8 @@ export class Devices {
   }
 
   /** Replaces the devices for subsequent lines. The caller must close the removed ones. */
-  use(devices: readonly AuditDevice[]): void {
-    this.#devices = requireOne(devices);
+  setDevices(devices: readonly AuditDevice[]): void {
+    this.#devices = requireNonEmpty(devices);
   }
 
   /**
@@ -44,11 +44,11 @@ export class Devices {
    *
    * @param formatMembers - Returns the line's JSON members, without braces, in a device's format.
    */
-  async record(type: LineType, membersIn: (form: LineForm) => string): Promise<void> {
+  async record(type: AuditLineType, formatMembers: (form: AuditLineFormat) => string): Promise<void> {
     const [first, ...others] = this.#devices;
     if (first === undefined) throw new Error('invariant broken: no audit device');
-    if (others.length === 0) return await this.#recordOn(first, type, membersIn(first.form));
-    const recorded = this.#devices.map((device) => this.#recordOn(device, type, membersIn(device.form)));
+    if (others.length === 0) return await this.#recordOn(first, type, formatMembers(first.form));
+    const recorded = this.#devices.map((device) => this.#recordOn(device, type, formatMembers(device.form)));
     try {
       await Promise.any(recorded);
     } catch (error) {
@@ -57,7 +57,7 @@ export class Devices {
   }
 
   /** Returns the hash chain head of each device that has written a line. */
-  heads(): readonly (TrailHead & { readonly device: string })[] {
+  heads(): readonly (AuditChainHead & { readonly device: string })[] {
     return this.#devices.flatMap(({ name, trail }) =>
       trail.head === undefined ? [] : [{ ...trail.head, device: name }],
     );
@@ -72,7 +72,7 @@ export class Devices {
     await settleAll(this.#devices.map(({ trail }) => trail.close()));
   }
 
-  async #recordOn({ trail }: AuditDevice, type: LineType, members: string): Promise<void> {
+  async #recordOn({ trail }: AuditDevice, type: AuditLineType, members: string): Promise<void> {
     try {
       await trail.record(type, members);
     } catch (error) {
@@ -82,9 +82,12 @@ export class Devices {
   }
 }
 
-function requireOne(devices: readonly AuditDevice[]): readonly AuditDevice[] {
+function requireNonEmpty(devices: readonly AuditDevice[]): readonly AuditDevice[] {
   if (devices.length > 0) return devices;
-  throw new LockstepError('invalid-input', 'audit: at least one device is required, because every request must be audited');
+  throw new LockstepError(
+    'invalid-input',
+    'audit: at least one device is required, because every request must be audited',
+  );
 }
 
 async function settleAll(work: readonly Promise<void>[]): Promise<void> {

@@ -2,19 +2,19 @@ import { createHmac, createSecretKey } from 'node:crypto';
 import { rootNamespace } from '@lockstep/contract/ids';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { auditedData } from './audited-data.ts';
-import { type AuditedCaller, type AuditedRequest, requestPart, responsePart } from './entry.ts';
-import { Fingerprints } from './fingerprint.ts';
+import { fingerprintValues } from './audited-data.ts';
+import { type AuditedCaller, type AuditedRequest, formatAuditRequest, formatAuditResponse } from './entry.ts';
+import { AuditHasher } from './fingerprint.ts';
 import {
   dataDepthMax,
-  fingerprintsKept,
-  rememberedValueCharsMax,
-  strangerTextMax,
+  fingerprintCacheSize,
+  cachedValueCharsMax,
+  unauthenticatedTextLengthMax,
   valuesPerLineMax,
 } from './limits.ts';
 
 const key = createSecretKey(Buffer.alloc(32, 7));
-const fingerprints = new Fingerprints(key);
+const fingerprints = new AuditHasher(key);
 const hmac = (value: string): string => `hmac-sha256:${createHmac('sha256', key).update(value).digest('hex')}`;
 const caller: AuditedCaller = { accessor: 'acc-1', displayName: 'token-root', policies: ['root'] };
 const request: AuditedRequest = {
@@ -28,11 +28,11 @@ const request: AuditedRequest = {
   mount: { type: 'kv', point: 'secret/' },
 };
 
-const toCaller = { toStranger: false };
+const authenticated = { isUnauthenticated: false };
 
 describe('audit entry', () => {
-  it('uses Vault\'s format and fingerprints every string in the data', () => {
-    expect(JSON.parse(`{${requestPart(fingerprints, request, caller)}}`)).toEqual({
+  it("uses Vault's format and fingerprints every string in the data", () => {
+    expect(JSON.parse(`{${formatAuditRequest(fingerprints, request, caller)}}`)).toEqual({
       auth: {
         client_token: hmac('hvs.token'),
         accessor: hmac('acc-1'),
@@ -58,8 +58,8 @@ describe('audit entry', () => {
 
   it('omits a missing token, mount and data', () => {
     const bare: AuditedRequest = { ...request, operation: 'list', token: undefined, mount: undefined, data: undefined };
-    const { auth, request: asked } = JSON.parse(`{${requestPart(fingerprints, bare, undefined)}}`);
-    expect([auth, Object.keys(asked), asked.operation]).toEqual([
+    const { auth, request: fields } = JSON.parse(`{${formatAuditRequest(fingerprints, bare, undefined)}}`);
+    expect([auth, Object.keys(fields), fields.operation]).toEqual([
       {},
       ['id', 'operation', 'namespace', 'path', 'remote_address', 'door'],
       'list',
@@ -78,10 +78,10 @@ describe('audit entry', () => {
       tokenType: 'service' as const,
       numUses: 2,
     };
-    const text = responsePart(
+    const text = formatAuditResponse(
       fingerprints,
       { kind: 'answered', data: { private_key: 'KEY', serial: 5 }, auth },
-      toCaller,
+      authenticated,
     );
     expect(JSON.parse(`{${text}}`)).toEqual({
       response: {
@@ -98,42 +98,50 @@ describe('audit entry', () => {
         data: { private_key: hmac('KEY'), serial: 5 },
       },
     });
-    expect(responsePart(fingerprints, { kind: 'answered', data: undefined, auth: undefined }, toCaller)).toBe(
-      '"response":{}',
-    );
-    expect(responsePart(fingerprints, { kind: 'refused', error: 'denied: "x"' }, toCaller)).toBe(
+    expect(
+      formatAuditResponse(fingerprints, { kind: 'answered', data: undefined, auth: undefined }, authenticated),
+    ).toBe('"response":{}');
+    expect(formatAuditResponse(fingerprints, { kind: 'refused', error: 'denied: "x"' }, authenticated)).toBe(
       '"error":"denied: \\"x\\""',
     );
   });
 });
 
 describe('audit entry for an unauthenticated client', () => {
-  const strangers = (asked: Partial<AuditedRequest>): string =>
-    `{${requestPart(fingerprints, { ...request, ...asked }, undefined)}}`;
+  const formatUnauthenticated = (fields: Partial<AuditedRequest>): string =>
+    `{${formatAuditRequest(fingerprints, { ...request, ...fields }, undefined)}}`;
 
   it('reduces request and response data to one fingerprint and a length', () => {
     const data = { role: 'web', list: Array.from({ length: 10_000 }, () => 'a') };
     const json = JSON.stringify(data);
-    const asOne = { fingerprint: hmac(json), length: json.length };
-    expect(JSON.parse(strangers({ data })).request.data).toEqual(asOne);
-    const answer = responsePart(fingerprints, { kind: 'answered', data, auth: undefined }, { toStranger: true });
-    expect(JSON.parse(`{${answer}}`)).toEqual({ response: { data: asOne } });
+    const summary = { fingerprint: hmac(json), length: json.length };
+    expect(JSON.parse(formatUnauthenticated({ data })).request.data).toEqual(summary);
+    const answer = formatAuditResponse(
+      fingerprints,
+      { kind: 'answered', data, auth: undefined },
+      { isUnauthenticated: true },
+    );
+    expect(JSON.parse(`{${answer}}`)).toEqual({ response: { data: summary } });
   });
 
   it('truncates the path and the error', () => {
-    const at = `a${'"'.repeat(strangerTextMax - 1)}`;
-    expect(JSON.parse(strangers({ path: at })).request.path).toBe(at);
-    const past = JSON.parse(strangers({ path: `${at}b` })).request.path;
-    expect(past).toBe(`${at}… (${strangerTextMax + 1} characters, ${hmac(`${at}b`)})`);
-    const refused = responsePart(fingerprints, { kind: 'refused', error: `${at}b` }, { toStranger: true });
-    expect(JSON.parse(`{${refused}}`)).toEqual({ error: past });
+    const atLimit = `a${'"'.repeat(unauthenticatedTextLengthMax - 1)}`;
+    expect(JSON.parse(formatUnauthenticated({ path: atLimit })).request.path).toBe(atLimit);
+    const truncated = JSON.parse(formatUnauthenticated({ path: `${atLimit}b` })).request.path;
+    expect(truncated).toBe(`${atLimit}… (${unauthenticatedTextLengthMax + 1} characters, ${hmac(`${atLimit}b`)})`);
+    const refused = formatAuditResponse(
+      fingerprints,
+      { kind: 'refused', error: `${atLimit}b` },
+      { isUnauthenticated: true },
+    );
+    expect(JSON.parse(`{${refused}}`)).toEqual({ error: truncated });
   });
 
   it('has a bounded size for any request data', () => {
     const sendable = fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 4 }), { maxKeys: 50 });
     fc.assert(
       fc.property(sendable, (data) => {
-        const line = strangers({ data: data as never, path: 'a' });
+        const line = formatUnauthenticated({ data: data as never, path: 'a' });
         expect(line.length).toBeLessThan(600);
       }),
     );
@@ -152,9 +160,11 @@ describe('a token in a path', () => {
     ['auth/token/lookup-self', 'auth/token/lookup-self'],
     ['auth/token/create/web', 'auth/token/create/web'],
   ])('is fingerprinted: %s', (path, audited) => {
-    expect(JSON.parse(`{${requestPart(fingerprints, { ...request, path }, caller)}}`).request.path).toBe(audited);
+    expect(JSON.parse(`{${formatAuditRequest(fingerprints, { ...request, path }, caller)}}`).request.path).toBe(
+      audited,
+    );
     const error = `not-found: no handler for route "${path}". route entry not found.`;
-    const refused = responsePart(fingerprints, { kind: 'refused', error }, { toStranger: false });
+    const refused = formatAuditResponse(fingerprints, { kind: 'refused', error }, { isUnauthenticated: false });
     expect(JSON.parse(`{${refused}}`).error).toBe(error.replace(path, audited));
   });
 });
@@ -169,7 +179,7 @@ describe('audited data', () => {
     };
     fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 5 }), (value) => {
-        expect(shape(JSON.parse(auditedData(fingerprints, value as never)))).toEqual(
+        expect(shape(JSON.parse(fingerprintValues(fingerprints, value as never)))).toEqual(
           shape(JSON.parse(JSON.stringify(value))),
         );
       }),
@@ -178,30 +188,37 @@ describe('audited data', () => {
 
   it('never exposes bytes, big integers or strings in any encoding', () => {
     const data = { bytes: Buffer.from('CANARY'), big: 123456789012345678901234567890n, text: 'CANARY' };
-    const json = auditedData(fingerprints, data as never);
-    for (const shown of ['CANARY', '123456789012345678901234567890', Buffer.from('CANARY').toString('base64'), '67,65'])
-      expect(json).not.toContain(shown);
+    const json = fingerprintValues(fingerprints, data as never);
+    for (const plaintext of [
+      'CANARY',
+      '123456789012345678901234567890',
+      Buffer.from('CANARY').toString('base64'),
+      '67,65',
+    ])
+      expect(json).not.toContain(plaintext);
     expect(JSON.parse(json)).toMatchObject({ bytes: hmac('CANARY'), text: hmac('CANARY') });
-    expect(() => auditedData(fingerprints, { f: () => 'CANARY' } as never)).toThrow(/contains a function/);
+    expect(() => fingerprintValues(fingerprints, { f: () => 'CANARY' } as never)).toThrow(/contains a function/);
   });
 
   it('rejects circular data and nesting beyond dataDepthMax', () => {
     const nested = (depth: number): never => (depth === 0 ? 'x' : [nested(depth - 1)]) as never;
-    expect(auditedData(fingerprints, nested(dataDepthMax))).toContain(hmac('x'));
+    expect(fingerprintValues(fingerprints, nested(dataDepthMax))).toContain(hmac('x'));
     const tooLarge = expect.objectContaining({ code: 'too-large' });
-    expect(() => auditedData(fingerprints, nested(dataDepthMax + 1))).toThrow(tooLarge);
-    const own: { self?: unknown } = {};
-    own.self = own;
-    expect(() => auditedData(fingerprints, own as never)).toThrow(tooLarge);
+    expect(() => fingerprintValues(fingerprints, nested(dataDepthMax + 1))).toThrow(tooLarge);
+    const subject: { self?: unknown } = {};
+    subject.self = subject;
+    expect(() => fingerprintValues(fingerprints, subject as never)).toThrow(tooLarge);
     const wide: { list: unknown[] } = { list: Array.from({ length: valuesPerLineMax }, () => 'a') };
     wide.list.push(wide);
-    expect(() => auditedData(fingerprints, wide as never)).toThrow(tooLarge);
+    expect(() => fingerprintValues(fingerprints, wide as never)).toThrow(tooLarge);
   });
 
   it('collapses values beyond valuesPerLineMax into one fingerprint', () => {
     const values = Array.from({ length: valuesPerLineMax }, (_, i) => `v${i}`);
-    expect(JSON.parse(auditedData(fingerprints, values)).length).toBe(valuesPerLineMax);
-    const more = JSON.parse(auditedData(fingerprints, { values: [...values, 'CANARY', 'b'], rest: { c: 'CANARY' } }));
+    expect(JSON.parse(fingerprintValues(fingerprints, values)).length).toBe(valuesPerLineMax);
+    const more = JSON.parse(
+      fingerprintValues(fingerprints, { values: [...values, 'CANARY', 'b'], rest: { c: 'CANARY' } }),
+    );
     expect(more.values.length).toBe(valuesPerLineMax + 1);
     expect(more.values.at(-1)).toBe(hmac('["CANARY","b"]'));
     expect(more.rest).toBe(hmac('{"c":"CANARY"}'));
@@ -210,17 +227,17 @@ describe('audited data', () => {
 
 describe('fingerprints', () => {
   it('are unaffected by caching and depend on the key', () => {
-    const own = new Fingerprints(key);
-    for (let round = 0; round < 4; round++) expect(own.ofText('issuer')).toBe(hmac('issuer'));
-    expect(own.ofBytes(Buffer.from('issuer'))).toBe(hmac('issuer'));
-    expect(new Fingerprints(createSecretKey(Buffer.alloc(32, 8))).ofText('issuer')).not.toBe(hmac('issuer'));
+    const subject = new AuditHasher(key);
+    for (let round = 0; round < 4; round++) expect(subject.hashText('issuer')).toBe(hmac('issuer'));
+    expect(subject.hashBytes(Buffer.from('issuer'))).toBe(hmac('issuer'));
+    expect(new AuditHasher(createSecretKey(Buffer.alloc(32, 8))).hashText('issuer')).not.toBe(hmac('issuer'));
   });
 
   it('stay correct after cache eviction and for values too long to cache', () => {
-    const own = new Fingerprints(key);
-    const values = Array.from({ length: fingerprintsKept * 2 }, (_, i) => `value ${i}`);
-    const long = 'x'.repeat(rememberedValueCharsMax + 1);
+    const subject = new AuditHasher(key);
+    const values = Array.from({ length: fingerprintCacheSize * 2 }, (_, i) => `value ${i}`);
+    const long = 'x'.repeat(cachedValueCharsMax + 1);
     for (let round = 0; round < 3; round++)
-      for (const value of [...values, long]) expect(own.ofText(value)).toBe(hmac(value));
+      for (const value of [...values, long]) expect(subject.hashText(value)).toBe(hmac(value));
   });
 });

@@ -2,11 +2,11 @@ import type { AuthReply, Caller, Operation, Reply } from '@lockstep/contract/eng
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { auditedAsOne, auditedData } from './audited-data.ts';
-import type { Fingerprints } from './fingerprint.ts';
-import { hideTokens } from './hidden-tokens.ts';
-import { strangerTextMax } from './limits.ts';
-import { type LineForm, usualForm } from './line-form.ts';
+import { fingerprintWholeObject, fingerprintValues } from './audited-data.ts';
+import type { AuditHasher } from './fingerprint.ts';
+import { fingerprintTokens } from './hidden-tokens.ts';
+import { unauthenticatedTextLengthMax } from './limits.ts';
+import { type AuditLineFormat, defaultLineFormat } from './line-form.ts';
 
 // Formats audit entries in Vault's layout. Operations, paths, IDs, policies, display names, addresses, field names,
 // numbers, booleans and error messages (which contain no secrets) are logged as is. Tokens, accessors and all strings
@@ -61,14 +61,14 @@ export type AuditedResponse =
  * @param caller - Undefined for an unauthenticated request.
  * @throws {LockstepError} `too-large` if the data is nested too deeply.
  */
-export function requestPart(
-  fingerprints: Fingerprints,
+export function formatAuditRequest(
+  fingerprints: AuditHasher,
   request: AuditedRequest,
   caller: AuditedCaller | undefined,
-  form: LineForm = usualForm,
+  form: AuditLineFormat = defaultLineFormat,
 ): string {
-  const token = request.token === undefined ? undefined : fingerprints.ofBytes(request.token);
-  const accessor = caller === undefined ? undefined : accessorIn(form, fingerprints, caller.accessor);
+  const token = request.token === undefined ? undefined : fingerprints.hashBytes(request.token);
+  const accessor = caller === undefined ? undefined : formatAccessor(form, fingerprints, caller.accessor);
   const auth =
     caller === undefined
       ? '{}'
@@ -83,72 +83,72 @@ export function requestPart(
         });
   const head = JSON.stringify({
     id: request.id,
-    operation: operationName(request.operation),
+    operation: toVaultOperation(request.operation),
     mount_point: request.mount?.point,
     mount_type: request.mount?.type,
     client_token: token,
     client_token_accessor: accessor,
     namespace: { id: request.namespace ?? rootNamespace },
-    path: auditedText(fingerprints, request.path, caller === undefined),
+    path: sanitizeText(fingerprints, request.path, caller === undefined),
     remote_address: request.remoteAddress,
     door: request.door,
-    headers: auditedHeaders(fingerprints, request.headers ?? []),
+    headers: formatHeaders(fingerprints, request.headers ?? []),
   });
-  const toJson = caller === undefined ? auditedAsOne : auditedData;
+  const toJson = caller === undefined ? fingerprintWholeObject : fingerprintValues;
   const data = request.data === undefined ? '' : `,"data":${toJson(fingerprints, request.data)}`;
   return `"auth":${auth},"request":${head.slice(0, -1)}${data}}`;
 }
 
 /** Formats the `response` JSON member, or the `error` member for a rejected request. */
-export function responsePart(
-  fingerprints: Fingerprints,
+export function formatAuditResponse(
+  fingerprints: AuditHasher,
   response: AuditedResponse,
-  to: {
-    readonly toStranger: boolean;
+  options: {
+    readonly isUnauthenticated: boolean;
     /** Whether this is the response to a `list` operation. */
     readonly isList?: boolean;
-    readonly form?: LineForm;
+    readonly form?: AuditLineFormat;
   },
 ): string {
-  const { toStranger, isList = false, form = usualForm } = to;
+  const { isUnauthenticated, isList = false, form = defaultLineFormat } = options;
   if (response.kind === 'refused')
-    return `"error":${JSON.stringify(auditedText(fingerprints, response.error, toStranger))}`;
+    return `"error":${JSON.stringify(sanitizeText(fingerprints, response.error, isUnauthenticated))}`;
   const { auth, leaseId, wrapped } = response;
-  const data = isList && form.elidesLists ? elided(response.data) : response.data;
+  const data = isList && form.elidesLists ? elideList(response.data) : response.data;
   const members: string[] = [];
-  if (auth !== undefined) members.push(`"auth":${JSON.stringify(auditedAuth(fingerprints, auth, form))}`);
+  if (auth !== undefined) members.push(`"auth":${JSON.stringify(formatAuth(fingerprints, auth, form))}`);
   if (leaseId !== undefined) members.push(`"secret":${JSON.stringify({ lease_id: leaseId })}`);
-  if (data !== undefined) members.push(`"data":${(toStranger ? auditedAsOne : auditedData)(fingerprints, data)}`);
-  if (wrapped !== undefined)
-    members.push(`"wrap_info":${JSON.stringify(auditedWrapping(fingerprints, wrapped, form))}`);
+  if (data !== undefined)
+    members.push(`"data":${(isUnauthenticated ? fingerprintWholeObject : fingerprintValues)(fingerprints, data)}`);
+  if (wrapped !== undefined) members.push(`"wrap_info":${JSON.stringify(formatWrapInfo(fingerprints, wrapped, form))}`);
   return `"response":{${members.join(',')}}`;
 }
 
 /** Fingerprints the tokens in a path or error message, and truncates it if the client is unauthenticated. */
-function auditedText(fingerprints: Fingerprints, text: string, isStrangers: boolean): string {
-  const shown = hideTokens(fingerprints, text);
-  if (!isStrangers || shown.length <= strangerTextMax) return shown;
-  const rest = `${text.length} characters, ${fingerprints.ofBytes(Buffer.from(text))}`;
-  return `${shown.slice(0, strangerTextMax)}… (${rest})`;
+function sanitizeText(fingerprints: AuditHasher, text: string, isUnauthenticated: boolean): string {
+  const sanitized = fingerprintTokens(fingerprints, text);
+  if (!isUnauthenticated || sanitized.length <= unauthenticatedTextLengthMax) return sanitized;
+  const rest = `${text.length} characters, ${fingerprints.hashBytes(Buffer.from(text))}`;
+  return `${sanitized.slice(0, unauthenticatedTextLengthMax)}… (${rest})`;
 }
 
-function accessorIn({ showsAccessors }: LineForm, fingerprints: Fingerprints, accessor: string): string {
-  return showsAccessors ? accessor : fingerprints.ofText(accessor);
+function formatAccessor({ showsAccessors }: AuditLineFormat, fingerprints: AuditHasher, accessor: string): string {
+  return showsAccessors ? accessor : fingerprints.hashText(accessor);
 }
 
 /** Formats the audited headers. Returns undefined if there are none, so that the field is omitted. */
-function auditedHeaders(fingerprints: Fingerprints, headers: readonly AuditedHeader[]): JsonObject | undefined {
+function formatHeaders(fingerprints: AuditHasher, headers: readonly AuditedHeader[]): JsonObject | undefined {
   if (headers.length === 0) return undefined;
   return Object.fromEntries(
     headers.map(({ name, values, isHashed }) => [
       name,
-      values.map((value) => (isHashed ? fingerprints.ofText(value) : hideTokens(fingerprints, value))),
+      values.map((value) => (isHashed ? fingerprints.hashText(value) : fingerprintTokens(fingerprints, value))),
     ]),
   );
 }
 
 /** Replaces `keys` and `key_info` in a list response with their entry counts. */
-function elided(data: JsonObject | undefined): JsonObject | undefined {
+function elideList(data: JsonObject | undefined): JsonObject | undefined {
   if (data === undefined) return undefined;
   const { keys, key_info: info, ...rest } = data;
   return {
@@ -158,30 +158,30 @@ function elided(data: JsonObject | undefined): JsonObject | undefined {
   };
 }
 
-function auditedWrapping(
-  fingerprints: Fingerprints,
+function formatWrapInfo(
+  fingerprints: AuditHasher,
   wrapped: NonNullable<Reply['wrapped']>,
-  form: LineForm,
+  form: AuditLineFormat,
 ): JsonObject {
   const { token, accessor, ttlSeconds, createdMs, path, wrappedAccessor } = wrapped;
   return {
     ttl: ttlSeconds,
-    token: fingerprints.ofText(token),
-    accessor: accessorIn(form, fingerprints, accessor),
+    token: fingerprints.hashText(token),
+    accessor: formatAccessor(form, fingerprints, accessor),
     creation_time: new Date(createdMs).toISOString(),
     creation_path: path,
-    ...(wrappedAccessor === undefined ? {} : { wrapped_accessor: accessorIn(form, fingerprints, wrappedAccessor) }),
+    ...(wrappedAccessor === undefined ? {} : { wrapped_accessor: formatAccessor(form, fingerprints, wrappedAccessor) }),
   };
 }
 
-function auditedAuth(fingerprints: Fingerprints, auth: AuthReply, form: LineForm): JsonObject {
+function formatAuth(fingerprints: AuditHasher, auth: AuthReply, form: AuditLineFormat): JsonObject {
   return {
-    client_token: fingerprints.ofText(auth.clientToken),
-    accessor: accessorIn(form, fingerprints, auth.accessor),
+    client_token: fingerprints.hashText(auth.clientToken),
+    accessor: formatAccessor(form, fingerprints, auth.accessor),
     policies: auth.policies,
     token_policies: auth.policies,
     metadata: Object.fromEntries(
-      Object.entries(auth.metadata).map(([name, value]) => [name, fingerprints.ofText(value)]),
+      Object.entries(auth.metadata).map(([name, value]) => [name, fingerprints.hashText(value)]),
     ),
     num_uses: auth.numUses,
     token_type: auth.tokenType,
@@ -190,6 +190,6 @@ function auditedAuth(fingerprints: Fingerprints, auth: AuthReply, form: LineForm
 }
 
 /** Maps `write` to `update`, the name in Vault's audit log, even if the write creates a value. */
-function operationName(operation: AuditedRequest['operation']): string {
+function toVaultOperation(operation: AuditedRequest['operation']): string {
   return operation === 'write' ? 'update' : operation;
 }

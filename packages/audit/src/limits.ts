@@ -10,7 +10,7 @@ export const dataDepthMax = 72;
 export const valuesPerLineMax = 2000;
 
 /** Maximum logged characters of an unauthenticated request's path or error. Longer than any real path. */
-export const strangerTextMax = 256;
+export const unauthenticatedTextLengthMax = 256;
 
 /** Maximum characters per audit line. Fits a 1.5 MiB request in which every key needs escaping. */
 export const lineCharsMax: number = 12 * MiB;
@@ -19,15 +19,15 @@ export const lineCharsMax: number = 12 * MiB;
  * Entries in each of the two generations of the fingerprint cache, for repeated values such as issuer certificates and
  * accessors.
  */
-export const fingerprintsKept = 512;
+export const fingerprintCacheSize = 512;
 
 /** Maximum length of a value in the fingerprint cache. Fits a chain of two certificates. */
-export const rememberedValueCharsMax: number = 8 * KiB;
+export const cachedValueCharsMax: number = 8 * KiB;
 
 /**
  * Entries in each of the two generations of fingerprints seen only once. They are not secret and take 80 bytes each.
  */
-export const fingerprintsSeenOnceKept = 4096;
+export const fingerprintCandidateCacheSize = 4096;
 
 /** Maximum pending lines per sink, two per concurrent request. Further requests are rejected. */
 export const waitingLinesMax = 40_000;
@@ -51,26 +51,26 @@ export const removalCheckMs = 1_000;
  * Maximum burst of rejected unauthenticated requests logged individually (a few hundred bytes each). Covers a broken
  * client or casual probing.
  */
-export const strangerLinesAtOnceMax = 500;
+export const unauthenticatedLineBurstMax = 500;
 /** Sustained rate of rejected unauthenticated requests logged individually: at most 1 GiB per day. */
-export const strangerLinesPerSecond = 10;
+export const unauthenticatedLinesPerSecond = 10;
 /** Interval between summary lines for unauthenticated requests that were not logged individually. */
-export const strangerTallyMs = 1_000;
+export const unauthenticatedSummaryIntervalMs = 1_000;
 /** Maximum client addresses listed in a summary line. Further addresses share one counter. */
-export const strangerAddressesMax = 20;
+export const unauthenticatedAddressesMax = 20;
 
 /**
  * Maximum requests (a few hundred bytes each) that a query tracks while looking for their responses. Equals a node's
  * concurrency limit.
  */
-export const unansweredKept = 20_000;
+export const unmatchedRequestsMax = 20_000;
 
 /** Block size for searching a file backwards: about 10,000 lines, or 50 ms of work in small steps. */
 export const searchBlockBytes: number = 8 * MiB;
 /** Maximum bytes searched per page, about one second of work. A compressed file is always searched in full. */
 export const searchedBytesMax: number = 64 * MiB;
 /** Maximum lines scanned past a block to find a request's response: a few seconds at peak load. */
-export const answerSoughtLines = 20_000;
+export const responseLookaheadLines = 20_000;
 
 /** Delay before a failed rotation is retried. */
 export const rotationRetryMs = 10_000;
@@ -85,15 +85,15 @@ export const rotationAgeMinMs = 3_600_000;
 /** Maximum characters queued for one network device: two seconds at peak load. */
 export const queuedCharsMax: number = 16 * MiB;
 /** Delay before a failed network device is retried, because each attempt can take the full timeout. */
-export const deviceRestMs = 1_000;
+export const deviceBackoffMs = 1_000;
 /** Vault's default for `write_timeout`. */
 export const writeTimeoutSeconds = 2;
 /** Maximum `write_timeout`. A value above `sinkDeadlineMs` would have no effect. */
 export const writeTimeoutSecondsMax = 5;
 /** Maximum lines per socket write. */
-export const socketLinesAtOnce = 1_000;
+export const socketBatchLinesMax = 1_000;
 /** Maximum concurrent requests to one HTTP audit server, with one line each. */
-export const httpLinesAtOnce = 16;
+export const httpConcurrencyMax = 16;
 /** Maximum line size in a datagram. UDP over IPv4 carries 65,507 bytes, including the syslog header. */
 export const datagramLineBytesMax = 65_000;
 /** Maximum audit devices per cluster. Every line is written to all of them. */

@@ -3,7 +3,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { prefixLengthMax } from './limits.ts';
 
 /** Vault-compatible options that control the content of a device's lines. */
-export interface LineForm {
+export interface AuditLineFormat {
   /**
    * Whether accessors are logged in plain text (`hmac_accessor=false`), which lets readers of the log revoke those
    * tokens.
@@ -13,9 +13,9 @@ export interface LineForm {
   readonly elidesLists: boolean;
 }
 
-export const usualForm: LineForm = { showsAccessors: false, elidesLists: false };
+export const defaultLineFormat: AuditLineFormat = { showsAccessors: false, elidesLists: false };
 
-const formFields = {
+const commonFields = {
   format: textField({ description: 'json', default: 'json', oneOf: ['json'] }),
   log_raw: booleanField({ description: 'Not supported', default: false }),
   hmac_accessor: booleanField({ description: 'Hash token accessors with HMAC', default: true }),
@@ -25,15 +25,15 @@ const formFields = {
 } as const;
 
 /** Parses the options common to all device types, and returns the type-specific ones unparsed in `own`. */
-export function readDeviceOptions(options: { readonly [name: string]: string }): {
-  readonly form: LineForm;
+export function parseDeviceOptions(options: { readonly [name: string]: string }): {
+  readonly form: AuditLineFormat;
   readonly prefix: string;
   readonly skipsTest: boolean;
   readonly own: { readonly [name: string]: string };
 } {
-  const isCommon = (name: string): boolean => Object.hasOwn(formFields, name);
+  const isCommon = (name: string): boolean => Object.hasOwn(commonFields, name);
   const common = Object.entries(options).filter(([name]) => isCommon(name));
-  const values: FieldValues<typeof formFields> = parseFields(formFields, Object.fromEntries(common)).values;
+  const values: FieldValues<typeof commonFields> = parseFields(commonFields, Object.fromEntries(common)).values;
   if (values.log_raw)
     throw new LockstepError('invalid-input', 'log_raw is not supported: secrets are never written to an audit device');
   if (!/^[\x20-\x7e]*$/.test(values.prefix) || values.prefix.includes('{'))

@@ -6,22 +6,22 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { lineCharsMax } from './limits.ts';
 
 /** Current name and size of an audit file. A rotated file may have been compressed since it was listed. */
-export interface TrailFile {
+export interface AuditFile {
   readonly name: string;
   /** File size. Undefined for a compressed file, which can only be read from the start. */
   readonly bytes: number | undefined;
 }
 
-export interface PlacedLine {
+export interface LineWithPosition {
   /** Index of the line's file in the file list. */
   readonly file: number;
   /** Offset of the line, in uncompressed bytes. */
-  readonly at: number;
+  readonly offset: number;
   readonly text: string;
 }
 
 /** Finds the file `name` or its compressed copy. Throws `unavailable` if neither is readable. */
-export async function fileNow(name: string): Promise<TrailFile> {
+export async function resolveAuditFile(name: string): Promise<AuditFile> {
   const plain = await stat(name).catch(() => undefined);
   if (plain !== undefined) return { name, bytes: plain.size };
   try {
@@ -36,29 +36,36 @@ export async function fileNow(name: string): Promise<TrailFile> {
  * Yields the complete lines from byte offset `from` of `files[file]`, then those of all newer files. `files` is ordered
  * newest first. A partially written line is skipped.
  */
-export async function* linesOnwards(files: readonly string[], file: number, from: number): AsyncGenerator<PlacedLine> {
+export async function* readLinesFrom(
+  files: readonly string[],
+  file: number,
+  from: number,
+): AsyncGenerator<LineWithPosition> {
   for (let index = file; index >= 0; index--) {
     const name = files[index];
     if (name === undefined) return;
-    for await (const { at, text } of linesIn(await fileNow(name), index === file ? from : 0))
-      yield { file: index, at, text };
+    for await (const { offset, text } of readFileLines(await resolveAuditFile(name), index === file ? from : 0))
+      yield { file: index, offset, text };
   }
 }
 
-async function* linesIn({ name, bytes }: TrailFile, from: number): AsyncGenerator<Omit<PlacedLine, 'file'>> {
+async function* readFileLines(
+  { name, bytes }: AuditFile,
+  from: number,
+): AsyncGenerator<Omit<LineWithPosition, 'file'>> {
   // Start one byte early to detect whether a line begins exactly at `from`.
-  let at = bytes === undefined ? 0 : Math.max(0, from - 1);
+  let offset = bytes === undefined ? 0 : Math.max(0, from - 1);
   let rest: Buffer = Buffer.alloc(0);
-  let isWhole = at === 0;
-  for await (const chunk of chunksOf(name, bytes === undefined ? undefined : at)) {
+  let isWhole = offset === 0;
+  for await (const chunk of readChunks(name, bytes === undefined ? undefined : offset)) {
     const read = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
     let begin = 0;
     for (let end = read.indexOf(newline); end !== -1; end = read.indexOf(newline, begin)) {
-      if (isWhole && at + begin >= from) yield { at: at + begin, text: read.toString('utf8', begin, end) };
+      if (isWhole && offset + begin >= from) yield { offset: offset + begin, text: read.toString('utf8', begin, end) };
       isWhole = true;
       begin = end + 1;
     }
-    at += begin;
+    offset += begin;
     rest = read.subarray(begin);
     if (rest.length > lineCharsMax) return;
   }
@@ -67,16 +74,16 @@ async function* linesIn({ name, bytes }: TrailFile, from: number): AsyncGenerato
 const newline = 10;
 const chunkBytes = 256 * 1024;
 
-async function* chunksOf(name: string, start: number | undefined): AsyncGenerator<Buffer> {
+async function* readChunks(name: string, start: number | undefined): AsyncGenerator<Buffer> {
   const file = createReadStream(name, { start: start ?? 0, highWaterMark: chunkBytes });
   const bytes: Readable =
     start === undefined ? pipeline(file, createGunzip({ chunkSize: chunkBytes }), () => undefined) : file;
   try {
     for await (const chunk of bytes) if (Buffer.isBuffer(chunk)) yield chunk;
   } catch (cause) {
-    const isDamaged = cause instanceof Error && 'code' in cause && String(cause.code).startsWith('Z_');
+    const isCorrupt = cause instanceof Error && 'code' in cause && String(cause.code).startsWith('Z_');
     // Stop silently at corrupt gzip data. The earlier lines were returned, and `lockstep audit verify` reports the
     // corruption.
-    if (!isDamaged) throw new LockstepError('unavailable', `an audit file can't be read`, { cause });
+    if (!isCorrupt) throw new LockstepError('unavailable', `an audit file can't be read`, { cause });
   }
 }

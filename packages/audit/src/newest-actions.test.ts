@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { openFileSink } from './file/file-sink.ts';
 import { searchBlockBytes } from './limits.ts';
-import { newestActions, type PageQuery } from './newest-actions.ts';
-import { Trail } from './trail.ts';
+import { listNewestActions, type AuditPageQuery } from './newest-actions.ts';
+import { AuditTrail } from './trail.ts';
 
 let folder: string;
 let file: string;
@@ -17,22 +17,22 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-async function openTrail(maxBytes = 2 ** 30): Promise<Trail> {
+async function openTrail(maxBytes = 2 ** 30): Promise<AuditTrail> {
   const rules = { maxBytes, maxAgeMs: undefined, compress: true, keepFiles: undefined, keepMs: undefined };
   const rotation = { ...rules, wallMs: () => wallMs, onFailure: () => undefined };
-  return new Trail({ sink: await openFileSink(file, { rotation }), wallMs: () => wallMs, run: 'r1' });
+  return new AuditTrail({ sink: await openFileSink(file, { rotation }), wallMs: () => wallMs, run: 'r1' });
 }
 
-function members(id: string, path: string, more = ''): string {
+function formatMembers(id: string, path: string, more = ''): string {
   const auth = { display_name: 'ops', accessor: 'hmac-sha256:a' };
   return `"auth":${JSON.stringify(auth)},"request":${JSON.stringify({ id, operation: 'read', path, more })}`;
 }
 
-async function ids(query: Partial<PageQuery> = {}): Promise<readonly string[]> {
+async function listRequestIds(query: Partial<AuditPageQuery> = {}): Promise<readonly string[]> {
   const found: string[] = [];
   let after: string | undefined;
   do {
-    const page = await newestActions(file, { limit: 33, signal: AbortSignal.timeout(60_000), ...query, after });
+    const page = await listNewestActions(file, { limit: 33, signal: AbortSignal.timeout(60_000), ...query, after });
     expect(page.actions.length).toBeLessThanOrEqual(query.limit ?? 33);
     found.push(...page.actions.map(({ requestId, outcome }) => (outcome === 'answered' ? '' : '?') + requestId));
     after = page.next;
@@ -47,39 +47,39 @@ test('lists each request once, newest first, across rotated and compressed files
   for (let round = 0; round < 20; round++) {
     const names = Array.from({ length: 20 }, (_, n) => `${round}-${n}`);
     wallMs += 1000;
-    await Promise.all(names.map((id) => trail.record('request', members(id, `kv/${id}`))));
+    await Promise.all(names.map((id) => trail.record('request', formatMembers(id, `kv/${id}`))));
     const answered = names.filter((id) => id !== '7-7');
-    await Promise.all(answered.map((id) => trail.record('response', `${members(id, `kv/${id}`)},"response":{}`)));
+    await Promise.all(answered.map((id) => trail.record('response', `${formatMembers(id, `kv/${id}`)},"response":{}`)));
     expected.unshift(...answered.toReversed(), ...(round === 7 ? ['?7-7'] : []));
   }
   await trail.close();
   expect(readdirSync(folder).filter((name) => name.endsWith('.gz')).length).toBeGreaterThan(3);
-  expect(await ids()).toEqual(expected);
-  expect(await ids({ path: 'kv/3-1*', limit: 5 })).toEqual(expected.filter((id) => id.startsWith('3-1')));
+  expect(await listRequestIds()).toEqual(expected);
+  expect(await listRequestIds({ path: 'kv/3-1*', limit: 5 })).toEqual(expected.filter((id) => id.startsWith('3-1')));
   const [sinceMs, untilMs] = [Date.parse('2026-03-01T12:00:05Z'), Date.parse('2026-03-01T12:00:07Z')];
-  expect(await ids({ sinceMs, untilMs })).toEqual(expected.filter((id) => /^[45]-/.test(id)));
-  expect(await ids({ displayName: 'dev' })).toEqual([]);
+  expect(await listRequestIds({ sinceMs, untilMs })).toEqual(expected.filter((id) => /^[45]-/.test(id)));
+  expect(await listRequestIds({ displayName: 'dev' })).toEqual([]);
 }, 120_000);
 
 test('pages backwards through a file that spans several search blocks', async () => {
   const trail = await openTrail();
   const filler = 'x'.repeat(500_000);
   for (let n = 0; n < 40; n++) {
-    await trail.record('request', members(`${n}`, 'kv/a', filler));
-    await trail.record('response', `${members(`${n}`, 'kv/a', filler)},"response":{}`);
+    await trail.record('request', formatMembers(`${n}`, 'kv/a', filler));
+    await trail.record('response', `${formatMembers(`${n}`, 'kv/a', filler)},"response":{}`);
   }
   await trail.close();
   expect(statSync(file).size).toBeGreaterThan(4 * searchBlockBytes);
-  expect(await ids()).toEqual(Array.from({ length: 40 }, (_, n) => String(39 - n)));
+  expect(await listRequestIds()).toEqual(Array.from({ length: 40 }, (_, n) => String(39 - n)));
 }, 120_000);
 
 test('rejects a malformed or stale cursor', async () => {
   const trail = await openTrail();
-  await trail.record('request', members('1', 'kv/a'));
+  await trail.record('request', formatMembers('1', 'kv/a'));
   await trail.close();
   const signal = AbortSignal.timeout(60_000);
-  await expect(newestActions(file, { limit: 1, signal, after: '../x' })).rejects.toThrow(
+  await expect(listNewestActions(file, { limit: 1, signal, after: '../x' })).rejects.toThrow(
     /after must be the value of next/,
   );
-  await expect(newestActions(file, { limit: 1, signal, after: 'r2.1.5' })).rejects.toThrow(/no longer exists/);
+  await expect(listNewestActions(file, { limit: 1, signal, after: 'r2.1.5' })).rejects.toThrow(/no longer exists/);
 });

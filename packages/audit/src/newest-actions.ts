@@ -1,11 +1,11 @@
 import { fieldError } from '@lockstep/contract/errors';
-import { filesNewestFirst } from './file/old-files.ts';
-import { answerSoughtLines, searchBlockBytes, searchedBytesMax, unansweredKept } from './limits.ts';
-import { fileNow, linesOnwards } from './lines-onwards.ts';
-import { actionIn, type AuditedAction, fitting, type TrailQuery } from './query-trail.ts';
-import { beginningOf, withoutPrefix } from './read-trail.ts';
+import { listFilesNewestFirst } from './file/old-files.ts';
+import { responseLookaheadLines, searchBlockBytes, searchedBytesMax, unmatchedRequestsMax } from './limits.ts';
+import { resolveAuditFile, readLinesFrom } from './lines-onwards.ts';
+import { parseAuditedAction, type AuditedAction, createActionFilter, type AuditQuery } from './query-trail.ts';
+import { readFirstChainLink, stripLinePrefix } from './read-trail.ts';
 
-export interface PageQuery extends TrailQuery {
+export interface AuditPageQuery extends AuditQuery {
   readonly limit: number;
   /** Cursor from the `next` field of the previous page. */
   readonly after?: string | undefined;
@@ -18,7 +18,7 @@ export interface PageQuery extends TrailQuery {
  * One page of audit query results. An action is ordered by its response line, or by its request line if it has no
  * response.
  */
-export interface ActionsPage {
+export interface AuditActionsPage {
   /** Matching actions, newest first. */
   readonly actions: readonly AuditedAction[];
   /**
@@ -28,13 +28,13 @@ export interface ActionsPage {
   readonly next: string | undefined;
 }
 
-interface Found {
-  readonly at: number;
+interface Match {
+  readonly offset: number;
   readonly action: AuditedAction;
 }
 
 /** A search position. Lines that start before offset `end` in the file remain to be searched. */
-interface Place {
+interface Position {
   readonly file: number;
   readonly end: number;
 }
@@ -44,34 +44,34 @@ interface Place {
  *
  * @throws {LockstepError} `invalid-input` if the cursor is malformed or its file was deleted.
  */
-export async function newestActions(path: string, query: PageQuery): Promise<ActionsPage> {
+export async function listNewestActions(path: string, query: AuditPageQuery): Promise<AuditActionsPage> {
   for (;;) {
-    const files = await filesNewestFirst(path);
+    const files = await listFilesNewestFirst(path);
     const page = await search(files, query);
-    const now = await filesNewestFirst(path);
+    const now = await listFilesNewestFirst(path);
     // Retry if a rotation during the search changed the file list.
-    if (now.length === files.length && now.every((name, at) => name === files[at])) return page;
+    if (now.length === files.length && now.every((name, offset) => name === files[offset])) return page;
     query.signal.throwIfAborted();
   }
 }
 
-async function search(files: readonly string[], query: PageQuery): Promise<ActionsPage> {
+async function search(files: readonly string[], query: AuditPageQuery): Promise<AuditActionsPage> {
   const { limit, after, sinceMs = -Infinity } = query;
   const actions: AuditedAction[] = [];
-  let place = after === undefined ? { file: 0, end: Infinity } : await placeOf(files, after);
+  let position = after === undefined ? { file: 0, end: Infinity } : await decodeCursor(files, after);
   let leftBytes = searchedBytesMax;
-  while (place.file < files.length) {
-    const block = await blockBefore(files, place);
-    const { found, beganMs, readBytes } = await searchBlock(files, { ...block, end: place.end }, query);
+  while (position.file < files.length) {
+    const block = await findPreviousBlock(files, position);
+    const { found, beganMs, readBytes } = await searchBlock(files, { ...block, end: position.end }, query);
     const taken = found.slice(0, limit - actions.length);
     actions.push(...taken.map(({ action }) => action));
     const last = taken.at(-1);
     if (last !== undefined && actions.length === limit)
-      return { actions, next: await nameOf(files, { file: place.file, end: last.at }) };
+      return { actions, next: await encodeCursor(files, { file: position.file, end: last.offset }) };
     if (beganMs < sinceMs) break;
-    place = block.from > 0 ? { file: place.file, end: block.from } : { file: place.file + 1, end: Infinity };
+    position = block.from > 0 ? { file: position.file, end: block.from } : { file: position.file + 1, end: Infinity };
     leftBytes -= readBytes;
-    if (leftBytes <= 0 && place.file < files.length) return { actions, next: await nameOf(files, place) };
+    if (leftBytes <= 0 && position.file < files.length) return { actions, next: await encodeCursor(files, position) };
   }
   return { actions, next: undefined };
 }
@@ -83,60 +83,60 @@ interface Block {
 }
 
 /** Returns the search block that ends at the given position. A compressed file is a single block. */
-async function blockBefore(files: readonly string[], { file, end }: Place): Promise<Omit<Block, 'end'>> {
-  const { bytes = 0 } = await fileNow(files[file] ?? '');
+async function findPreviousBlock(files: readonly string[], { file, end }: Position): Promise<Omit<Block, 'end'>> {
+  const { bytes = 0 } = await resolveAuditFile(files[file] ?? '');
   return { file, from: Math.max(0, Math.min(end, bytes) - searchBlockBytes) };
 }
 
-interface Searched {
+interface BlockResult {
   /** Matches in the block, newest first. */
-  readonly found: readonly Found[];
+  readonly found: readonly Match[];
   readonly beganMs: number;
   readonly readBytes: number;
 }
 
-async function searchBlock(files: readonly string[], block: Block, query: PageQuery): Promise<Searched> {
+async function searchBlock(files: readonly string[], block: Block, query: AuditPageQuery): Promise<BlockResult> {
   const { limit, untilMs = Infinity, except, signal } = query;
-  const fits = fitting(query);
-  const unanswered = new Map<string, Found>();
-  let answered: Found[] = [];
+  const matches = createActionFilter(query);
+  const unanswered = new Map<string, Match>();
+  let answered: Match[] = [];
   let beganMs = Infinity;
   let readBytes = 0;
   let linesAfter = 0;
-  for await (const { file, at, text } of linesOnwards(files, block.file, block.from)) {
-    const isWithin = file === block.file && at < block.end;
+  for await (const { file, offset, text } of readLinesFrom(files, block.file, block.from)) {
+    const isWithin = file === block.file && offset < block.end;
     // A request near the end of the block may have its response in the next block.
-    if (!isWithin && (unanswered.size === 0 || ++linesAfter > answerSoughtLines)) break;
+    if (!isWithin && (unanswered.size === 0 || ++linesAfter > responseLookaheadLines)) break;
     signal.throwIfAborted();
     readBytes += text.length;
-    const read = actionIn(withoutPrefix(text));
+    const read = parseAuditedAction(stripLinePrefix(text));
     if (read === undefined) continue;
     const { isRequest, action } = read;
     if (beganMs === Infinity) beganMs = Date.parse(action.time);
     if (beganMs >= untilMs) break;
     if (!isRequest) unanswered.delete(action.requestId);
-    if (!isWithin || action.requestId === except || !fits(action)) continue;
-    if (isRequest) unanswered.set(action.requestId, { at, action });
-    else answered.push({ at, action });
+    if (!isWithin || action.requestId === except || !matches(action)) continue;
+    if (isRequest) unanswered.set(action.requestId, { offset, action });
+    else answered.push({ offset, action });
     // Discard older matches that cannot fit on the page.
     if (answered.length > 2 * limit) answered = answered.slice(-limit);
-    if (unanswered.size > limit + unansweredKept) unanswered.delete(unanswered.keys().next().value ?? '');
+    if (unanswered.size > limit + unmatchedRequestsMax) unanswered.delete(unanswered.keys().next().value ?? '');
   }
-  const found = [...answered, ...unanswered.values()].toSorted((a, b) => b.at - a.at);
+  const found = [...answered, ...unanswered.values()].toSorted((a, b) => b.offset - a.offset);
   return { found, beganMs, readBytes };
 }
 
 /** Encodes a position as a page cursor. The file is identified by its first line, because rotation renames it. */
-async function nameOf(files: readonly string[], { file, end }: Place): Promise<string> {
-  const { run, sequence } = await beginningOf((await fileNow(files[file] ?? '')).name);
+async function encodeCursor(files: readonly string[], { file, end }: Position): Promise<string> {
+  const { run, sequence } = await readFirstChainLink((await resolveAuditFile(files[file] ?? '')).name);
   return [run, sequence, end === Infinity ? '' : end].join('.');
 }
 
-async function placeOf(files: readonly string[], after: string): Promise<Place> {
+async function decodeCursor(files: readonly string[], after: string): Promise<Position> {
   const [, beginning, end = ''] = /^([\w-]{1,64}\.\d{1,16})\.(\d{0,16})$/.exec(after) ?? [];
   if (beginning === undefined) throw fieldError('after', 'must be the value of next from an earlier page');
   for (const [file, name] of files.entries()) {
-    const { run, sequence } = await beginningOf((await fileNow(name)).name);
+    const { run, sequence } = await readFirstChainLink((await resolveAuditFile(name)).name);
     if (`${run}.${sequence}` === beginning) return { file, end: end === '' ? Infinity : Number(end) };
   }
   throw fieldError('after', 'refers to an audit file that no longer exists');

@@ -1,9 +1,9 @@
 import { isObject } from '@lockstep/contract/fields';
-import { unansweredKept } from './limits.ts';
-import { chainedLine, linesOf } from './read-trail.ts';
+import { unmatchedRequestsMax } from './limits.ts';
+import { parseAuditLine, readAuditLines } from './read-trail.ts';
 
 /** Audit log filters. An omitted filter matches everything. */
-export interface TrailQuery {
+export interface AuditQuery {
   /** Path pattern in policy syntax: `+` matches one segment, and a trailing `*` matches any suffix. */
   readonly path?: string | undefined;
   readonly operation?: string | undefined;
@@ -34,7 +34,7 @@ export interface AuditedAction {
 }
 
 /** Converts an action to the field names used by the API and the CLI. */
-export function actionFields(action: AuditedAction): { readonly [name: string]: string } {
+export function formatAuditedAction(action: AuditedAction): { readonly [name: string]: string } {
   return {
     time: action.time,
     operation: action.operation,
@@ -55,43 +55,43 @@ export function actionFields(action: AuditedAction): { readonly [name: string]: 
  * @param files - Audit files, oldest first.
  * @param onUnreadable - Called for each line that is not a valid audit line.
  */
-export async function* queryTrail(
+export async function* queryAuditTrail(
   files: readonly string[],
-  query: TrailQuery,
+  query: AuditQuery,
   onUnreadable: (file: string, line: number) => void = () => undefined,
 ): AsyncGenerator<AuditedAction> {
-  const fits = fitting(query);
-  const begun = new Map<string, AuditedAction>();
+  const matches = createActionFilter(query);
+  const pending = new Map<string, AuditedAction>();
   for (const file of files) {
     let number = 0;
-    for await (const { text, fault } of linesOf(file)) {
+    for await (const { text, fault } of readAuditLines(file)) {
       number++;
-      const read = fault === undefined ? actionIn(text) : undefined;
+      const read = fault === undefined ? parseAuditedAction(text) : undefined;
       if (read === undefined) {
         onUnreadable(file, number);
         continue;
       }
       const { isRequest, action } = read;
-      const first = begun.get(action.requestId);
+      const first = pending.get(action.requestId);
       if (first !== undefined && !isRequest) {
-        begun.delete(action.requestId);
+        pending.delete(action.requestId);
         yield { ...action, time: first.time };
-      } else if (fits(action)) {
+      } else if (matches(action)) {
         if (!isRequest) yield action;
-        else begun.set(action.requestId, action);
+        else pending.set(action.requestId, action);
       }
-      const [oldest] = begun.size > unansweredKept ? begun.values() : [];
+      const [oldest] = pending.size > unmatchedRequestsMax ? pending.values() : [];
       if (oldest === undefined) continue;
-      begun.delete(oldest.requestId);
+      pending.delete(oldest.requestId);
       yield oldest;
     }
   }
-  yield* begun.values();
+  yield* pending.values();
 }
 
-export function fitting(query: TrailQuery): (action: AuditedAction) => boolean {
+export function createActionFilter(query: AuditQuery): (action: AuditedAction) => boolean {
   const { operation, accessor, entity, displayName, sinceMs = -Infinity, untilMs = Infinity } = query;
-  const path = query.path === undefined ? undefined : patternOf(query.path);
+  const path = query.path === undefined ? undefined : compilePathPattern(query.path);
   return (action) => {
     if (operation !== undefined && action.operation !== operation) return false;
     if (accessor !== undefined && action.accessor !== accessor) return false;
@@ -103,43 +103,45 @@ export function fitting(query: TrailQuery): (action: AuditedAction) => boolean {
   };
 }
 
-function patternOf(path: string): RegExp {
+function compilePathPattern(path: string): RegExp {
   const isPrefix = path.endsWith('*');
   const segments = (isPrefix ? path.slice(0, -1) : path).split('/');
-  const source = segments.map((segment) => (segment === '+' ? '[^/]+' : literally(segment))).join('/');
+  const source = segments.map((segment) => (segment === '+' ? '[^/]+' : escapeRegExp(segment))).join('/');
   return new RegExp(`^${source}${isPrefix ? '' : '$'}`, 's');
 }
 
-function literally(text: string): string {
+function escapeRegExp(text: string): string {
   return text.replaceAll(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`);
 }
 
 /** Parses a request or response line. Returns undefined if the text is not an audit line. */
-export function actionIn(text: string): { readonly isRequest: boolean; readonly action: AuditedAction } | undefined {
-  const line = chainedLine(text);
+export function parseAuditedAction(
+  text: string,
+): { readonly isRequest: boolean; readonly action: AuditedAction } | undefined {
+  const line = parseAuditLine(text);
   if (line === undefined) return undefined;
-  const [auth, request] = [membersOf(line['auth']), membersOf(line['request'])];
+  const [auth, request] = [asObject(line['auth']), asObject(line['request'])];
   const isRequest = line['type'] === 'request';
-  const error = textOf(line['error']);
+  const error = asString(line['error']);
   const action: AuditedAction = {
-    time: textOf(line['time']),
-    operation: textOf(request['operation']),
-    path: textOf(request['path']),
-    displayName: textOf(auth['display_name']),
-    entity: textOf(auth['entity_id']),
-    accessor: textOf(auth['accessor']),
-    remoteAddress: textOf(request['remote_address']),
-    requestId: textOf(request['id']),
+    time: asString(line['time']),
+    operation: asString(request['operation']),
+    path: asString(request['path']),
+    displayName: asString(auth['display_name']),
+    entity: asString(auth['entity_id']),
+    accessor: asString(auth['accessor']),
+    remoteAddress: asString(request['remote_address']),
+    requestId: asString(request['id']),
     outcome: isRequest ? 'unanswered' : error === '' ? 'answered' : 'refused',
     error,
   };
   return { isRequest, action };
 }
 
-function membersOf(value: unknown): { readonly [name: string]: unknown } {
+function asObject(value: unknown): { readonly [name: string]: unknown } {
   return isObject(value) ? value : {};
 }
 
-function textOf(value: unknown): string {
+function asString(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }

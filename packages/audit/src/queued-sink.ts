@@ -1,12 +1,12 @@
 import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { LockstepError } from '@lockstep/contract/errors';
-import { deviceRestMs, queuedCharsMax } from './limits.ts';
+import { deviceBackoffMs, queuedCharsMax } from './limits.ts';
 
 export interface QueuedSinkOptions {
   readonly kind: string;
   /** Device description for error messages, such as `audit socket 10.0.0.1:514`. */
-  readonly what: string;
-  readonly linesAtOnceMax: number;
+  readonly label: string;
+  readonly batchLinesMax: number;
   /** Maximum line size. A longer line is rejected before queuing, so that it cannot fail its whole batch. */
   readonly lineBytesMax?: number | undefined;
   /** Sends lines in order and resolves when all are accepted. Must enforce its own timeout. */
@@ -17,7 +17,7 @@ export interface QueuedSinkOptions {
   readonly nowMs?: () => number;
 }
 
-interface Line {
+interface PendingLine {
   readonly text: string;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -31,10 +31,10 @@ export class QueuedSink implements AuditSink {
   readonly kind: string;
   readonly #options: QueuedSinkOptions;
   readonly #nowMs: () => number;
-  #waiting: Line[] = [];
+  #waiting: PendingLine[] = [];
   #waitingChars = 0;
   #underWay: Promise<void> | undefined;
-  #restsUntilMs = Number.NEGATIVE_INFINITY;
+  #backoffUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: QueuedSinkOptions) {
     this.kind = options.kind;
@@ -43,28 +43,28 @@ export class QueuedSink implements AuditSink {
   }
 
   write(line: string): Promise<void> {
-    const { what, lineBytesMax = Number.POSITIVE_INFINITY } = this.#options;
+    const { label, lineBytesMax = Number.POSITIVE_INFINITY } = this.#options;
     if (line.length > lineBytesMax || Buffer.byteLength(line) > lineBytesMax)
       return Promise.reject(
-        new LockstepError('unavailable', `${what} does not accept lines longer than ${lineBytesMax} bytes`),
+        new LockstepError('unavailable', `${label} does not accept lines longer than ${lineBytesMax} bytes`),
       );
-    if (this.#nowMs() < this.#restsUntilMs)
-      return Promise.reject(new LockstepError('unavailable', `${what} failed recently and will be retried shortly`));
+    if (this.#nowMs() < this.#backoffUntilMs)
+      return Promise.reject(new LockstepError('unavailable', `${label} failed recently and will be retried shortly`));
     if (this.#waitingChars + line.length > queuedCharsMax)
       return Promise.reject(
-        new LockstepError('unavailable', `more than ${queuedCharsMax} characters are queued for ${what}`),
+        new LockstepError('unavailable', `more than ${queuedCharsMax} characters are queued for ${label}`),
       );
     this.#waitingChars += line.length;
     return new Promise((resolve, reject) => {
       this.#waiting.push({ text: line, resolve, reject });
-      this.#underWay ??= this.#sendWaiting();
+      this.#underWay ??= this.#flush();
     });
   }
 
   async reopen(): Promise<void> {
     await this.#underWay;
     await this.#options.drop();
-    this.#restsUntilMs = Number.NEGATIVE_INFINITY;
+    this.#backoffUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   async close(): Promise<void> {
@@ -72,19 +72,19 @@ export class QueuedSink implements AuditSink {
     await this.#options.drop();
   }
 
-  async #sendWaiting(): Promise<void> {
+  async #flush(): Promise<void> {
     // Defer the send to batch all lines from this event loop iteration.
     await new Promise((resolve) => setImmediate(resolve));
     while (this.#waiting.length > 0) {
-      const group = this.#waiting.slice(0, this.#options.linesAtOnceMax);
-      this.#waiting = this.#waiting.slice(group.length);
+      const batch = this.#waiting.slice(0, this.#options.batchLinesMax);
+      this.#waiting = this.#waiting.slice(batch.length);
       try {
-        await this.#options.send(group.map(({ text }) => text));
+        await this.#options.send(batch.map(({ text }) => text));
       } catch (cause) {
-        this.#fail([...group, ...this.#waiting.splice(0)], cause);
+        this.#fail([...batch, ...this.#waiting.splice(0)], cause);
         break;
       }
-      for (const { text, resolve } of group) {
+      for (const { text, resolve } of batch) {
         this.#waitingChars -= text.length;
         resolve();
       }
@@ -92,10 +92,10 @@ export class QueuedSink implements AuditSink {
     this.#underWay = undefined;
   }
 
-  #fail(lines: readonly Line[], cause: unknown): void {
-    this.#restsUntilMs = this.#nowMs() + deviceRestMs;
+  #fail(lines: readonly PendingLine[], cause: unknown): void {
+    this.#backoffUntilMs = this.#nowMs() + deviceBackoffMs;
     const why = cause instanceof Error ? cause.message : 'unknown error';
-    const error = new LockstepError('unavailable', `cannot write to ${this.#options.what}: ${why}`, { cause });
+    const error = new LockstepError('unavailable', `cannot write to ${this.#options.label}: ${why}`, { cause });
     for (const { text, reject } of lines) {
       this.#waitingChars -= text.length;
       reject(error);

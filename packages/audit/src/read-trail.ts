@@ -8,7 +8,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { lineCharsMax } from './limits.ts';
 
 /** The fields that link an audit line to its predecessor in the hash chain. */
-export interface Link {
+export interface HashChainLink {
   readonly run: string;
   readonly sequence: number;
   readonly previous: string;
@@ -18,17 +18,17 @@ export interface Link {
 }
 
 /** Parses an audit line. Returns undefined unless it is a JSON object with a valid `chain` field. */
-export function chainedLine(text: string): { readonly [member: string]: unknown } | undefined {
-  const line = parsed(text);
-  return line !== undefined && linkIn(line) !== undefined ? line : undefined;
+export function parseAuditLine(text: string): { readonly [member: string]: unknown } | undefined {
+  const line = parseObject(text);
+  return line !== undefined && extractChainLink(line) !== undefined ? line : undefined;
 }
 
-export function linkOf(text: string): Link | undefined {
-  const line = parsed(text);
-  return line === undefined ? undefined : linkIn(line);
+export function parseChainLink(text: string): HashChainLink | undefined {
+  const line = parseObject(text);
+  return line === undefined ? undefined : extractChainLink(line);
 }
 
-function parsed(text: string): { readonly [member: string]: unknown } | undefined {
+function parseObject(text: string): { readonly [member: string]: unknown } | undefined {
   try {
     const line: unknown = JSON.parse(text);
     return isObject(line) ? line : undefined;
@@ -37,15 +37,15 @@ function parsed(text: string): { readonly [member: string]: unknown } | undefine
   }
 }
 
-function linkIn({ chain, time }: { readonly [member: string]: unknown }): Link | undefined {
+function extractChainLink({ chain, time }: { readonly [member: string]: unknown }): HashChainLink | undefined {
   if (!isObject(chain)) return undefined;
   const { run, sequence, previous, lost } = chain;
   if (typeof run !== 'string' || typeof previous !== 'string' || typeof sequence !== 'number') return undefined;
   if (!Number.isSafeInteger(sequence) || sequence < 1) return undefined;
-  return { run, sequence, previous, lost: rangesOf(lost), time: String(time) };
+  return { run, sequence, previous, lost: parseLostRanges(lost), time: String(time) };
 }
 
-function rangesOf(lost: unknown): readonly (readonly [number, number])[] {
+function parseLostRanges(lost: unknown): readonly (readonly [number, number])[] {
   if (!Array.isArray(lost)) return [];
   return lost.flatMap((range: unknown) => {
     if (!Array.isArray(range)) return [];
@@ -55,11 +55,11 @@ function rangesOf(lost: unknown): readonly (readonly [number, number])[] {
 }
 
 /** Removes the prefix that a device may prepend for log collectors. */
-export function withoutPrefix(text: string): string {
+export function stripLinePrefix(text: string): string {
   return text.startsWith('{') ? text : text.slice(Math.max(0, text.indexOf('{"time":"')));
 }
 
-export interface Line {
+export interface RawAuditLine {
   /** Line content, without the device prefix and the newline. */
   readonly text: string;
   readonly prefix: string;
@@ -71,15 +71,15 @@ export interface Line {
  * Streams the lines of a plain or gzip-compressed file in bounded memory. Throws `unavailable` if the file cannot be
  * read.
  */
-export async function* linesOf(file: string): AsyncGenerator<Line> {
+export async function* readAuditLines(file: string): AsyncGenerator<RawAuditLine> {
   const decoder = new StringDecoder('utf8');
   let rest = '';
   try {
-    for await (const chunk of await bytesOf(file)) {
+    for await (const chunk of await openStream(file)) {
       const lines = (rest + decoder.write(chunk)).split('\n');
       rest = lines.pop() ?? '';
       for (const whole of lines) {
-        const text = withoutPrefix(whole);
+        const text = stripLinePrefix(whole);
         yield { text, prefix: whole.slice(0, whole.length - text.length), fault: undefined };
       }
       if (rest.length <= lineCharsMax) continue;
@@ -101,7 +101,7 @@ export async function* linesOf(file: string): AsyncGenerator<Line> {
   if (rest !== '') yield { text: rest, prefix: '', fault: 'is truncated: it does not end in a newline' };
 }
 
-async function bytesOf(file: string): Promise<Readable> {
+async function openStream(file: string): Promise<Readable> {
   const isCompressed = await isGzip(file);
   const bytes = createReadStream(file, { highWaterMark: readBytes });
   if (!isCompressed) return bytes;
@@ -126,26 +126,26 @@ async function isGzip(file: string): Promise<boolean> {
  * Sorts one node's audit files in write order, ignoring their names. Files of the same run are ordered by sequence
  * number, because the clock can go backwards.
  */
-export async function oldestFirst(files: readonly string[]): Promise<readonly string[]> {
-  const begins = await Promise.all(files.map(async (file) => ({ file, ...(await beginningOf(file)) })));
+export async function sortFilesOldestFirst(files: readonly string[]): Promise<readonly string[]> {
+  const firstLinks = await Promise.all(files.map(async (file) => ({ file, ...(await readFirstChainLink(file)) })));
   const runTimes = new Map<string, string>();
-  for (const { run, time } of begins) {
+  for (const { run, time } of firstLinks) {
     const known = runTimes.get(run);
     if (known === undefined || time < known) runTimes.set(run, time);
   }
-  const timeOf = (run: string): string => runTimes.get(run) ?? '';
-  return begins
+  const getRunStart = (run: string): string => runTimes.get(run) ?? '';
+  return firstLinks
     .toSorted((a, b) => {
       if (a.run === b.run) return a.sequence - b.sequence;
-      return timeOf(a.run) < timeOf(b.run) ? -1 : 1;
+      return getRunStart(a.run) < getRunStart(b.run) ? -1 : 1;
     })
     .map(({ file }) => file);
 }
 
 /** Returns the chain link of the file's first valid line, or a placeholder that sorts last. */
-export async function beginningOf(file: string): Promise<Pick<Link, 'run' | 'sequence' | 'time'>> {
-  for await (const { text, fault } of linesOf(file)) {
-    const link = fault === undefined ? linkOf(text) : undefined;
+export async function readFirstChainLink(file: string): Promise<Pick<HashChainLink, 'run' | 'sequence' | 'time'>> {
+  for await (const { text, fault } of readAuditLines(file)) {
+    const link = fault === undefined ? parseChainLink(text) : undefined;
     if (link === undefined) continue;
     return link;
   }

@@ -1,40 +1,40 @@
 import { expect, test } from 'vitest';
-import { Recent } from './recent.ts';
+import { GenerationalCache } from './recent.ts';
 
 test('retains the newest key and at most twice the generation size', () => {
-  const recent = new Recent<number>(10);
-  for (let at = 0; at < 100; at++) {
-    recent.set(`k${at}`, at);
-    const kept = Array.from({ length: at + 1 }, (_, key) => recent.get(`k${key}`)).filter(
+  const cache = new GenerationalCache<number>(10);
+  for (let index = 0; index < 100; index++) {
+    cache.set(`k${index}`, index);
+    const retained = Array.from({ length: index + 1 }, (_, key) => cache.get(`k${key}`)).filter(
       (value) => value !== undefined,
     );
-    expect(recent.get(`k${at}`)).toBe(at);
-    expect(kept.length).toBeLessThanOrEqual(20);
+    expect(cache.get(`k${index}`)).toBe(index);
+    expect(retained.length).toBeLessThanOrEqual(20);
   }
 });
 
 test('retains at least one generation of unread keys', () => {
-  const recent = new Recent<number>(10);
-  for (let at = 0; at < 95; at++) recent.set(`k${at}`, at);
-  for (let at = 94; at > 94 - 10; at--) expect(recent.get(`k${at}`)).toBe(at);
-  expect(recent.get('k50')).toBeUndefined();
+  const cache = new GenerationalCache<number>(10);
+  for (let index = 0; index < 95; index++) cache.set(`k${index}`, index);
+  for (let index = 94; index > 94 - 10; index--) expect(cache.get(`k${index}`)).toBe(index);
+  expect(cache.get('k50')).toBeUndefined();
 });
 
 test('does not evict a key that is read regularly', () => {
-  const recent = new Recent<number>(4);
-  recent.set('read', 1);
-  for (let at = 0; at < 100; at++) {
-    recent.set(`k${at}`, at);
-    expect(recent.get('read')).toBe(1);
+  const cache = new GenerationalCache<number>(4);
+  cache.set('read', 1);
+  for (let index = 0; index < 100; index++) {
+    cache.set(`k${index}`, index);
+    expect(cache.get('read')).toBe(1);
   }
 });
 
 test('deletes a key from either generation', () => {
-  const recent = new Recent<number>(3);
-  recent.set('old', 1);
-  for (const key of ['a', 'b', 'young']) recent.set(key, 1);
-  expect(recent.delete('old')).toBe(true);
-  expect(recent.delete('young')).toBe(true);
-  expect(recent.delete('young')).toBe(false);
-  expect([recent.get('old'), recent.get('young')]).toEqual([undefined, undefined]);
+  const cache = new GenerationalCache<number>(3);
+  cache.set('old', 1);
+  for (const key of ['a', 'b', 'young']) cache.set(key, 1);
+  expect(cache.delete('old')).toBe(true);
+  expect(cache.delete('young')).toBe(true);
+  expect(cache.delete('young')).toBe(false);
+  expect([cache.get('old'), cache.get('young')]).toEqual([undefined, undefined]);
 });

@@ -2,13 +2,13 @@
  * An approximate LRU cache that retains between `generationSize` keys and twice as many. It uses two generations
  * because repeatedly evicting a Map's oldest key is slow: each lookup skips all deleted slots.
  */
-export class Recent<V> {
-  readonly #keptMin: number;
+export class GenerationalCache<V> {
+  readonly #generationSize: number;
   #young = new Map<string, V>();
   #old = new Map<string, V>();
 
-  constructor(keptMin: number) {
-    this.#keptMin = keptMin;
+  constructor(generationSize: number) {
+    this.#generationSize = generationSize;
   }
 
   get(key: string): V | undefined {
@@ -21,7 +21,7 @@ export class Recent<V> {
 
   set(key: string, value: V): void {
     this.#young.set(key, value);
-    if (this.#young.size < this.#keptMin) return;
+    if (this.#young.size < this.#generationSize) return;
     this.#old = this.#young;
     this.#young = new Map();
   }

@@ -12,7 +12,7 @@ export type SinkTarget =
   /** A built-in local destination: standard output or the local syslog. */
   | { readonly kind: 'machine'; readonly name: string };
 
-export interface SinkWorld {
+export interface SinkContext {
   readonly wallMs: () => number;
   /** Rotation rules for file devices. If undefined, the file grows until an external tool rotates it. */
   readonly rotation: RotationRules | undefined;
@@ -30,7 +30,7 @@ export interface SinkKind {
 export interface PreparedSink {
   readonly target: SinkTarget;
   /** Opens the sink. Rejects if the destination cannot be opened. */
-  readonly open: (world: SinkWorld) => Promise<AuditSink>;
+  readonly open: (world: SinkContext) => Promise<AuditSink>;
 }
 
 /** Defines an audit device type. Options are declared like route fields. */
@@ -38,15 +38,15 @@ export function defineSink<S extends Fields>(spec: {
   readonly kind: string;
   readonly options: S;
   readonly target: (options: FieldValues<S>) => SinkTarget;
-  readonly open: (options: FieldValues<S>, world: SinkWorld) => Promise<AuditSink>;
+  readonly open: (options: FieldValues<S>, world: SinkContext) => Promise<AuditSink>;
 }): SinkKind {
   return {
     kind: spec.kind,
-    prepare: (given) => {
-      const { values, unknown } = parseFields(spec.options, given);
-      const [other] = unknown;
-      if (other !== undefined)
-        throw new LockstepError('invalid-input', `a device of type ${spec.kind} has no option "${other}"`);
+    prepare: (rawOptions) => {
+      const { values, unknown } = parseFields(spec.options, rawOptions);
+      const [unknownOption] = unknown;
+      if (unknownOption !== undefined)
+        throw new LockstepError('invalid-input', `a device of type ${spec.kind} has no option "${unknownOption}"`);
       return { target: spec.target(values), open: (world) => spec.open(values, world) };
     },
   };

@@ -8,26 +8,26 @@ import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
 import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { standardOutput } from './file/standard-output.ts';
+import { createStdoutSink } from './file/standard-output.ts';
 import { queuedCharsMax } from './limits.ts';
 import type { SinkKind } from './sink-kind.ts';
 import { fileDevice, httpDevice, socketDevice, syslogDevice } from './sinks.ts';
-import { localSyslog } from './syslog/local-syslog.ts';
+import { createLocalSyslogSender } from './syslog/local-syslog.ts';
 
 let folder: string;
-const opened: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'lockstep-sinks-'));
 });
 afterEach(async () => {
-  for (const close of opened.splice(0).reverse()) await close();
+  for (const close of cleanups.splice(0).reverse()) await close();
   rmSync(folder, { recursive: true, force: true });
 });
 
 async function open(kind: SinkKind, options: { readonly [name: string]: string }): Promise<AuditSink> {
   const world = { wallMs: () => 0, rotation: undefined, onFailure: () => undefined };
   const sink = await kind.prepare(options).open(world);
-  opened.push(() => sink.close());
+  cleanups.push(() => sink.close());
   return sink;
 }
 
@@ -36,9 +36,9 @@ const writeAll = async (sink: AuditSink): Promise<void> =>
   void (await Promise.all(lines.map((line) => sink.write(line))));
 
 /** Starts a server that records all data it receives. */
-async function collector(at: { readonly port: number } | { readonly path: string }): Promise<{
+async function startCollector(endpoint: { readonly port: number } | { readonly path: string }): Promise<{
   readonly server: Server;
-  readonly heard: () => string;
+  readonly received: () => string;
   readonly sockets: Set<Socket>;
   readonly address: string;
 }> {
@@ -47,14 +47,14 @@ async function collector(at: { readonly port: number } | { readonly path: string
   const server = createServer((socket) => {
     sockets.add(socket.on('data', (chunk) => (heard += String(chunk))).on('error', () => undefined));
   });
-  await new Promise<void>((resolve) => server.listen({ host: '127.0.0.1', ...at }, resolve));
+  await new Promise<void>((resolve) => server.listen({ host: '127.0.0.1', ...endpoint }, resolve));
   const close = async (): Promise<void> => {
     for (const socket of sockets) socket.destroy();
     await new Promise((resolve) => server.close(resolve));
   };
-  opened.push(close);
-  const address = 'path' in at ? at.path : `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { server, sockets, heard: () => heard, address };
+  cleanups.push(close);
+  const address = 'path' in endpoint ? endpoint.path : `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return { server, sockets, received: () => heard, address };
 }
 
 it.each([
@@ -81,8 +81,8 @@ it('rejects invalid headers', async () => {
 
 describe('socket device', () => {
   it.each(['tcp', 'unix'])('delivers lines over %s and reconnects after the peer closes', async (type) => {
-    const at = type === 'unix' ? { path: join(folder, 'socket') } : { port: 0 };
-    const { heard, sockets, address } = await collector(at);
+    const endpoint = type === 'unix' ? { path: join(folder, 'socket') } : { port: 0 };
+    const { received: heard, sockets, address } = await startCollector(endpoint);
     const sink = await open(socketDevice, { address, socket_type: type });
     await writeAll(sink);
     await vi.waitFor(() => expect(heard()).toBe(lines.join('')));
@@ -95,7 +95,7 @@ describe('socket device', () => {
     const heard: string[] = [];
     const socket = createSocket('udp4').on('message', (message) => heard.push(String(message)));
     await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
-    opened.push(() => socket.close());
+    cleanups.push(() => socket.close());
     const sink = await open(socketDevice, { address: `127.0.0.1:${socket.address().port}`, socket_type: 'udp' });
     await expect(sink.write('x'.repeat(70_000))).rejects.toThrow(/does not accept lines longer than 65000 bytes/);
     await writeAll(sink);
@@ -103,7 +103,7 @@ describe('socket device', () => {
   });
 
   it('times out if the peer stops reading, backs off, then recovers', async () => {
-    const { server, address } = await collector({ port: 0 });
+    const { server, address } = await startCollector({ port: 0 });
     server.on('connection', (socket: Socket) => socket.pause());
     const sink = await open(socketDevice, { address, write_timeout: '1s' });
     const long = `${'x'.repeat(4_000_000)}\n`;
@@ -132,9 +132,9 @@ describe('socket device', () => {
 });
 
 describe('HTTP device', () => {
-  async function listening(
+  async function startHttpServer(
     status: number,
-  ): Promise<{ server: HttpServer; uri: string; heard: (readonly [string, IncomingHttpHeaders])[] }> {
+  ): Promise<{ server: HttpServer; uri: string; received: (readonly [string, IncomingHttpHeaders])[] }> {
     const heard: (readonly [string, IncomingHttpHeaders])[] = [];
     const server = createHttpServer((request, response) => {
       let body = '';
@@ -145,26 +145,26 @@ describe('HTTP device', () => {
       });
     });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    opened.push(() => new Promise((resolve) => server.close(resolve)));
-    return { server, heard, uri: `http://127.0.0.1:${(server.address() as AddressInfo).port}/in` };
+    cleanups.push(() => new Promise((resolve) => server.close(resolve)));
+    return { server, received: heard, uri: `http://127.0.0.1:${(server.address() as AddressInfo).port}/in` };
   }
 
   it('sends one request per line with the configured headers', async () => {
-    const { uri, heard } = await listening(204);
+    const { uri, received: heard } = await startHttpServer(204);
     await writeAll(await open(httpDevice, { uri, headers: '{"Authorization":["Bearer x"]}' }));
     expect(heard.map(([body]) => body).sort()).toEqual(lines);
     expect(heard[0]?.[1]).toMatchObject({ authorization: 'Bearer x', 'content-type': 'application/json' });
   });
 
   it.each([302, 500])('treats status %i as a failure', async (status) => {
-    const sink = await open(httpDevice, { uri: (await listening(status)).uri });
+    const sink = await open(httpDevice, { uri: (await startHttpServer(status)).uri });
     await expect(sink.write('{}\n')).rejects.toThrow(`server returned status ${status}`);
   });
 });
 
 describe('syslog', () => {
   it('sends length-prefixed RFC 5424 messages over TCP', async () => {
-    const { heard, address } = await collector({ port: 0 });
+    const { received: heard, address } = await startCollector({ port: 0 });
     await writeAll(await open(syslogDevice, { address: `tcp://${address}`, facility: 'local0', tag: 'vault' }));
     const message = /(\d+) (<134>1 1970-01-01T00:00:00\.000Z \S+ vault \d+ - - \{"n":\d\})/g;
     await vi.waitFor(() => expect([...heard().matchAll(message)]).toHaveLength(3));
@@ -177,14 +177,14 @@ describe('syslog', () => {
     const listener = listenForDatagrams(socket, heard);
     if (listener === undefined) return context.skip('python3, needed for the fake syslog, is not installed');
     await vi.waitFor(() => expect(existsSync(socket)).toBe(true), { timeout: 20_000 });
-    const { send, drop } = localSyslog({ facility: 'AUTH', tag: 'vault', socket }, 5_000);
+    const { send, drop } = createLocalSyslogSender({ facility: 'AUTH', tag: 'vault', socket }, 5_000);
     await send(lines);
     await drop();
     await vi.waitFor(() => expect(readFileSync(heard, 'utf8').match(/<38>.*vault: \{"n":\d\}/g)).toHaveLength(3));
   });
 
   it('fails if there is no local syslog socket', async () => {
-    const { send } = localSyslog({ facility: 'AUTH', tag: 'vault', socket: join(folder, 'none') }, 5_000);
+    const { send } = createLocalSyslogSender({ facility: 'AUTH', tag: 'vault', socket: join(folder, 'none') }, 5_000);
     await expect(send(lines)).rejects.toThrow(/no syslog socket at/);
   });
 });
@@ -198,7 +198,7 @@ f=open(sys.argv[2],"wb",0)
 s.bind(sys.argv[1])
 while True: f.write(s.recv(70000)+b"\\n")`;
   const listener = spawn('python3', ['-c', program, socket, file]);
-  opened.push(() => new Promise((resolve) => listener.on('close', resolve).kill()));
+  cleanups.push(() => new Promise((resolve) => listener.on('close', resolve).kill()));
   return listener;
 }
 
@@ -212,10 +212,10 @@ describe('file device', () => {
 
   it('writes to standard output and rejects lines when its buffer is full', async () => {
     const read = new PassThrough();
-    const sink = standardOutput(read);
+    const sink = createStdoutSink(read);
     await sink.write('{"n":1}\n');
     expect(String(read.read())).toBe('{"n":1}\n');
-    const stuck = standardOutput(new Writable({ write: () => undefined }));
+    const stuck = createStdoutSink(new Writable({ write: () => undefined }));
     void stuck.write('x'.repeat(queuedCharsMax));
     await expect(stuck.write('x')).rejects.toThrow(/characters are queued/);
   });

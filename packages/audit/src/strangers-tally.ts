@@ -1,6 +1,11 @@
-import { strangerAddressesMax, strangerLinesAtOnceMax, strangerLinesPerSecond, strangerTallyMs } from './limits.ts';
+import {
+  unauthenticatedAddressesMax,
+  unauthenticatedLineBurstMax,
+  unauthenticatedLinesPerSecond,
+  unauthenticatedSummaryIntervalMs,
+} from './limits.ts';
 
-export interface StrangersTallyOptions {
+export interface UnauthenticatedAuditLimiterOptions {
   readonly nowMs: () => number;
   /** Writes one audit line with the given JSON members. */
   readonly record: (members: string) => Promise<void>;
@@ -12,25 +17,25 @@ export interface StrangersTallyOptions {
  * Rate-limits audit lines for rejected unauthenticated requests with a token bucket. Excess requests are counted by
  * address and summarized in one line per second. This is safe because they changed and revealed nothing.
  */
-export class StrangersTally {
-  readonly #options: StrangersTallyOptions;
-  #linesLeft = strangerLinesAtOnceMax;
-  #filledMs: number;
+export class UnauthenticatedAuditLimiter {
+  readonly #options: UnauthenticatedAuditLimiterOptions;
+  #linesLeft = unauthenticatedLineBurstMax;
+  #refilledMs: number;
   #counts = new Map<string, number>();
   #cancelTimer: (() => void) | undefined;
   #isClosed = false;
 
-  constructor(options: StrangersTallyOptions) {
+  constructor(options: UnauthenticatedAuditLimiterOptions) {
     this.#options = options;
-    this.#filledMs = options.nowMs();
+    this.#refilledMs = options.nowMs();
   }
 
   /** Returns true if the request may be logged individually. Otherwise counts it toward the next summary. */
-  hasLine(address: string): boolean {
+  tryAcquire(address: string): boolean {
     const nowMs = this.#options.nowMs();
-    const gained = ((nowMs - this.#filledMs) / 1000) * strangerLinesPerSecond;
-    this.#linesLeft = Math.min(strangerLinesAtOnceMax, this.#linesLeft + Math.max(0, gained));
-    this.#filledMs = nowMs;
+    const gained = ((nowMs - this.#refilledMs) / 1000) * unauthenticatedLinesPerSecond;
+    this.#linesLeft = Math.min(unauthenticatedLineBurstMax, this.#linesLeft + Math.max(0, gained));
+    this.#refilledMs = nowMs;
     if (this.#linesLeft >= 1) {
       this.#linesLeft -= 1;
       return true;
@@ -40,16 +45,16 @@ export class StrangersTally {
   }
 
   /** Writes the summary line. On failure, the counts carry over to the next summary. */
-  async tell(): Promise<void> {
+  async flush(): Promise<void> {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
     const counts = this.#counts;
     if (counts.size === 0) return;
     this.#counts = new Map();
     const refused = [...counts.values()].reduce((sum, count) => sum + count, 0);
-    const strangers = { refused, by_remote_address: Object.fromEntries(counts) };
+    const summary = { refused, by_remote_address: Object.fromEntries(counts) };
     const error = `${refused} more unauthenticated requests were rejected`;
-    const members = `"auth":{},"request":{"operation":"unknown","path":""},"error":"${error}","strangers":${JSON.stringify(strangers)}`;
+    const members = `"auth":{},"request":{"operation":"unknown","path":""},"error":"${error}","strangers":${JSON.stringify(summary)}`;
     try {
       await this.#options.record(members);
     } catch {
@@ -61,13 +66,14 @@ export class StrangersTally {
   /** Writes the final summary and stops the timer. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.tell();
+    await this.flush();
   }
 
-  #count(address: string, more: number): void {
+  #count(address: string, increment: number): void {
     const isNew = !this.#counts.has(address);
-    const by = isNew && this.#counts.size >= strangerAddressesMax ? 'others' : address;
-    this.#counts.set(by, (this.#counts.get(by) ?? 0) + more);
-    if (!this.#isClosed) this.#cancelTimer ??= this.#options.after(strangerTallyMs, () => void this.tell());
+    const key = isNew && this.#counts.size >= unauthenticatedAddressesMax ? 'others' : address;
+    this.#counts.set(key, (this.#counts.get(key) ?? 0) + increment);
+    if (!this.#isClosed)
+      this.#cancelTimer ??= this.#options.after(unauthenticatedSummaryIntervalMs, () => void this.flush());
   }
 }

@@ -5,9 +5,9 @@ import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { lineCharsMax, sinkDeadlineMs, waitingLinesMax } from './limits.ts';
 import { openFileSink } from './file/file-sink.ts';
-import { Trail, type TrailOptions } from './trail.ts';
-import { oldestFirst } from './read-trail.ts';
-import { type KnownHead, verifyTrail } from './verify-trail.ts';
+import { AuditTrail, type AuditTrailOptions } from './trail.ts';
+import { sortFilesOldestFirst } from './read-trail.ts';
+import { type RecordedChainHead, verifyAuditTrail } from './verify-trail.ts';
 
 let folder: string;
 let file: string;
@@ -17,19 +17,19 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-const trailOf = (sink: AuditSink, change: Partial<TrailOptions> = {}): Trail =>
-  new Trail({ sink, wallMs: () => 0, run: 'r1', ...change });
-const linesIn = (path: string): string[] => readFileSync(path, 'utf8').trimEnd().split('\n');
+const createTrail = (sink: AuditSink, change: Partial<AuditTrailOptions> = {}): AuditTrail =>
+  new AuditTrail({ sink, wallMs: () => 0, run: 'r1', ...change });
+const readLines = (path: string): string[] => readFileSync(path, 'utf8').trimEnd().split('\n');
 
 /** An in-memory sink whose writes the test resolves or rejects. */
-class HeldSink implements AuditSink {
+class ManualSink implements AuditSink {
   readonly kind = 'held';
   readonly lines: string[] = [];
-  readonly answers: { readonly resolve: () => void; readonly reject: (error: unknown) => void }[] = [];
+  readonly pending: { readonly resolve: () => void; readonly reject: (error: unknown) => void }[] = [];
 
   write(line: string): Promise<void> {
     this.lines.push(line);
-    return new Promise((resolve, reject) => this.answers.push({ resolve, reject }));
+    return new Promise((resolve, reject) => this.pending.push({ resolve, reject }));
   }
 
   reopen(): Promise<void> {
@@ -44,7 +44,7 @@ class HeldSink implements AuditSink {
 describe('failing closed', () => {
   it('rejects the request and withholds the response if the sink fails', async () => {
     const full = await openFileSink('/dev/full');
-    const trail = trailOf(full);
+    const trail = createTrail(full);
     await expect(trail.record('request', '"n":1')).rejects.toMatchObject({ code: 'unavailable' });
     await expect(trail.record('response', '"n":1')).rejects.toMatchObject({ code: 'internal' });
     expect(trail.waitingCount).toBe(0);
@@ -52,10 +52,10 @@ describe('failing closed', () => {
   });
 
   it('fails only the writes that exceed their deadline', async () => {
-    const sink = new HeldSink();
+    const sink = new ManualSink();
     let nowMs = 0;
     let timer: (() => void) | undefined;
-    const trail = trailOf(sink, {
+    const trail = createTrail(sink, {
       wallMs: () => nowMs,
       after: (_, run) => {
         timer = run;
@@ -69,35 +69,35 @@ describe('failing closed', () => {
     timer?.();
     await expect(first).rejects.toThrow(/within 5000 ms/);
     expect(trail.waitingCount).toBe(1);
-    sink.answers[1]?.resolve();
+    sink.pending[1]?.resolve();
     await second;
-    sink.answers[0]?.resolve();
+    sink.pending[0]?.resolve();
     expect(trail.waitingCount).toBe(0);
   });
 
   it('rejects writes beyond waitingLinesMax pending lines', async () => {
-    const sink = new HeldSink();
-    const trail = trailOf(sink, { after: () => () => undefined });
+    const sink = new ManualSink();
+    const trail = createTrail(sink, { after: () => () => undefined });
     const waiting = Array.from({ length: waitingLinesMax }, () => trail.record('request', ''));
     await expect(trail.record('request', '')).rejects.toMatchObject({ code: 'unavailable' });
-    for (const answer of sink.answers) answer.resolve();
+    for (const settle of sink.pending) settle.resolve();
     await Promise.all(waiting);
     expect(trail.waitingCount).toBe(0);
   });
 
   it('rejects a line longer than lineCharsMax without leaving a gap', async () => {
-    const trail = trailOf(await openFileSink(file));
+    const trail = createTrail(await openFileSink(file));
     await trail.record('request', '"n":1');
     await expect(trail.record('request', `"n":"${'x'.repeat(lineCharsMax)}"`)).rejects.toMatchObject({
       code: 'too-large',
     });
     await trail.record('request', '"n":2');
     await trail.close();
-    expect(await verifyTrail([file])).toMatchObject({ lines: 2, problemCount: 0 });
+    expect(await verifyAuditTrail([file])).toMatchObject({ lines: 2, problemCount: 0 });
   });
 
   it('rejects writes after close', async () => {
-    const trail = trailOf(await openFileSink(file));
+    const trail = createTrail(await openFileSink(file));
     await trail.close();
     await expect(trail.record('request', '"n":1')).rejects.toThrow(/the audit log is closed/);
   });
@@ -105,11 +105,11 @@ describe('failing closed', () => {
 
 describe('hash chain', () => {
   it('preserves call order under concurrent writes', async () => {
-    const trail = trailOf(await openFileSink(file));
+    const trail = createTrail(await openFileSink(file));
     await Promise.all(Array.from({ length: 500 }, (_, n) => trail.record('request', `"n":${n}`)));
     await trail.close();
-    expect(linesIn(file).map((line) => JSON.parse(line).n)).toEqual(Array.from({ length: 500 }, (_, n) => n));
-    expect(await verifyTrail([file])).toEqual({
+    expect(readLines(file).map((line) => JSON.parse(line).n)).toEqual(Array.from({ length: 500 }, (_, n) => n));
+    expect(await verifyAuditTrail([file])).toEqual({
       lines: 500,
       runs: [{ run: 'r1', firstSequence: 1, lastSequence: 500, lost: 0 }],
       problems: [],
@@ -141,51 +141,51 @@ describe('hash chain', () => {
     { name: 'prepended', change: (lines) => [lines[5]!, ...lines], line: 2, problem: /has sequence 1 after 6/ },
   ];
   it.each(changes)('detects a $name line', async ({ change, line, problem }) => {
-    const trail = trailOf(await openFileSink(file));
+    const trail = createTrail(await openFileSink(file));
     for (let n = 0; n < 8; n++) await trail.record('request', `"n":${n}`);
     await trail.close();
-    writeFileSync(file, `${change(linesIn(file)).join('\n')}\n`);
-    const report = await verifyTrail([file]);
+    writeFileSync(file, `${change(readLines(file)).join('\n')}\n`);
+    const report = await verifyAuditTrail([file]);
     expect(report.problems).toContainEqual({ file, line, problem: expect.stringMatching(problem) });
   });
 
   it('detects a truncated last line', async () => {
-    const trail = trailOf(await openFileSink(file));
+    const trail = createTrail(await openFileSink(file));
     for (let n = 0; n < 3; n++) await trail.record('request', `"n":${n}`);
     await trail.close();
     writeFileSync(file, readFileSync(file).subarray(0, -1));
-    expect((await verifyTrail([file])).problems).toEqual([
+    expect((await verifyAuditTrail([file])).problems).toEqual([
       { file, line: 3, problem: expect.stringMatching(/truncated/) },
     ]);
   });
 
   it('continues across rotation, so files verify together and separately', async () => {
-    const trail = trailOf(await openFileSink(file));
+    const trail = createTrail(await openFileSink(file));
     await trail.record('request', '"n":1');
     renameSync(file, `${file}.1`);
     await trail.record('request', '"n":2');
     await trail.reopen();
     await trail.record('request', '"n":3');
     await trail.close();
-    expect([linesIn(`${file}.1`).length, linesIn(file).length]).toEqual([2, 1]);
-    expect(await verifyTrail([`${file}.1`, file])).toMatchObject({
+    expect([readLines(`${file}.1`).length, readLines(file).length]).toEqual([2, 1]);
+    expect(await verifyAuditTrail([`${file}.1`, file])).toMatchObject({
       lines: 3,
       problemCount: 0,
       runs: [{ lastSequence: 3 }],
     });
-    expect(await verifyTrail([file])).toMatchObject({ lines: 1, problemCount: 0, runs: [{ firstSequence: 3 }] });
+    expect(await verifyAuditTrail([file])).toMatchObject({ lines: 1, problemCount: 0, runs: [{ firstSequence: 3 }] });
     copyFileSync(file, `${file}.2`);
-    expect(await verifyTrail([file, `${file}.1`])).toMatchObject({ problemCount: 2 });
+    expect(await verifyAuditTrail([file, `${file}.1`])).toMatchObject({ problemCount: 2 });
   });
 
   it('verifies each run in a file separately', async () => {
     for (const run of ['r1', 'r2']) {
-      const trail = trailOf(await openFileSink(file), { run });
+      const trail = createTrail(await openFileSink(file), { run });
       await trail.record('request', '"n":1');
       await trail.record('request', '"n":2');
       await trail.close();
     }
-    expect(await verifyTrail([file])).toMatchObject({
+    expect(await verifyAuditTrail([file])).toMatchObject({
       lines: 4,
       problemCount: 0,
       runs: [{ run: 'r1' }, { run: 'r2' }],
@@ -193,47 +193,48 @@ describe('hash chain', () => {
   });
 
   it('accepts a gap only if a later line declares it lost', async () => {
-    const sink = new HeldSink();
-    const trail = trailOf(sink, { after: () => () => undefined });
+    const sink = new ManualSink();
+    const trail = createTrail(sink, { after: () => () => undefined });
     const recorded: Promise<unknown>[] = [];
     const record = (): number => recorded.push(trail.record('request', '"n":1').catch((error: unknown) => error));
-    const answer = async (at: number, how: 'resolve' | 'reject'): Promise<void> => {
-      sink.answers[at]?.[how](new Error('full'));
-      await recorded[at];
+    const settle = async (index: number, outcome: 'resolve' | 'reject'): Promise<void> => {
+      sink.pending[index]?.[outcome](new Error('full'));
+      await recorded[index];
     };
     for (let n = 0; n < 4; n++) record();
-    for (const [at, how] of (['resolve', 'reject', 'reject', 'resolve'] as const).entries()) await answer(at, how);
+    for (const [index, outcome] of (['resolve', 'reject', 'reject', 'resolve'] as const).entries())
+      await settle(index, outcome);
     // This line declares lines 2 and 3 lost, and its own write then fails.
     record();
-    await answer(4, 'reject');
+    await settle(4, 'reject');
     record();
-    await answer(5, 'resolve');
+    await settle(5, 'resolve');
     expect(JSON.parse(sink.lines[5]!).chain.lost).toEqual([
       [2, 3],
       [5, 5],
     ]);
-    const held = [0, 3, 5].map((at) => sink.lines[at]!);
-    writeFileSync(file, held.join(''));
-    expect(await verifyTrail([file])).toMatchObject({ problemCount: 0, runs: [{ lastSequence: 6, lost: 3 }] });
-    writeFileSync(file, held.slice(0, 2).join(''));
-    expect(await verifyTrail([file])).toMatchObject({ problemCount: 1 });
+    const accepted = [0, 3, 5].map((index) => sink.lines[index]!);
+    writeFileSync(file, accepted.join(''));
+    expect(await verifyAuditTrail([file])).toMatchObject({ problemCount: 0, runs: [{ lastSequence: 6, lost: 3 }] });
+    writeFileSync(file, accepted.slice(0, 2).join(''));
+    expect(await verifyAuditTrail([file])).toMatchObject({ problemCount: 1 });
   });
 
   it('detects files from another device, unknown runs and injected prefixes', async () => {
-    const heads: KnownHead[] = [];
-    const written = async (node: string, run: string, wallMs: number): Promise<string> => {
+    const heads: RecordedChainHead[] = [];
+    const writeRun = async (node: string, run: string, wallMs: number): Promise<string> => {
       const path = join(folder, run);
-      const trail = trailOf(await openFileSink(path), { run, wallMs: () => wallMs });
+      const trail = createTrail(await openFileSink(path), { run, wallMs: () => wallMs });
       for (let n = 0; n < 3; n++) await trail.record('request', `"n":${n}`);
       await trail.close();
       const { sequence, hash, timeMs } = trail.head ?? expect.unreachable();
       heads.push({ node, device: 'file', run, sequence, hash, time: new Date(timeMs).toISOString() });
       return path;
     };
-    const own = [await written('a', 'a1', 1_000), await written('a', 'a2', 9_000)];
-    const others = await written('b', 'b1', 2_000);
+    const own = [await writeRun('a', 'a1', 1_000), await writeRun('a', 'a2', 9_000)];
+    const others = await writeRun('b', 'b1', 2_000);
     const problems = async (files: readonly string[]): Promise<readonly string[]> =>
-      (await verifyTrail(await oldestFirst(files), heads)).problems.map(({ problem }) => problem);
+      (await verifyAuditTrail(await sortFilesOldestFirst(files), heads)).problems.map(({ problem }) => problem);
     expect(await problems(own)).toEqual([]);
     expect(await problems([...own, others])).toEqual([
       'belongs to device file of node b, unlike other lines: verify one device at a time',
@@ -242,7 +243,7 @@ describe('hash chain', () => {
     expect(await problems([...own, others])).toEqual([
       expect.stringMatching(/^begins run b1, which is unknown to the cluster/),
     ]);
-    const [first = '', second = '', third = ''] = linesIn(own[1] ?? '');
+    const [first = '', second = '', third = ''] = readLines(own[1] ?? '');
     writeFileSync(file, [first, `by order of the boss ${second}`, third, ''].join('\n'));
     expect(await problems([...own.slice(0, 1), file])).toEqual([
       expect.stringMatching(/^has a different prefix from the rest of its run/),
@@ -250,6 +251,6 @@ describe('hash chain', () => {
   });
 
   it('fails verification of a missing file', async () => {
-    await expect(verifyTrail([join(folder, 'none')])).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(verifyAuditTrail([join(folder, 'none')])).rejects.toMatchObject({ code: 'unavailable' });
   });
 });

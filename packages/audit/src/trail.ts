@@ -9,9 +9,9 @@ import { lineCharsMax, sinkDeadlineMs, waitingLinesMax } from './limits.ts';
 // SHA-256 of the preceding line, with its newline and without the prefix, so verify-trail.ts can detect removed or
 // modified lines. Failed writes are listed in the `lost` field of a later line.
 
-export type LineType = 'request' | 'response';
+export type AuditLineType = 'request' | 'response';
 
-export interface TrailOptions {
+export interface AuditTrailOptions {
   readonly sink: AuditSink;
   /** Text prepended to each line, for log collectors. */
   readonly prefix?: string | undefined;
@@ -25,7 +25,7 @@ export interface TrailOptions {
 }
 
 /** The newest line that a sink accepted. A trusted copy lets a verifier detect a truncated or fully rewritten log. */
-export interface TrailHead {
+export interface AuditChainHead {
   readonly run: string;
   readonly sequence: number;
   /** SHA-256 of the line, base64url. */
@@ -33,38 +33,38 @@ export interface TrailHead {
   readonly timeMs: number;
 }
 
-type Lost = readonly [from: number, to: number];
+type LostRange = readonly [from: number, to: number];
 
-interface Waiting {
-  readonly type: LineType;
+interface PendingLine {
+  readonly type: AuditLineType;
   readonly sequence: number;
   readonly hash: string;
   readonly timeMs: number;
   /** Lost ranges declared in this line. They are declared again if its write fails. */
-  readonly lost: readonly Lost[];
+  readonly lost: readonly LostRange[];
   readonly deadlineMs: number;
   readonly resolve: () => void;
   readonly reject: (error: LockstepError) => void;
 }
 
 /** Writes one device's audit lines to its sink in order, with a hash chain and a deadline per line. */
-export class Trail {
-  readonly #options: TrailOptions;
+export class AuditTrail {
+  readonly #options: AuditTrailOptions;
   /** Pending lines, ordered by deadline. */
-  readonly #waiting = new Set<Waiting>();
-  #lost: Lost[] = [];
+  readonly #waiting = new Set<PendingLine>();
+  #lost: LostRange[] = [];
   #sequence = 0;
-  #previous = trailStart;
+  #previous = initialChainHash;
   #cancelTimer: (() => void) | undefined;
   #isClosed = false;
-  #head: TrailHead | undefined;
+  #head: AuditChainHead | undefined;
 
-  constructor(options: TrailOptions) {
+  constructor(options: AuditTrailOptions) {
     this.#options = options;
   }
 
   /** The newest line that the sink accepted, or undefined before the first. */
-  get head(): TrailHead | undefined {
+  get head(): AuditChainHead | undefined {
     return this.#head;
   }
 
@@ -80,10 +80,10 @@ export class Trail {
    * @throws {LockstepError} If the write fails or exceeds `sinkDeadlineMs`: `unavailable` for a request line, because
    * nothing has happened yet, or `internal` for a response line, because the request may have been applied.
    */
-  record(type: LineType, members: string): Promise<void> {
+  record(type: AuditLineType, members: string): Promise<void> {
     if (this.#isClosed || this.#waiting.size >= waitingLinesMax)
       return Promise.reject(
-        refusal(type, this.#isClosed ? 'the audit log is closed' : `${waitingLinesMax} lines are waiting`),
+        createAuditError(type, this.#isClosed ? 'the audit log is closed' : `${waitingLinesMax} lines are waiting`),
       );
     const wallMs = this.#options.wallMs();
     const sequence = this.#sequence + 1;
@@ -95,13 +95,13 @@ export class Trail {
     });
     const time = new Date(wallMs).toISOString();
     const line = `{"time":"${time}","type":"${type}",${members},"chain":${chain}}\n`;
-    if (line.length > lineCharsMax) return Promise.reject(tooLarge(type));
+    if (line.length > lineCharsMax) return Promise.reject(createTooLargeError(type));
     this.#sequence = sequence;
     this.#previous = hash('sha256', line, 'base64url');
     return new Promise((resolve, reject) => {
       const deadlineMs = wallMs + sinkDeadlineMs;
-      const hashed = this.#previous;
-      const waiting = { type, sequence, hash: hashed, timeMs: wallMs, lost: this.#lost, deadlineMs, resolve, reject };
+      const lineHash = this.#previous;
+      const waiting = { type, sequence, hash: lineHash, timeMs: wallMs, lost: this.#lost, deadlineMs, resolve, reject };
       this.#lost = [];
       this.#waiting.add(waiting);
       this.#armTimer();
@@ -129,29 +129,29 @@ export class Trail {
     }
   }
 
-  #write(line: string, waiting: Waiting): void {
+  #write(line: string, waiting: PendingLine): void {
     const { sink, prefix = '' } = this.#options;
     sink.write(`${prefix}${line}`).then(
       () => {
-        const { sequence, hash: hashed, timeMs } = waiting;
+        const { sequence, hash: lineHash, timeMs } = waiting;
         // Advance the head even if the line already timed out, because it was written.
         if (sequence > (this.#head?.sequence ?? 0))
-          this.#head = { run: this.#options.run, sequence, hash: hashed, timeMs };
+          this.#head = { run: this.#options.run, sequence, hash: lineHash, timeMs };
         if (this.#waiting.delete(waiting)) waiting.resolve();
       },
-      (error: unknown) => this.#give(waiting, 'the device did not accept the line', error),
+      (error: unknown) => this.#fail(waiting, 'the device did not accept the line', error),
     );
   }
 
-  #give(waiting: Waiting, how: string, cause?: unknown): void {
+  #fail(waiting: PendingLine, reason: string, cause?: unknown): void {
     if (!this.#waiting.delete(waiting)) return;
-    this.#options.onFailure?.(cause ?? new LockstepError('unavailable', how));
+    this.#options.onFailure?.(cause ?? new LockstepError('unavailable', reason));
     this.#lost.push(...waiting.lost);
     const last = this.#lost.at(-1);
     if (last !== undefined && last[1] + 1 === waiting.sequence)
       this.#lost[this.#lost.length - 1] = [last[0], waiting.sequence];
     else this.#lost.push([waiting.sequence, waiting.sequence]);
-    waiting.reject(refusal(waiting.type, how, cause));
+    waiting.reject(createAuditError(waiting.type, reason, cause));
   }
 
   /** Starts the shared timer that fails pending lines past their deadline. */
@@ -163,7 +163,7 @@ export class Trail {
       const nowMs = this.#options.wallMs();
       for (const waiting of this.#waiting) {
         if (waiting.deadlineMs > nowMs) break;
-        this.#give(waiting, `the device did not accept the line within ${sinkDeadlineMs} ms`);
+        this.#fail(waiting, `the device did not accept the line within ${sinkDeadlineMs} ms`);
       }
       if (this.#waiting.size > 0) this.#armTimer();
     });
@@ -171,21 +171,21 @@ export class Trail {
 }
 
 /** Value of the `previous` hash in the first line of a chain. */
-export const trailStart = '';
+export const initialChainHash = '';
 
-export function refusal(type: LineType, how: string, cause?: unknown): LockstepError {
+export function createAuditError(type: AuditLineType, reason: string, cause?: unknown): LockstepError {
   return type === 'request'
-    ? new LockstepError('unavailable', `the request was refused because it could not be audited: ${how}`, { cause })
+    ? new LockstepError('unavailable', `the request was refused because it could not be audited: ${reason}`, { cause })
     : new LockstepError(
         'internal',
-        `the response is withheld because it could not be audited: ${how}; the request may have been applied`,
+        `the response is withheld because it could not be audited: ${reason}; the request may have been applied`,
         {
           cause,
         },
       );
 }
 
-function tooLarge(type: LineType): LockstepError {
+function createTooLargeError(type: AuditLineType): LockstepError {
   return new LockstepError(
     type === 'request' ? 'too-large' : 'internal',
     `audit: the ${type} line would exceed ${lineCharsMax} characters`,

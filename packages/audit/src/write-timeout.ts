@@ -7,7 +7,7 @@ const seconds = durationField({
   default: writeTimeoutSeconds,
 });
 
-export const writeTimeout: FieldSpec<number> = {
+export const writeTimeoutField: FieldSpec<number> = {
   ...seconds,
   parse: (name, raw) => {
     const value = seconds.parse(name, raw);

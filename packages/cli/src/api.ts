@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs';
-import { caOf, parseAddress } from '@lockstep/client/addresses';
+import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject, Operation } from '@lockstep/client/client';
-import { listingQuery, targetOf } from '@lockstep/client/http-client';
-import { exchange, type HttpExchange, type HttpNode, openHttpNode } from '@lockstep/client/http-exchange';
-import { listen, type Listened } from '@lockstep/client/http-events';
+import { buildListQuery, buildRequestTarget } from '@lockstep/client/http-client';
+import { sendHttpRequest, type HttpExchange, type HttpNode, openHttpNode } from '@lockstep/client/http-exchange';
+import { subscribeToEvents, type SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
-import { exitRemote, Failure, localFailure } from './failure.ts';
-import type { Settings } from './settings.ts';
+import { exitRemoteError, CliError, localError } from './failure.ts';
+import type { ClientSettings } from './settings.ts';
 
 /** A successful API response. */
-export interface Answer {
+export interface NodeResponse {
   readonly status: number;
   /** The complete body, if it is JSON. */
   readonly body: JsonObject | undefined;
@@ -32,19 +32,19 @@ interface UploadBody {
 export interface Api {
   readonly address: string;
   readonly hasToken: boolean;
-  readonly call: (operation: Operation, path: string, data?: JsonObject) => Promise<Answer>;
+  readonly call: (operation: Operation, path: string, data?: JsonObject) => Promise<NodeResponse>;
   /** Streams a response body in chunks and returns its size in bytes. */
-  readonly download: (path: string, take: (data: Uint8Array) => Promise<void>) => Promise<number>;
+  readonly download: (path: string, onChunk: (data: Uint8Array) => Promise<void>) => Promise<number>;
   /** Sends a write request with a streamed body. */
-  readonly upload: (path: string, body: UploadBody) => Promise<Answer>;
+  readonly upload: (path: string, body: UploadBody) => Promise<NodeResponse>;
   /**
    * Streams events as JSON lines until the node disconnects or `signal` aborts. Throws if the subscription is rejected.
    */
   readonly listen: (
     path: string,
     query: JsonObject,
-    how: { readonly take: (event: string) => void; readonly signal: AbortSignal },
-  ) => Promise<Exclude<Listened, { kind: 'answered' }>>;
+    options: { readonly take: (event: string) => void; readonly signal: AbortSignal },
+  ) => Promise<Exclude<SubscriptionResult, { kind: 'answered' }>>;
   /** Returns a client for another node, with the same settings. */
   readonly at: (address: string) => Api;
   /** Returns a client for the same node that uses another token. */
@@ -54,41 +54,45 @@ export interface Api {
 const defaultPort = 8200;
 
 /** Creates a client that connects on first use. Throws if the address is invalid or a TLS file is unreadable. */
-export function openApi(settings: Settings): Api {
+export function openApi(settings: ClientSettings): Api {
   const node = openNode(settings);
-  const apiFor = (asked: Settings): Api => ({
-    address: asked.address,
-    hasToken: asked.token !== undefined,
-    call: async (operation, path, data) => await call({ node, settings: asked }, operation, path, data ?? {}),
-    download: async (path, take) => await downloadFrom({ node, settings: asked }, path, take),
-    upload: async (path, body) => await uploadTo({ node, settings: asked }, path, body),
-    listen: async (path, query, how) => await listenTo({ node, settings: asked }, targetOf(path, query), how),
-    at: (address) => openApi({ ...asked, address }),
-    withToken: (token) => apiFor({ ...asked, token }),
+  const apiFor = (current: ClientSettings): Api => ({
+    address: current.address,
+    hasToken: current.token !== undefined,
+    call: async (operation, path, data) => await call({ node, settings: current }, operation, path, data ?? {}),
+    download: async (path, onChunk) => await downloadFrom({ node, settings: current }, path, onChunk),
+    upload: async (path, body) => await uploadTo({ node, settings: current }, path, body),
+    listen: async (path, query, options) =>
+      await listenTo({ node, settings: current }, buildRequestTarget(path, query), options),
+    at: (address) => openApi({ ...current, address }),
+    withToken: (token) => apiFor({ ...current, token }),
   });
   return apiFor(settings);
 }
 
-function openNode(settings: Settings): HttpNode {
-  const shown = clientCertificate(settings);
+function openNode(settings: ClientSettings): HttpNode {
+  const certificate = readClientCertificate(settings);
   try {
     return openHttpNode(parseAddress(settings.address, defaultPort), {
-      ca: settings.caFile === undefined ? undefined : caOf({ caFile: settings.caFile }),
+      ca: settings.caFile === undefined ? undefined : loadCaPem({ caFile: settings.caFile }),
       skipVerify: settings.skipVerify,
-      ...shown,
+      ...certificate,
       ...(settings.serverName === undefined ? {} : { serverName: settings.serverName }),
     });
-  } catch (fault) {
-    if (fault instanceof TypeError) throw localFailure(fault.message, 'Set LOCKSTEP_ADDR or --address.');
-    throw localFailure(`cannot read the CA file ${settings.caFile}`, 'Set LOCKSTEP_CACERT or --ca-cert to a PEM file.');
+  } catch (error) {
+    if (error instanceof TypeError) throw localError(error.message, 'Set LOCKSTEP_ADDR or --address.');
+    throw localError(`cannot read the CA file ${settings.caFile}`, 'Set LOCKSTEP_CACERT or --ca-cert to a PEM file.');
   }
 }
 
 /** Reads the TLS client certificate and key, which certificate login uses. */
-function clientCertificate({ certFile, keyFile }: Settings): { readonly cert?: string; readonly key?: string } {
+function readClientCertificate({ certFile, keyFile }: ClientSettings): {
+  readonly cert?: string;
+  readonly key?: string;
+} {
   if (certFile === undefined && keyFile === undefined) return {};
   if (certFile === undefined || keyFile === undefined)
-    throw localFailure(
+    throw localError(
       'a client certificate needs both a certificate file and a key file',
       'Set --client-cert and --client-key.',
     );
@@ -105,87 +109,99 @@ const methods: { readonly [O in Operation]: string } = {
 };
 
 async function call(
-  { node, settings }: { readonly node: HttpNode; readonly settings: Settings },
+  { node, settings }: { readonly node: HttpNode; readonly settings: ClientSettings },
   operation: Operation,
   path: string,
   data: JsonObject,
-): Promise<Answer> {
+): Promise<NodeResponse> {
   const takesBody = operation === 'write' || operation === 'patch';
-  const target = targetOf(
+  const target = buildRequestTarget(
     path.replace(/^\/+/, '').replace(/^v1\//, ''),
-    takesBody ? {} : { ...data, ...listingQuery(operation) },
+    takesBody ? {} : { ...data, ...buildListQuery(operation) },
   );
-  const got = await exchange(node, {
+  const result = await sendHttpRequest(node, {
     method: methods[operation],
     target,
-    headers: headersOf(settings, operation),
+    headers: buildHeaders(settings, operation),
     body: takesBody ? JSON.stringify(data) : undefined,
     timeoutMs: settings.timeoutMs,
   });
-  return answerOf(
-    { request: `${methods[operation]} ${spelledUrl(settings, target)}`, settings },
-    answered(got, { settings, takesBody }),
+  return parseResponse(
+    { request: `${methods[operation]} ${formatUrl(settings, target)}`, settings },
+    requireResponse(result, { settings, takesBody }),
   );
 }
 
 /** Idle timeout for streams. Large transfers can stall, and a restore responds only after replacing the state. */
 const streamIdleMs = 20 * 60_000;
 
-interface Asking {
+interface NodeConnection {
   readonly node: HttpNode;
-  readonly settings: Settings;
+  readonly settings: ClientSettings;
 }
 
 async function downloadFrom(
-  { node, settings }: Asking,
+  { node, settings }: NodeConnection,
   path: string,
-  take: (data: Uint8Array) => Promise<void>,
+  onChunk: (data: Uint8Array) => Promise<void>,
 ): Promise<number> {
-  const target = targetOf(path, {});
-  const request: StreamRequest = { method: 'GET', target, headers: headersOf(settings, 'read'), idleMs: streamIdleMs };
-  const got = await download(node, request, take);
-  if (got.kind === 'streamed') return got.bytes;
-  answerOf({ request: `GET ${spelledUrl(settings, target)}`, settings }, answered(got, { settings, takesBody: false }));
-  throw new Failure(exitRemote, `${spelledUrl(settings, target)} did not return a file`);
+  const target = buildRequestTarget(path, {});
+  const request: StreamRequest = {
+    method: 'GET',
+    target,
+    headers: buildHeaders(settings, 'read'),
+    idleMs: streamIdleMs,
+  };
+  const result = await download(node, request, onChunk);
+  if (result.kind === 'streamed') return result.bytes;
+  parseResponse(
+    { request: `GET ${formatUrl(settings, target)}`, settings },
+    requireResponse(result, { settings, takesBody: false }),
+  );
+  throw new CliError(exitRemoteError, `${formatUrl(settings, target)} did not return a file`);
 }
 
-async function uploadTo({ node, settings }: Asking, path: string, body: UploadBody): Promise<Answer> {
-  const target = targetOf(path, {});
-  const headers = { ...headersOf(settings, 'read'), ...body.headers, 'Content-Type': 'application/octet-stream' };
-  const got = await upload(node, { method: 'POST', target, headers, idleMs: streamIdleMs }, body);
-  return answerOf(
-    { request: `POST ${spelledUrl(settings, target)}`, settings },
-    answered(got, { settings, takesBody: true }),
+async function uploadTo({ node, settings }: NodeConnection, path: string, body: UploadBody): Promise<NodeResponse> {
+  const target = buildRequestTarget(path, {});
+  const headers = { ...buildHeaders(settings, 'read'), ...body.headers, 'Content-Type': 'application/octet-stream' };
+  const result = await upload(node, { method: 'POST', target, headers, idleMs: streamIdleMs }, body);
+  return parseResponse(
+    { request: `POST ${formatUrl(settings, target)}`, settings },
+    requireResponse(result, { settings, takesBody: true }),
   );
 }
 
 async function listenTo(
-  { node, settings }: Asking,
+  { node, settings }: NodeConnection,
   target: string,
-  how: Parameters<typeof listen>[2],
-): Promise<Exclude<Listened, { kind: 'answered' }>> {
-  const got = await listen(node, { target, headers: headersOf(settings, 'read') }, how);
-  if (got.kind !== 'answered') return got;
-  const request = `GET ${spelledUrl(settings, target)}`;
-  answerOf({ request, settings }, got);
-  throw new Failure(exitRemote, `${request} did not return an event stream`);
+  options: Parameters<typeof subscribeToEvents>[2],
+): Promise<Exclude<SubscriptionResult, { kind: 'answered' }>> {
+  const result = await subscribeToEvents(node, { target, headers: buildHeaders(settings, 'read') }, options);
+  if (result.kind !== 'answered') return result;
+  const request = `GET ${formatUrl(settings, target)}`;
+  parseResponse({ request, settings }, result);
+  throw new CliError(exitRemoteError, `${request} did not return an event stream`);
 }
 
-function spelledUrl(settings: Settings, target: string): string {
+function formatUrl(settings: ClientSettings, target: string): string {
   return `${settings.address.replace(/\/$/, '')}${target}`;
 }
 
-type Answered = Extract<HttpExchange, { kind: 'answered' }>;
+type CompletedExchange = Extract<HttpExchange, { kind: 'answered' }>;
 
 /** Returns the response, or throws a `CliError` with a hint if none was received. */
-function answered(got: HttpExchange, { settings, takesBody }: { settings: Settings; takesBody: boolean }): Answered {
-  if (got.kind === 'answered') return got;
-  if (got.kind === 'not-sent') throw new Failure(exitRemote, got.message, connectionHint(got.message, settings));
+function requireResponse(
+  result: HttpExchange,
+  { settings, takesBody }: { settings: ClientSettings; takesBody: boolean },
+): CompletedExchange {
+  if (result.kind === 'answered') return result;
+  if (result.kind === 'not-sent')
+    throw new CliError(exitRemoteError, result.message, connectionHint(result.message, settings));
   const hint = takesBody ? 'The request may or may not have been applied: read before you try again.' : undefined;
-  throw new Failure(exitRemote, got.message, hint);
+  throw new CliError(exitRemoteError, result.message, hint);
 }
 
-function headersOf(settings: Settings, operation: Operation): { [name: string]: string } {
+function buildHeaders(settings: ClientSettings, operation: Operation): { [name: string]: string } {
   return {
     'X-Vault-Request': 'true',
     'X-Lockstep-Timeout': `${settings.timeoutMs}ms`,
@@ -197,24 +213,27 @@ function headersOf(settings: Settings, operation: Operation): { [name: string]: 
   };
 }
 
-interface Got {
+interface RawResponse {
   readonly status: number;
   readonly headers: { readonly [name: string]: string | readonly string[] | undefined };
   readonly body: Buffer;
 }
 
-function answerOf({ request, settings }: { readonly request: string; readonly settings: Settings }, got: Got): Answer {
-  const isJson = got.headers['content-type'] === 'application/json';
-  const text = got.body.toString('utf8');
+function parseResponse(
+  { request, settings }: { readonly request: string; readonly settings: ClientSettings },
+  result: RawResponse,
+): NodeResponse {
+  const isJson = result.headers['content-type'] === 'application/json';
+  const text = result.body.toString('utf8');
   const body = isJson && text !== '' ? parseBody(text, request) : undefined;
   const errors = body?.['errors'];
-  if (Array.isArray(errors) || (got.status >= 400 && body === undefined)) {
-    throw refusal(
+  if (Array.isArray(errors) || (result.status >= 400 && body === undefined)) {
+    throw buildRequestFailure(
       {
         request,
-        status: got.status,
-        code: headerIn(got, 'x-lockstep-error'),
-        field: headerIn(got, 'x-lockstep-field'),
+        status: result.status,
+        code: getHeader(result, 'x-lockstep-error'),
+        field: getHeader(result, 'x-lockstep-field'),
       },
       Array.isArray(errors) ? errors : [],
       settings,
@@ -222,17 +241,17 @@ function answerOf({ request, settings }: { readonly request: string; readonly se
   }
   const isEnveloped = body !== undefined && 'request_id' in body;
   return {
-    status: got.status,
+    status: result.status,
     body,
-    data: isEnveloped ? objectIn(body, 'data') : body,
-    auth: isEnveloped ? objectIn(body, 'auth') : undefined,
-    wrapInfo: isEnveloped ? objectIn(body, 'wrap_info') : undefined,
+    data: isEnveloped ? getObject(body, 'data') : body,
+    auth: isEnveloped ? getObject(body, 'auth') : undefined,
+    wrapInfo: isEnveloped ? getObject(body, 'wrap_info') : undefined,
     warnings: isEnveloped && Array.isArray(body['warnings']) ? body['warnings'].map(String) : [],
     raw: isJson || text === '' ? undefined : text,
   };
 }
 
-function headerIn({ headers }: Got, name: string): string {
+function getHeader({ headers }: RawResponse, name: string): string {
   const value = headers[name];
   return typeof value === 'string' ? value : '';
 }
@@ -241,8 +260,8 @@ function parseBody(text: string, request: string): JsonObject {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw new Failure(
-      exitRemote,
+    throw new CliError(
+      exitRemoteError,
       `the response to ${request} is not valid JSON`,
       cause instanceof Error ? cause.name : undefined,
     );
@@ -250,7 +269,7 @@ function parseBody(text: string, request: string): JsonObject {
 }
 
 /** Returns the named field if it is an object. */
-export function objectIn(body: JsonObject, name: string): JsonObject | undefined {
+export function getObject(body: JsonObject, name: string): JsonObject | undefined {
   const value = body[name];
   return isObject(value) ? value : undefined;
 }
@@ -259,17 +278,26 @@ export function isObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-interface Refused {
+interface FailedRequest {
   readonly request: string;
   readonly status: number;
   readonly code: string;
   readonly field: string;
 }
 
-function refusal({ request, status, code, field }: Refused, errors: readonly unknown[], settings: Settings): Failure {
-  const lines = errors.length === 0 ? [notFoundText(status)] : errors.map((one) => `* ${String(one)}`);
+function buildRequestFailure(
+  { request, status, code, field }: FailedRequest,
+  errors: readonly unknown[],
+  settings: ClientSettings,
+): CliError {
+  const lines = errors.length === 0 ? [notFoundText(status)] : errors.map((item) => `* ${String(item)}`);
   const message = `${request}\nCode: ${status}${code === '' ? '' : ` (${code}${field === '' ? '' : `, field ${field}`})`}. Errors:\n\n${lines.join('\n')}`;
-  return new Failure(exitRemote, message, loginHint(request, status) ?? refusalHint(status, code, settings), status);
+  return new CliError(
+    exitRemoteError,
+    message,
+    loginHint(request, status) ?? refusalHint(status, code, settings),
+    status,
+  );
 }
 
 function notFoundText(status: number): string {
@@ -284,20 +312,19 @@ function loginHint(request: string, status: number): string | undefined {
     : `Is the method mounted at auth/${mount}/? Use -path for another mount path.`;
 }
 
-function refusalHint(status: number, code: string, settings: Settings): string | undefined {
+function refusalHint(status: number, code: string, settings: ClientSettings): string | undefined {
   if (status === 403 && settings.token === undefined) return 'No token was given: set LOCKSTEP_TOKEN (or VAULT_TOKEN).';
   if (status === 403) return "The token's policies do not allow it: lockstep token lookup shows them.";
   if (code === 'sealed') return 'Unseal the node: lockstep unseal.';
   if (code === 'not-initialized') return 'Initialize the cluster once: lockstep init.';
   if (code === 'no-leader') return 'The cluster has no quorum: run lockstep status on each node.';
-  if (code === 'disk-full')
-    return 'See docs/operations/disk.md. Reads, deletes and revocations still work.';
+  if (code === 'disk-full') return 'See docs/operations/disk.md. Reads, deletes and revocations still work.';
   if (code === 'outcome-unknown') return 'The request may or may not have been applied: read before you try again.';
   if (status === 404) return 'Run lockstep list to see the existing paths.';
   return undefined;
 }
 
-function connectionHint(message: string, settings: Settings): string {
+function connectionHint(message: string, settings: ClientSettings): string {
   if (/ECONNREFUSED/.test(message))
     return `Is a node running at ${settings.address}? Set LOCKSTEP_ADDR or --address for another.`;
   if (/EPROTO|wrong version number|packet length/i.test(message))
@@ -319,6 +346,6 @@ function readFile(source: string): string {
     return readFileSync(source, 'utf8');
   } catch (cause) {
     const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unreadable';
-    throw localFailure(`cannot read the file ${source} (${code})`);
+    throw localError(`cannot read the file ${source} (${code})`);
   }
 }

@@ -5,10 +5,10 @@ const interrupt = '\u0003';
 const backspace = ['\u007f', '\b'];
 
 /** Prompts on the terminal without echoing the input. Ctrl-C exits with code 130. */
-export function askHidden(question: string): Promise<string> {
+export function promptHidden(prompt: string): Promise<string> {
   return new Promise((resolve) => {
     let typed = '';
-    const take = (chunk: Buffer): void => {
+    const onData = (chunk: Buffer): void => {
       for (const character of chunk.toString('utf8')) {
         if (character === interrupt) end(() => process.exit(130));
         else if (enter.includes(character)) end(() => resolve(typed));
@@ -17,15 +17,15 @@ export function askHidden(question: string): Promise<string> {
       }
     };
     const end = (then: () => void): void => {
-      stdin.off('data', take);
+      stdin.off('data', onData);
       stdin.setRawMode(false);
       stdin.pause();
       stderr.write('\n');
       then();
     };
-    stderr.write(question);
+    stderr.write(prompt);
     stdin.setRawMode(true);
     stdin.resume();
-    stdin.on('data', take);
+    stdin.on('data', onData);
   });
 }

@@ -1,23 +1,23 @@
 import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
-import { type HttpDoor, openHttpDoor } from '@lockstep/server/listeners/http/http-door';
+import { type HttpListener, startHttpListener } from '@lockstep/server/listeners/http/http-door';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from './program.ts';
 
 // Uses the real HTTP listener with a handler that returns each error code in turn.
-let door: HttpDoor;
+let listener: HttpListener;
 let code: ErrorCode;
 beforeAll(async () => {
-  door = await openHttpDoor({
+  listener = await startHttpListener({
     host: '127.0.0.1',
     port: 0,
     handle: async () => ({ kind: 'error', code, messages: [`it is ${code}`], field: 'ttl' }),
     onRefused: async ({ refusal }) => refusal,
-    onFault: (fault) => {
-      throw fault;
+    onFault: (error) => {
+      throw error;
     },
   });
 });
-afterAll(() => door.close());
+afterAll(() => listener.close());
 
 test.each(Object.keys(errorTable) as readonly ErrorCode[])(
   'maps %s to its exit code and prints the error to stderr',
@@ -29,7 +29,7 @@ test.each(Object.keys(errorTable) as readonly ErrorCode[])(
       printError: (text) => void (err += text),
       readStdin: async () => '',
       askHidden: undefined,
-      environment: { VAULT_ADDR: `http://127.0.0.1:${door.port}`, VAULT_TOKEN: 'hvs.x', VAULT_FORMAT: '' },
+      environment: { VAULT_ADDR: `http://127.0.0.1:${listener.port}`, VAULT_TOKEN: 'hvs.x', VAULT_FORMAT: '' },
       homeDirectory: '/',
     });
     expect({ exit, out }).toEqual({ exit: errorTable[code].exit, out: '' });

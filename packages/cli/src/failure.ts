@@ -1,9 +1,9 @@
 /** Vault's exit codes: 1 for local errors (arguments, files), 2 for server or network errors. */
-export const exitLocal = 1;
-export const exitRemote = 2;
+export const exitLocalError = 1;
+export const exitRemoteError = 2;
 
 /** An error that ends a command with an exit code, a message and an optional hint. */
-export class Failure extends Error {
+export class CliError extends Error {
   readonly exitCode: number;
   readonly hint: string | undefined;
   /** The HTTP status, if a node rejected the request. */
@@ -18,13 +18,13 @@ export class Failure extends Error {
   }
 }
 
-export function localFailure(message: string, hint?: string): Failure {
-  return new Failure(exitLocal, message, hint);
+export function localError(message: string, hint?: string): CliError {
+  return new CliError(exitLocalError, message, hint);
 }
 
 /** Creates the error for a node configuration that cannot be read or parsed. */
-export function configFailure(file: string, cause: unknown): Failure {
+export function configError(file: string, cause: unknown): CliError {
   const hint = `A node configuration is JSON. To get one from a cluster file: lockstep server -f ${file} --print-config`;
   const reason = cause instanceof Error ? cause.message : String(cause);
-  return localFailure(`cannot read ${file}: ${reason}`, /\.ya?ml$/.test(file) ? hint : undefined);
+  return localError(`cannot read ${file}: ${reason}`, /\.ya?ml$/.test(file) ? hint : undefined);
 }

@@ -1,28 +1,28 @@
-import { localFailure } from './failure.ts';
+import { localError } from './failure.ts';
 
 // Option value parsers for Commander.
 
-export function wholeNumber(text: string): number {
-  if (!/^\d{1,15}$/.test(text)) throw localFailure(`"${text}" must be a whole number`);
+export function parseWholeNumber(text: string): number {
+  if (!/^\d{1,15}$/.test(text)) throw localError(`"${text}" must be a whole number`);
   return Number(text);
 }
 
 /** Parses a comma-separated list such as `1,2,3`. */
-export function versionList(text: string): readonly number[] {
-  return text.split(',').map(wholeNumber);
+export function parseVersionList(text: string): readonly number[] {
+  return text.split(',').map(parseWholeNumber);
 }
 
 /** Accumulates the values of a repeatable option. */
-export function several(value: string, before: readonly string[] | undefined): readonly string[] {
+export function collectRepeated(value: string, before: readonly string[] | undefined): readonly string[] {
   return [...(before ?? []), value];
 }
 
 /** Parses `key=value` options into an object. */
-export function pairsOf(pairs: readonly string[]): { [key: string]: string } {
+export function parsePairs(pairs: readonly string[]): { [key: string]: string } {
   return Object.fromEntries(
     pairs.map((pair) => {
       const at = pair.indexOf('=');
-      if (at < 1) throw localFailure(`"${pair}" must be of the form key=value`);
+      if (at < 1) throw localError(`"${pair}" must be of the form key=value`);
       return [pair.slice(0, at), pair.slice(at + 1)];
     }),
   );

@@ -1,18 +1,18 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import type { Answer } from './api.ts';
-import { spelledDuration } from './declarative/duration.ts';
-import { localFailure } from './failure.ts';
-import type { Format } from './settings.ts';
+import type { NodeResponse } from './api.ts';
+import { formatDuration } from './declarative/duration.ts';
+import { localError } from './failure.ts';
+import type { OutputFormat } from './settings.ts';
 import type { Terminal } from './terminal.ts';
 
-export type Row = readonly [string, Json | undefined];
+export type TableRow = readonly [string, Json | undefined];
 
 /** Formats a two-column key/value table, as Vault's CLI does. */
-export function table(rows: readonly Row[], heading: readonly [string, string] = ['Key', 'Value']): string {
+export function formatTable(rows: readonly TableRow[], heading: readonly [string, string] = ['Key', 'Value']): string {
   const width = Math.max(heading[0].length, ...rows.map(([key]) => key.length)) + 4;
   const line = (key: string, value: string): string => `${key.padEnd(width)}${value}`.trimEnd();
   const lines = [heading, [dashes(heading[0]), dashes(heading[1])] as const, ...rows].map(([key, value]) =>
-    line(key, spelled(value)),
+    line(key, formatValue(value)),
   );
   return `${lines.join('\n')}\n`;
 }
@@ -23,7 +23,7 @@ export function formatColumn(heading: string, values: readonly string[]): string
 }
 
 /** Formats a table with one column per heading. */
-export function grid(headings: readonly string[], rows: readonly (readonly string[])[]): string {
+export function formatGrid(headings: readonly string[], rows: readonly (readonly string[])[]): string {
   const lines = [headings, headings.map(dashes), ...rows];
   const widths = headings.map((_, column) => Math.max(...lines.map((line) => (line[column] ?? '').length)) + 4);
   return lines
@@ -37,7 +37,7 @@ export function grid(headings: readonly string[], rows: readonly (readonly strin
     .join('');
 }
 
-export function json(value: Json | undefined): string {
+export function formatJson(value: Json | undefined): string {
   return `${JSON.stringify(value ?? null, null, 2)}\n`;
 }
 
@@ -46,56 +46,57 @@ function dashes(heading: string): string {
 }
 
 /** Formats a JSON value for a table cell. Null and undefined become `n/a`. */
-export function spelled(value: Json | undefined): string {
+export function formatValue(value: Json | undefined): string {
   if (value === undefined || value === null) return 'n/a';
   if (typeof value === 'string') return value;
   if (Array.isArray(value))
-    return value.every((one) => typeof one === 'string') ? `[${value.join(' ')}]` : JSON.stringify(value);
+    return value.every((item) => typeof item === 'string') ? `[${value.join(' ')}]` : JSON.stringify(value);
   return typeof value === 'object' ? JSON.stringify(value) : String(value);
 }
 
-export function rowsOf(data: JsonObject): readonly Row[] {
+export function toSortedRows(data: JsonObject): readonly TableRow[] {
   return Object.keys(data)
     .toSorted()
     .map((key) => [key, data[key]] as const);
 }
 
-export interface Printing {
-  readonly format: Format;
+export interface PrintOptions {
+  readonly format: OutputFormat;
   readonly field?: string | undefined;
   /** Message to print if the response is empty. */
   readonly done: string;
 }
 
 /** Prints a response as a single field, raw text, JSON, or a table preceded by any warnings. */
-export function printAnswer(terminal: Terminal, given: Answer, { format, field, done }: Printing): void {
-  const answer = given.wrapInfo === undefined ? given : { ...given, data: wrapFields(given.wrapInfo) };
+export function printResponse(terminal: Terminal, input: NodeResponse, { format, field, done }: PrintOptions): void {
+  const response = input.wrapInfo === undefined ? input : { ...input, data: wrapFields(input.wrapInfo) };
   if (field !== undefined) {
-    printField(terminal, answer.auth === undefined ? answer.data : tokenFields(answer.auth), field);
+    printField(terminal, response.auth === undefined ? response.data : tokenFields(response.auth), field);
     return;
   }
-  if (answer.raw !== undefined) {
-    terminal.print(answer.raw.endsWith('\n') ? answer.raw : `${answer.raw}\n`);
+  if (response.raw !== undefined) {
+    terminal.print(response.raw.endsWith('\n') ? response.raw : `${response.raw}\n`);
     return;
   }
   if (format === 'json') {
-    terminal.print(json(answer.body ?? {}));
+    terminal.print(formatJson(response.body ?? {}));
     return;
   }
-  for (const warning of answer.warnings) terminal.printError(`WARNING! ${warning}\n`);
-  if (answer.auth !== undefined) terminal.print(table(Object.entries(tokenFields(answer.auth))));
-  else if (answer.wrapInfo !== undefined) terminal.print(table(Object.entries(answer.data ?? {})));
-  else if (answer.data !== undefined) terminal.print(table([...leaseRows(answer.body), ...rowsOf(answer.data)]));
+  for (const warning of response.warnings) terminal.printError(`WARNING! ${warning}\n`);
+  if (response.auth !== undefined) terminal.print(formatTable(Object.entries(tokenFields(response.auth))));
+  else if (response.wrapInfo !== undefined) terminal.print(formatTable(Object.entries(response.data ?? {})));
+  else if (response.data !== undefined)
+    terminal.print(formatTable([...leaseRows(response.body), ...toSortedRows(response.data)]));
   else if (done !== '') terminal.print(`${done}\n`);
 }
 
 /** Returns the lease id, duration and renewability rows, if the response has a lease. */
-function leaseRows(body: JsonObject = {}): readonly Row[] {
+function leaseRows(body: JsonObject = {}): readonly TableRow[] {
   const id = body['lease_id'];
   if (typeof id !== 'string' || id === '') return [];
   return [
     ['lease_id', id],
-    ['lease_duration', spelledDuration(body['lease_duration'])],
+    ['lease_duration', formatDuration(body['lease_duration'])],
     ['lease_renewable', body['renewable']],
   ];
 }
@@ -104,7 +105,7 @@ function leaseRows(body: JsonObject = {}): readonly Row[] {
 export function printField(terminal: Terminal, data: JsonObject | undefined, field: string): void {
   const value = data?.[field];
   if (value === undefined)
-    throw localFailure(
+    throw localError(
       `the response has no field "${field}"`,
       data === undefined ? undefined : `It has: ${Object.keys(data).toSorted().join(', ')}.`,
     );
@@ -112,10 +113,10 @@ export function printField(terminal: Terminal, data: JsonObject | undefined, fie
 }
 
 /** Prints the keys of a list response. */
-export function printKeys(terminal: Terminal, answer: Answer, format: Format): void {
-  const keys = answer.data?.['keys'];
+export function printKeys(terminal: Terminal, response: NodeResponse, format: OutputFormat): void {
+  const keys = response.data?.['keys'];
   const names = Array.isArray(keys) ? keys.map(String) : [];
-  terminal.print(format === 'json' ? json(names) : formatColumn('Keys', names));
+  terminal.print(format === 'json' ? formatJson(names) : formatColumn('Keys', names));
 }
 
 /** Maps `wrap_info` to the field names that Vault's CLI prints. */
@@ -123,7 +124,7 @@ function wrapFields(info: JsonObject): JsonObject {
   return {
     wrapping_token: info['token'],
     wrapping_accessor: info['accessor'],
-    wrapping_token_ttl: spelledDuration(info['ttl']),
+    wrapping_token_ttl: formatDuration(info['ttl']),
     wrapping_token_creation_time: info['creation_time'],
     wrapping_token_creation_path: info['creation_path'],
   };
@@ -134,7 +135,7 @@ function tokenFields(auth: JsonObject): JsonObject {
   return {
     token: auth['client_token'],
     token_accessor: auth['accessor'],
-    token_duration: auth['lease_duration'] === 0 ? '∞' : spelledDuration(auth['lease_duration']),
+    token_duration: auth['lease_duration'] === 0 ? '∞' : formatDuration(auth['lease_duration']),
     token_renewable: auth['renewable'],
     token_policies: auth['token_policies'],
     identity_policies: auth['identity_policies'] ?? [],

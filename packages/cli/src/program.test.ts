@@ -3,22 +3,22 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { run } from './program.ts';
-import { type Asked, openTestNode, type Said, type TestNode } from './test-node.fixture.ts';
+import { type StubRequest, openTestNode, type StubResponse, type TestNode } from './test-node.fixture.ts';
 
 /** Test timeout that allows `server` and `dev` to load the server package. */
-const wholeServerMs = 60_000;
+const serverLoadTimeoutMs = 60_000;
 
 // Runs the CLI against a stub node whose responses each test defines.
 let node: TestNode;
-let asked: Asked[] = [];
-let answer: (request: Asked) => Said;
+let requests: StubRequest[] = [];
+let respond: (request: StubRequest) => StubResponse;
 let home: string;
 
 beforeAll(async () => {
   home = mkdtempSync(join(tmpdir(), 'lockstep-cli-'));
   node = await openTestNode((request) => {
-    asked.push(request);
-    return request.path.startsWith('sys/internal/ui/mounts/') ? error('denied', 'no') : answer(request);
+    requests.push(request);
+    return request.path.startsWith('sys/internal/ui/mounts/') ? error('denied', 'no') : respond(request);
   });
 });
 afterAll(async () => {
@@ -26,13 +26,17 @@ afterAll(async () => {
   rmSync(home, { recursive: true });
 });
 beforeEach(() => {
-  answer = () => reply();
+  respond = () => reply();
 });
 
 const statuses: { readonly [code: string]: number } = { denied: 403, 'not-found': 404, 'outcome-unknown': 409 };
-const error = (code: string, ...errors: string[]): Said => ({ status: statuses[code] ?? 503, body: { errors }, code });
-const flat = (body: object): Said => ({ status: 200, body });
-const reply = (data?: object, parts: object = {}): Said =>
+const error = (code: string, ...errors: string[]): StubResponse => ({
+  status: statuses[code] ?? 503,
+  body: { errors },
+  code,
+});
+const flat = (body: object): StubResponse => ({ status: 200, body });
+const reply = (data?: object, parts: object = {}): StubResponse =>
   data === undefined && Object.keys(parts).length === 0
     ? { status: 204 }
     : {
@@ -50,7 +54,7 @@ const reply = (data?: object, parts: object = {}): Said =>
         },
       };
 
-interface Extra {
+interface RunOptions {
   readonly stdin?: string;
   readonly environment?: { readonly [name: string]: string };
   readonly hidden?: string;
@@ -59,9 +63,9 @@ interface Extra {
 
 async function lockstep(
   line: string | readonly string[],
-  { stdin = '', environment = {}, hidden, openUrl }: Extra = {},
+  { stdin = '', environment = {}, hidden, openUrl }: RunOptions = {},
 ) {
-  asked = [];
+  requests = [];
   let out = '';
   let err = '';
   const code = await run(typeof line === 'string' ? line.split(' ') : line, {
@@ -73,7 +77,7 @@ async function lockstep(
     environment: { VAULT_ADDR: `http://${node.address}`, VAULT_TOKEN: 'hvs.x', ...environment },
     homeDirectory: home,
   });
-  const last = asked.at(-1);
+  const last = requests.at(-1);
   return {
     code,
     out,
@@ -122,24 +126,24 @@ describe('usage errors exit with 1 and send no request', () => {
   ])(
     '%s: %s',
     async (line, message) => {
-      const got = await lockstep(line);
-      expect(got.err).toContain(message);
-      expect(got).toMatchObject({ code: 1, out: '' });
-      expect(asked).toEqual([]);
+      const result = await lockstep(line);
+      expect(result.err).toContain(message);
+      expect(result).toMatchObject({ code: 1, out: '' });
+      expect(requests).toEqual([]);
     },
-    wholeServerMs,
+    serverLoadTimeoutMs,
   );
 
   test('does not quote stdin in errors', async () => {
-    const got = await lockstep('kv put secret/a -', { stdin: '{"password": hunter2}' });
-    expect(got).toMatchObject({ code: 1 });
-    expect(got.err).toContain('stdin is not valid JSON');
-    expect(got.err).not.toContain('hunter2');
+    const result = await lockstep('kv put secret/a -', { stdin: '{"password": hunter2}' });
+    expect(result).toMatchObject({ code: 1 });
+    expect(result.err).toContain('stdin is not valid JSON');
+    expect(result.err).not.toContain('hunter2');
   });
 });
 
 describe('server errors exit with 2 and give a hint', () => {
-  test.each<[Said, string, string]>([
+  test.each<[StubResponse, string, string]>([
     [error('denied', 'permission denied'), '* permission denied', "The token's policies do not allow it"],
     [error('sealed', 'the node is sealed'), 'Code: 503 (sealed)', 'lockstep unseal'],
     [error('not-initialized', 'not initialized'), 'Code: 503 (not-initialized)', 'lockstep init'],
@@ -147,42 +151,42 @@ describe('server errors exit with 2 and give a hint', () => {
     [error('outcome-unknown', 'lost'), 'Code: 409 (outcome-unknown)', 'read before you try again'],
     [error('not-found'), '* not found', 'lockstep list'],
   ])('%o', async (refusal, message, hint) => {
-    answer = () => refusal;
-    const got = await lockstep('read a/b');
-    expect(got.code).toBe(2);
-    expect(got.err).toContain(message);
-    expect(got.err).toContain(hint);
-    expect(got.out).toBe('');
+    respond = () => refusal;
+    const result = await lockstep('read a/b');
+    expect(result.code).toBe(2);
+    expect(result.err).toContain(message);
+    expect(result.err).toContain(hint);
+    expect(result.out).toBe('');
   });
 
   test('prints the invalid field with the error code', async () => {
-    answer = () => ({ ...error('invalid-input', 'ttl must not be negative'), status: 400, field: 'ttl' });
+    respond = () => ({ ...error('invalid-input', 'ttl must not be negative'), status: 400, field: 'ttl' });
     expect((await lockstep('write a ttl=-1')).err).toContain('Code: 400 (invalid-input, field ttl). Errors:');
   });
 
   test('no token', async () => {
-    answer = () => error('denied', 'missing client token');
+    respond = () => error('denied', 'missing client token');
     expect((await lockstep('read a', { environment: { VAULT_TOKEN: '' } })).err).toContain(
       'No token was given: set LOCKSTEP_TOKEN',
     );
   });
 
   test('unreachable node', async () => {
-    const got = await lockstep('read a -address=http://127.0.0.1:1');
-    expect(got.code).toBe(2);
-    expect(got.err).toContain('Is a node running at http://127.0.0.1:1?');
+    const result = await lockstep('read a -address=http://127.0.0.1:1');
+    expect(result.code).toBe(2);
+    expect(result.err).toContain('Is a node running at http://127.0.0.1:1?');
   });
 
   test('HTTPS to a plain HTTP node', async () => {
-    const got = await lockstep(`read a -address=https://${node.address}`);
-    expect(got.code).toBe(2);
-    expect(got.err).toContain('try an address with http://');
+    const result = await lockstep(`read a -address=https://${node.address}`);
+    expect(result.code).toBe(2);
+    expect(result.err).toContain('try an address with http://');
   });
 });
 
 describe('settings precedence', () => {
   beforeEach(() => {
-    answer = () => reply({ a: 1 });
+    respond = () => reply({ a: 1 });
   });
 
   test('LOCKSTEP_ before VAULT_', async () => {
@@ -218,14 +222,14 @@ describe('settings precedence', () => {
     [{ VAULT_CLIENT_TIMEOUT: 'x' }, 'CLIENT_TIMEOUT must be seconds'],
     [{ VAULT_SKIP_VERIFY: 'maybe' }, 'SKIP_VERIFY must be true or false'],
   ])('rejects %o', async (environment, message) => {
-    const got = await lockstep('read a', { environment: { ...environment } });
-    expect(got.code).toBe(1);
-    expect(got.err).toContain(message);
+    const result = await lockstep('read a', { environment: { ...environment } });
+    expect(result.code).toBe(1);
+    expect(result.err).toContain(message);
   });
 });
 
 test('prints the lease of a leased secret', async () => {
-  answer = () => reply({ username: 'u' }, { lease_id: 'database/creds/app/x', lease_duration: 60, renewable: true });
+  respond = () => reply({ username: 'u' }, { lease_id: 'database/creds/app/x', lease_duration: 60, renewable: true });
   expect((await lockstep('read database/creds/app')).out).toMatch(
     /lease_id\s+database\/creds\/app\/x\nlease_duration\s+1m\nlease_renewable\s+true\nusername\s+u\n/,
   );
@@ -236,15 +240,15 @@ test.each([
   [false, 2, /FAILED  create\n          CREATE ROLE x\n        → permission denied\n\nDynamic credentials do not work/],
 ])('database try reports success=%s', async (fits, code, out) => {
   const step = { step: 'create', error: fits ? '' : 'permission denied', statements: ['CREATE ROLE x\n;\n'] };
-  answer = () => reply({ fits, steps: [step] });
-  const got = await lockstep('database try postgresql app');
-  expect(got).toMatchObject({ code, out: expect.stringMatching(out) });
-  expect(got.last).toMatchObject({ operation: 'write', path: 'database/try/postgresql/app' });
+  respond = () => reply({ fits, steps: [step] });
+  const result = await lockstep('database try postgresql app');
+  expect(result).toMatchObject({ code, out: expect.stringMatching(out) });
+  expect(result.last).toMatchObject({ operation: 'write', path: 'database/try/postgresql/app' });
 });
 
 describe('request sent by each command', () => {
   beforeEach(() => {
-    answer = ({ operation }) => (operation === 'read' ? reply({}) : reply());
+    respond = ({ operation }) => (operation === 'read' ? reply({}) : reply());
   });
 
   test.each<[string, string, object]>([
@@ -310,31 +314,31 @@ describe('request sent by each command', () => {
     ['seal', 'write sys/seal', {}],
     ['operator seal', 'write sys/seal', {}],
   ])('%s', async (line, target, data) => {
-    const got = await lockstep(line);
-    expect(got.err).toBe('');
-    expect(got.code).toBe(0);
-    expect(got.request).toEqual({ operation: target.split(' ')[0], path: target.split(' ')[1], data });
+    const result = await lockstep(line);
+    expect(result.err).toBe('');
+    expect(result.code).toBe(0);
+    expect(result.request).toEqual({ operation: target.split(' ')[0], path: target.split(' ')[1], data });
   });
 
   test('looks up a kv mount whose path contains slashes', async () => {
-    const asking = await openTestNode((request) => {
-      asked.push(request);
+    const mountNode = await openTestNode((request) => {
+      requests.push(request);
       return request.path === 'sys/internal/ui/mounts/team/kv/a'
         ? reply({ path: 'team/kv/', type: 'kv', options: { version: '2' } })
         : reply();
     });
-    const got = await lockstep(`kv delete team/kv/a -address=http://${asking.address}`);
-    await asking.close();
-    expect(got.request).toMatchObject({ operation: 'delete', path: 'team/kv/data/a' });
+    const result = await lockstep(`kv delete team/kv/a -address=http://${mountNode.address}`);
+    await mountNode.close();
+    expect(result.request).toMatchObject({ operation: 'delete', path: 'team/kv/data/a' });
   });
 
   test('uses plain paths for kv version 1 and rejects versioned operations', async () => {
-    const asking = await openTestNode((request) => {
+    const mountNode = await openTestNode((request) => {
       if (request.path.startsWith('sys/')) return reply({ path: 'kv/', type: 'kv', options: {} });
-      asked.push(request);
+      requests.push(request);
       return reply(request.operation === 'read' ? { user: 'app' } : undefined);
     });
-    const at = (line: string) => lockstep(`${line} -address=http://${asking.address}`);
+    const at = (line: string) => lockstep(`${line} -address=http://${mountNode.address}`);
     expect((await at('kv put kv/a/b user=app')).request).toEqual({
       operation: 'write',
       path: 'kv/a/b',
@@ -350,7 +354,7 @@ describe('request sent by each command', () => {
       'kv metadata get kv/a',
     ])
       expect(await at(line)).toMatchObject({ code: 1, err: expect.stringContaining('have no versions') });
-    await asking.close();
+    await mountNode.close();
   });
 
   test('values from files and stdin', async () => {
@@ -374,39 +378,39 @@ describe('request sent by each command', () => {
 
 describe('output', () => {
   test('tables in two columns', async () => {
-    answer = () => reply({ b: ['x', 'y'], a: null, longer: { n: 1 } }, { warnings: ['careful'] });
-    const got = await lockstep('read a');
-    expect(got.out).toBe('Key       Value\n---       -----\na         n/a\nb         [x y]\nlonger    {"n":1}\n');
-    expect(got.err).toBe('WARNING! careful\n');
+    respond = () => reply({ b: ['x', 'y'], a: null, longer: { n: 1 } }, { warnings: ['careful'] });
+    const result = await lockstep('read a');
+    expect(result.out).toBe('Key       Value\n---       -----\na         n/a\nb         [x y]\nlonger    {"n":1}\n');
+    expect(result.err).toBe('WARNING! careful\n');
   });
 
   test('a single field', async () => {
-    answer = () => reply({ a: 'x', n: 5 });
+    respond = () => reply({ a: 'x', n: 5 });
     expect((await lockstep('read -field=a p')).out).toBe('x');
     expect((await lockstep('read -field=n p')).out).toBe('5');
     expect(await lockstep('read -field=z p')).toMatchObject({ code: 1, out: '' });
   });
 
   test('a secret and its version', async () => {
-    answer = () => reply({ data: { user: 'app' }, metadata: { version: 2 } });
-    const got = await lockstep('kv get secret/a');
-    expect(got.out).toContain('version    2\n');
-    expect(got.out).toContain('user    app\n');
+    respond = () => reply({ data: { user: 'app' }, metadata: { version: 2 } });
+    const result = await lockstep('kv get secret/a');
+    expect(result.out).toContain('version    2\n');
+    expect(result.out).toContain('user    app\n');
     expect((await lockstep('kv get -field=user -version=2 secret/a')).out).toBe('app');
-    expect(asked.at(-1)?.data).toEqual({ version: '2' });
+    expect(requests.at(-1)?.data).toEqual({ version: '2' });
     expect(JSON.parse((await lockstep('kv get -format=json secret/a')).out).data.data).toEqual({ user: 'app' });
   });
 
   test('lists', async () => {
-    answer = () => reply({ keys: ['a', 'b/'] });
+    respond = () => reply({ keys: ['a', 'b/'] });
     expect((await lockstep('kv list secret')).out).toBe('Keys\n----\na\nb/\n');
-    expect(asked.at(-1)).toMatchObject({ operation: 'list', path: 'secret/metadata' });
+    expect(requests.at(-1)).toMatchObject({ operation: 'list', path: 'secret/metadata' });
     expect((await lockstep('pki list -format=json')).out).toBe('[\n  "a",\n  "b/"\n]\n');
     for (const line of ['list a', 'policy list', 'pki role list']) expect((await lockstep(line)).out).toContain('b/');
   });
 
   test('raw documents', async () => {
-    answer = () => ({ status: 200, body: '-----BEGIN X509 CRL-----' });
+    respond = () => ({ status: 200, body: '-----BEGIN X509 CRL-----' });
     expect((await lockstep('pki crl')).out).toBe('-----BEGIN X509 CRL-----\n');
   });
 
@@ -420,14 +424,14 @@ describe('output', () => {
       lease_duration: 60,
       renewable: true,
     };
-    answer = () => reply(undefined, { auth });
+    respond = () => reply(undefined, { auth });
     expect((await lockstep('token create -field=token')).out).toBe('hvs.new');
     expect((await lockstep('token create')).out).toMatch(/token_duration\s+1m\n[^]*token_meta_k\s+v\n/);
     expect(JSON.parse((await lockstep('token create -format=json')).out).auth.client_token).toBe('hvs.new');
   });
 
   test('mounts', async () => {
-    answer = () =>
+    respond = () =>
       reply({
         'pki/': { type: 'pki', accessor: 'pki_1', description: 'certificates', config: { max_lease_ttl: 5400 } },
       });
@@ -437,20 +441,17 @@ describe('output', () => {
   });
 
   test('audit devices', async () => {
-    answer = () => reply({ 'file/': { type: 'file', description: 'all', options: { file_path: '/a.log' } } });
+    respond = () => reply({ 'file/': { type: 'file', description: 'all', options: { file_path: '/a.log' } } });
     expect((await lockstep('audit list')).out).toMatch(/^file\/ +file +\/a\.log +all$/m);
   });
 
-  test.each(['kv put secret/a x=1', 'kv delete secret/a', 'policy delete web', 'seal'])(
-    '%s succeeds',
-    async (line) => {
-      expect((await lockstep(line)).code).toBe(0);
-    },
-  );
+  test.each(['kv put secret/a x=1', 'kv delete secret/a', 'policy delete web', 'seal'])('%s succeeds', async (line) => {
+    expect((await lockstep(line)).code).toBe(0);
+  });
 });
 
 test('policy explain prints the reason, the matching rules and a suggested rule', async () => {
-  answer = () =>
+  respond = () =>
     reply({
       allowed_now: false,
       reason: 'the rule for "kv/*" (in web) grants read, but not update',
@@ -476,24 +477,24 @@ describe('login', () => {
   afterEach(() => rmSync(file(), { force: true }));
 
   test('stores no token if the lookup fails or returns none', async () => {
-    answer = () => error('denied', 'permission denied');
+    respond = () => error('denied', 'permission denied');
     expect((await lockstep('login hvs.wrong', { environment: withoutToken })).code).toBe(2);
-    answer = () => reply({ ...lookedUp, id: '' });
+    respond = () => reply({ ...lookedUp, id: '' });
     expect((await lockstep('login hvs.wrong', { environment: withoutToken })).code).toBe(2);
     expect(existsSync(file())).toBe(false);
   });
 
   test('stores a token from stdin, an argument or a prompt in an owner-only file', async () => {
-    answer = () => reply(lookedUp);
+    respond = () => reply(lookedUp);
     writeFileSync(file(), 'hvs.old', { mode: 0o644 });
-    for (const given of [
+    for (const input of [
       ['login hvs.new', {}],
       ['login -', { stdin: 'hvs.new\n' }],
       ['login', { hidden: 'hvs.new' }],
     ] as const) {
-      const got = await lockstep(given[0], { environment: withoutToken, ...given[1] });
-      expect(got).toMatchObject({ code: 0, last: { path: 'auth/token/lookup-self', token: 'hvs.new' } });
-      expect(got.out).toMatch(/^token +hvs.new\n/m);
+      const result = await lockstep(input[0], { environment: withoutToken, ...input[1] });
+      expect(result).toMatchObject({ code: 0, last: { path: 'auth/token/lookup-self', token: 'hvs.new' } });
+      expect(result.out).toMatch(/^token +hvs.new\n/m);
       expect(readFileSync(file(), 'utf8')).toBe('hvs.new');
       expect(statSync(file()).mode & 0o777).toBe(0o600);
     }
@@ -501,11 +502,11 @@ describe('login', () => {
   });
 
   test('warns if the environment overrides the token, and supports -no-store and -no-print', async () => {
-    answer = () => reply(lookedUp);
+    respond = () => reply(lookedUp);
     expect((await lockstep('login hvs.new')).err).toContain('WARNING! VAULT_TOKEN is set');
     rmSync(file());
-    const got = await lockstep('login -no-store -no-print hvs.new', { environment: withoutToken });
-    expect(got).toMatchObject({ code: 0, out: '', err: '' });
+    const result = await lockstep('login -no-store -no-print hvs.new', { environment: withoutToken });
+    expect(result).toMatchObject({ code: 0, out: '', err: '' });
     expect((await lockstep('login -no-store -field=token_policies hvs.new')).out).toBe('["p"]');
     expect(existsSync(file())).toBe(false);
   });
@@ -523,19 +524,19 @@ describe('login with an auth method', () => {
       ...(printed && { user_code: 'ABCD' }),
     };
     let polls = 0;
-    answer = ({ path }) => {
+    respond = ({ path }) => {
       if (path.endsWith('auth_url')) return reply(begun);
       polls += 1;
       return polls < 3 ? { status: 400, body: { errors: ['authorization_pending'] } } : reply(undefined, { auth });
     };
-    const got = await lockstep(`login -method=oidc -no-store callbackmode=${mode}`, { environment });
-    expect(asked[0]?.data['redirect_uri']).toBe(redirectUri(node.address));
-    const nonce = asked[0]?.data['client_nonce'];
-    expect(got).toMatchObject({
+    const result = await lockstep(`login -method=oidc -no-store callbackmode=${mode}`, { environment });
+    expect(requests[0]?.data['redirect_uri']).toBe(redirectUri(node.address));
+    const nonce = requests[0]?.data['client_nonce'];
+    expect(result).toMatchObject({
       code: 0,
       request: { operation: 'write', path: 'auth/oidc/oidc/poll', data: { state: 's', client_nonce: nonce } },
     });
-    expect([polls, got.err.includes(printed)]).toEqual([3, true]);
+    expect([polls, result.err.includes(printed)]).toEqual([3, true]);
   });
 
   const file = (): string => join(home, '.vault-token');
@@ -543,11 +544,11 @@ describe('login with an auth method', () => {
   const environment = { VAULT_TOKEN: '' };
 
   beforeEach(() => {
-    answer = () => reply(undefined, { auth });
+    respond = () => reply(undefined, { auth });
   });
   afterEach(() => rmSync(file(), { force: true }));
 
-  test.each<[string, Extra, string, object]>([
+  test.each<[string, RunOptions, string, object]>([
     ['-method=userpass username=ann', { hidden: 'pw' }, 'userpass/login/ann', { password: 'pw' }],
     ['-method=userpass -path=people/ username=a@b password=-', { stdin: 'pw' }, 'people/login/a@b', { password: 'pw' }],
     ['-method=approle role_id=r', { stdin: 's\n' }, 'approle/login', { role_id: 'r', secret_id: 's' }],
@@ -555,10 +556,10 @@ describe('login with an auth method', () => {
     ['-method=jwt jwt=-', { stdin: 'j\n' }, 'jwt/login', { role: '', jwt: 'j' }],
     ['-method=cert name=web', {}, 'cert/login', { name: 'web' }],
   ])('login %s', async (line, extra, path, data) => {
-    const got = await lockstep(`login ${line}`, { ...extra, environment: { VAULT_TOKEN: 'hvs.old' } });
-    expect(got).toMatchObject({ code: 0, request: { operation: 'write', path: `auth/${path}`, data } });
-    expect(got.last?.token).toBeUndefined();
-    expect(got.out).toMatch(/^token_policies +\[p\]\n/m);
+    const result = await lockstep(`login ${line}`, { ...extra, environment: { VAULT_TOKEN: 'hvs.old' } });
+    expect(result).toMatchObject({ code: 0, request: { operation: 'write', path: `auth/${path}`, data } });
+    expect(result.last?.token).toBeUndefined();
+    expect(result.out).toMatch(/^token_policies +\[p\]\n/m);
     expect(readFileSync(file(), 'utf8')).toBe('hvs.new');
   });
 
@@ -572,19 +573,19 @@ describe('login with an auth method', () => {
 
   test('oidc opens the browser and completes the login from the callback', async () => {
     const url = 'https://provider.example/auth?a=b';
-    answer = ({ path }) => (path.endsWith('auth_url') ? reply({ auth_url: url }) : reply(undefined, { auth }));
-    let shown = '';
+    respond = ({ path }) => (path.endsWith('auth_url') ? reply({ auth_url: url }) : reply(undefined, { auth }));
+    let openedUrl = '';
     const openUrl = async (opened: string): Promise<void> => {
-      shown = opened;
-      const callback = String(asked[0]?.data['redirect_uri']);
+      openedUrl = opened;
+      const callback = String(requests[0]?.data['redirect_uri']);
       expect(callback).toMatch(/^http:\/\/localhost:\d+\/oidc\/callback$/);
       expect((await fetch(callback)).status).toBe(404);
       expect(await (await fetch(`${callback}?state=s&code=c`)).text()).toContain('you can close this window');
     };
-    const got = await lockstep('login -method=oidc role=people port=0', { environment, openUrl });
-    const nonce = asked[0]?.data['client_nonce'];
+    const result = await lockstep('login -method=oidc role=people port=0', { environment, openUrl });
+    const nonce = requests[0]?.data['client_nonce'];
     expect(nonce).toMatch(/^[0-9a-f]{40}$/);
-    expect(got).toMatchObject({
+    expect(result).toMatchObject({
       code: 0,
       request: {
         operation: 'read',
@@ -592,8 +593,8 @@ describe('login with an auth method', () => {
         data: { state: 's', code: 'c', client_nonce: nonce },
       },
     });
-    expect(shown).toBe(url);
-    expect(got.err).toContain(`Launching browser to:\n\n    ${url}\n`);
+    expect(openedUrl).toBe(url);
+    expect(result.err).toContain(`Launching browser to:\n\n    ${url}\n`);
     expect(readFileSync(file(), 'utf8')).toBe('hvs.new');
   });
 });
@@ -605,10 +606,10 @@ describe('autopilot', () => {
   test.each(['cluster autopilot config', 'operator raft autopilot get-config'])(
     '%s shows the settings',
     async (line) => {
-      answer = () => reply(settings);
-      const got = await lockstep(line);
-      expect(got).toMatchObject({ code: 0, request: { operation: 'read', path } });
-      expect(got.out).toMatch(/server_stabilization_time +10s/);
+      respond = () => reply(settings);
+      const result = await lockstep(line);
+      expect(result).toMatchObject({ code: 0, request: { operation: 'read', path } });
+      expect(result.out).toMatch(/server_stabilization_time +10s/);
     },
   );
 
@@ -616,10 +617,10 @@ describe('autopilot', () => {
     ['cluster autopilot config min_quorum=3 cleanup_dead_servers=true', 0],
     ['operator raft autopilot set-config -min-quorum=3 -cleanup-dead-servers=true', 0],
   ])('%s changes the given settings', async (line, code) => {
-    answer = ({ operation }) => (operation === 'write' ? reply() : reply(settings));
-    const got = await lockstep(line);
-    expect(got.code).toBe(code);
-    expect(asked[0]).toMatchObject({
+    respond = ({ operation }) => (operation === 'write' ? reply() : reply(settings));
+    const result = await lockstep(line);
+    expect(result.code).toBe(code);
+    expect(requests[0]).toMatchObject({
       operation: 'write',
       path,
       data: { min_quorum: '3', cleanup_dead_servers: 'true' },
@@ -639,7 +640,7 @@ describe('autopilot', () => {
       1: { ...server, id: '1', name: 'a' },
       2: { ...server, id: '2', name: 'b', healthy: false, ailment: 'its disk is full' },
     };
-    answer = () => reply({ servers, healthy: false, failure_tolerance: 1, held_by: 'a restore is in progress' });
+    respond = () => reply({ servers, healthy: false, failure_tolerance: 1, held_by: 'a restore is in progress' });
     const { code, out } = await lockstep('cluster autopilot state');
     expect(code).toBe(0);
     expect(out).toMatch(/1 +a +voter +20ms +7 +since noon/);
@@ -662,12 +663,12 @@ describe('initialization and unsealing', () => {
   };
 
   test('status exits with 2 if sealed, 0 if unsealed and 1 if unreachable', async () => {
-    answer = () => flat(sealStatus);
+    respond = () => flat(sealStatus);
     expect(await lockstep('status')).toMatchObject({
       code: 2,
       out: expect.stringMatching(/Sealed +true\n[^]*Unseal Progress +1\/3\n/),
     });
-    answer = ({ path }) => ({
+    respond = ({ path }) => ({
       status: 200,
       body:
         path === 'sys/leader'
@@ -682,18 +683,18 @@ describe('initialization and unsealing', () => {
     expect(await lockstep('status -address=http://127.0.0.1:1')).toMatchObject({ code: 1, out: '' });
   });
 
-  test('init prints the shares as text or in Vault\'s JSON format', async () => {
-    answer = () => ({
+  test("init prints the shares as text or in Vault's JSON format", async () => {
+    respond = () => ({
       status: 200,
       body: { keys: ['aa', 'bb'], keys_base64: ['qg==', 'uw=='], root_token: 'hvs.root' },
     });
-    const got = await lockstep('init -key-shares=2 -key-threshold=2');
-    expect(got.request).toEqual({
+    const result = await lockstep('init -key-shares=2 -key-threshold=2');
+    expect(result.request).toEqual({
       operation: 'write',
       path: 'sys/init',
       data: { secret_shares: 2, secret_threshold: 2 },
     });
-    expect(got.out).toContain('Unseal Key 2: uw==\n\nInitial Root Token: hvs.root\n');
+    expect(result.out).toContain('Unseal Key 2: uw==\n\nInitial Root Token: hvs.root\n');
     expect(JSON.parse((await lockstep('operator init -format=json')).out)).toEqual({
       unseal_keys_b64: ['qg==', 'uw=='],
       unseal_keys_hex: ['aa', 'bb'],
@@ -704,14 +705,14 @@ describe('initialization and unsealing', () => {
   });
 
   test('init -status', async () => {
-    answer = () => flat({ initialized: false });
+    respond = () => flat({ initialized: false });
     expect((await lockstep('init -status')).code).toBe(2);
-    answer = () => flat({ initialized: true });
+    respond = () => flat({ initialized: true });
     expect((await lockstep('init -status')).code).toBe(0);
   });
 
   test('unseal takes its share from the terminal, stdin or an argument', async () => {
-    answer = () => flat(sealStatus);
+    respond = () => flat(sealStatus);
     expect((await lockstep('unseal', { hidden: ' qg== ' })).request?.data).toEqual({ key: 'qg==' });
     expect((await lockstep('unseal -', { stdin: 'qg==\n' })).request?.data).toEqual({ key: 'qg==' });
     expect((await lockstep('unseal', { stdin: 'qg==\n' })).request?.data).toEqual({ key: 'qg==' });
@@ -743,9 +744,9 @@ describe('help', () => {
     'write',
     'operator init',
   ])('lockstep %s --help shows examples', async (line) => {
-    const got = await lockstep([...line.split(' '), '--help'].filter((word) => word !== ''));
-    expect(got.code).toBe(0);
-    expect(got.out).toContain('Examples:\n  lockstep ');
+    const result = await lockstep([...line.split(' '), '--help'].filter((word) => word !== ''));
+    expect(result.code).toBe(0);
+    expect(result.out).toContain('Examples:\n  lockstep ');
   });
 
   test('the version', async () => {

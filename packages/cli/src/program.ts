@@ -1,10 +1,10 @@
 // Entry point of the CLI. Each command group has its own file in `commands/`.
 import { createRequire } from 'node:module';
 import { Command, CommanderError, Option } from 'commander';
-import { command, type Connect, connector } from './command.ts';
-import { anyPathCommands } from './commands/any-path.ts';
+import { command, type Connect, createConnector } from './command.ts';
+import { genericCommands } from './commands/any-path.ts';
 import { auditCommand } from './commands/audit.ts';
-import { declaredCommands } from './commands/declared.ts';
+import { clusterFileCommands } from './commands/declared.ts';
 import { clusterCommand } from './commands/cluster.ts';
 import { raftAutopilotCommand } from './commands/cluster-autopilot.ts';
 import { databaseCommand } from './commands/database.ts';
@@ -28,7 +28,7 @@ import { snapshotCommand } from './commands/snapshot.ts';
 import { upgradeCommand } from './commands/upgrade.ts';
 import { tokenCommand } from './commands/token.ts';
 import { unwrapCommand } from './commands/unwrap.ts';
-import { exitLocal, Failure } from './failure.ts';
+import { exitLocalError, CliError } from './failure.ts';
 import type { Terminal } from './terminal.ts';
 
 /**
@@ -45,23 +45,23 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
   try {
     // `--version` is not a global option, because Commander would also match it in `kv get --version 2`.
     if (/^--?version$/.test(args[0] ?? '')) return await run(['version'], terminal);
-    await program.parseAsync(args.map(longOption), { from: 'user' });
+    await program.parseAsync(args.map(normalizeLongOption), { from: 'user' });
     return exitCode;
-  } catch (fault) {
-    if (fault instanceof CommanderError) return fault.exitCode === 0 ? 0 : exitLocal;
-    if (!(fault instanceof Failure)) throw fault;
-    terminal.printError(`Error: ${fault.message}\n${fault.hint === undefined ? '' : `\n${fault.hint}\n`}`);
-    return fault.exitCode;
+  } catch (error) {
+    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : exitLocalError;
+    if (!(error instanceof CliError)) throw error;
+    terminal.printError(`Error: ${error.message}\n${error.hint === undefined ? '' : `\n${error.hint}\n`}`);
+    return error.exitCode;
   }
 }
 
 /** Converts Vault's single-dash long options to the double-dash form. */
-function longOption(arg: string): string {
+function normalizeLongOption(arg: string): string {
   return /^-[a-z][a-z-]+(=|$)/.test(arg) ? `-${arg}` : arg;
 }
 
 function buildProgram(terminal: Terminal, exitWith: (code: number) => void): Command {
-  const connect = connector(terminal, exitWith);
+  const connect = createConnector(terminal, exitWith);
   const program = new Command('lockstep')
     .description('A secrets cluster: secrets, certificates and short-lived credentials.')
     .addOption(new Option('--address <url>', "the node's address (LOCKSTEP_ADDR, VAULT_ADDR)"))
@@ -83,12 +83,12 @@ function buildProgram(terminal: Terminal, exitWith: (code: number) => void): Com
     )
     .addOption(new Option('--format <table|json>', 'the output format (LOCKSTEP_FORMAT, VAULT_FORMAT)'))
     .addHelpText('after', environmentHelp);
-  for (const made of commandsOf(terminal, { connect, exitWith })) program.addCommand(made);
-  prepare(program, terminal);
+  for (const cmd of buildCommands(terminal, { connect, exitWith })) program.addCommand(cmd);
+  configureCommand(program, terminal);
   return program;
 }
 
-function commandsOf(
+function buildCommands(
   terminal: Terminal,
   { connect, exitWith }: { readonly connect: Connect; readonly exitWith: (code: number) => void },
 ): readonly Command[] {
@@ -113,11 +113,11 @@ function commandsOf(
     secretsCommand(connect),
     auditCommand(connect, terminal, exitWith),
     eventsCommand(connect),
-    ...declaredCommands(connect),
+    ...clusterFileCommands(connect),
     importCommand(terminal, exitWith),
     doctorCommand(connect),
     snapshotCommand(connect, terminal),
-    ...anyPathCommands(connect),
+    ...genericCommands(connect),
     operatorCommand([
       ...sealCommands(connect),
       ...keyShareCommands(connect),
@@ -140,35 +140,36 @@ Examples:
 /** Builds `operator`, which offers commands under the names that Vault uses. */
 function operatorCommand(commands: readonly Command[]): Command {
   const operator = command('operator', 'Vault-compatible names for init, unseal, seal, snapshots and autopilot', []);
-  for (const made of commands) if (made.name() !== 'status') operator.addCommand(made);
+  for (const cmd of commands) if (cmd.name() !== 'status') operator.addCommand(cmd);
   return operator;
 }
 
 function raftCommand(commands: readonly Command[]): Command {
   const raft = command('raft', 'snapshots and autopilot', ['lockstep operator raft snapshot save backup.snapshot']);
-  for (const made of commands) raft.addCommand(made);
+  for (const cmd of commands) raft.addCommand(cmd);
   return raft;
 }
 
 function versionCommand(terminal: Terminal): Command {
   return command('version', 'print the version', []).action(() => {
-    const about: { readonly version: string } = createRequire(import.meta.url)('../package.json');
-    terminal.print(`Lockstep ${about.version}\n`);
+    const manifest: { readonly version: string } = createRequire(import.meta.url)('../package.json');
+    terminal.print(`Lockstep ${manifest.version}\n`);
   });
 }
 
 /** Makes a command and its subcommands print through `terminal` and throw instead of exiting. */
-function prepare(made: Command, terminal: Terminal): void {
-  made
+function configureCommand(cmd: Command, terminal: Terminal): void {
+  cmd
     .exitOverride()
     .configureOutput({ writeOut: terminal.print, writeErr: terminal.printError })
-    .showHelpAfterError(`(see lockstep ${pathOf(made)}--help)`)
+    .showHelpAfterError(`(see lockstep ${getCommandPath(cmd)}--help)`)
     .configureHelp({ showGlobalOptions: true });
-  for (const inner of made.commands) prepare(inner, terminal);
+  for (const inner of cmd.commands) configureCommand(inner, terminal);
 }
 
-function pathOf(made: Command): string {
+function getCommandPath(cmd: Command): string {
   const names: string[] = [];
-  for (let one: Command | null = made; one !== null && one.parent !== null; one = one.parent) names.unshift(one.name());
+  for (let current: Command | null = cmd; current !== null && current.parent !== null; current = current.parent)
+    names.unshift(current.name());
   return names.length === 0 ? '' : `${names.join(' ')} `;
 }

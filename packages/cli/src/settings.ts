@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { localFailure } from './failure.ts';
+import { localError } from './failure.ts';
 import type { Terminal } from './terminal.ts';
 
 /** Options that every command accepts. */
@@ -15,7 +15,7 @@ export interface GlobalOptions {
   readonly wrapTtl?: string;
 }
 
-export interface Settings {
+export interface ClientSettings {
   readonly address: string;
   readonly token: string | undefined;
   readonly caFile: string | undefined;
@@ -29,7 +29,7 @@ export interface Settings {
   readonly wrapTtl: string | undefined;
 }
 
-export type Format = 'table' | 'json';
+export type OutputFormat = 'table' | 'json';
 
 const addressDefault = 'https://127.0.0.1:8200';
 const timeoutMsDefault = 60_000;
@@ -38,25 +38,25 @@ const timeoutMsDefault = 60_000;
  * Resolves settings from options, then `LOCKSTEP_*`, then `VAULT_*` variables. The token falls back to
  * `~/.vault-token`.
  */
-export function readSettings(options: GlobalOptions, terminal: Terminal): Settings {
-  const named = (name: string): string | undefined => environmentValue(terminal, name);
+export function readSettings(options: GlobalOptions, terminal: Terminal): ClientSettings {
+  const fromEnvironment = (name: string): string | undefined => environmentValue(terminal, name);
   return {
-    address: options.address ?? named('ADDR') ?? addressDefault,
-    token: named('TOKEN') ?? tokenFile(terminal.homeDirectory),
-    caFile: options.caCert ?? named('CACERT'),
-    certFile: options.clientCert ?? named('CLIENT_CERT'),
-    keyFile: options.clientKey ?? named('CLIENT_KEY'),
-    namespace: options.namespace ?? named('NAMESPACE'),
-    skipVerify: options.tlsSkipVerify ?? isTrue('SKIP_VERIFY', named('SKIP_VERIFY')),
-    serverName: named('TLS_SERVER_NAME'),
-    timeoutMs: timeoutOf(named('CLIENT_TIMEOUT')),
-    wrapTtl: options.wrapTtl ?? named('WRAP_TTL'),
+    address: options.address ?? fromEnvironment('ADDR') ?? addressDefault,
+    token: fromEnvironment('TOKEN') ?? readTokenFile(terminal.homeDirectory),
+    caFile: options.caCert ?? fromEnvironment('CACERT'),
+    certFile: options.clientCert ?? fromEnvironment('CLIENT_CERT'),
+    keyFile: options.clientKey ?? fromEnvironment('CLIENT_KEY'),
+    namespace: options.namespace ?? fromEnvironment('NAMESPACE'),
+    skipVerify: options.tlsSkipVerify ?? parseBoolean('SKIP_VERIFY', fromEnvironment('SKIP_VERIFY')),
+    serverName: fromEnvironment('TLS_SERVER_NAME'),
+    timeoutMs: parseTimeoutMs(fromEnvironment('CLIENT_TIMEOUT')),
+    wrapTtl: options.wrapTtl ?? fromEnvironment('WRAP_TTL'),
   };
 }
 
-export function readFormat(options: GlobalOptions, terminal: Terminal): Format {
+export function readFormat(options: GlobalOptions, terminal: Terminal): OutputFormat {
   const format = options.format ?? environmentValue(terminal, 'FORMAT') ?? 'table';
-  if (format !== 'table' && format !== 'json') throw localFailure(`format must be table or json, not "${format}"`);
+  if (format !== 'table' && format !== 'json') throw localError(`format must be table or json, not "${format}"`);
   return format;
 }
 
@@ -64,17 +64,17 @@ function environmentValue({ environment }: Terminal, name: string): string | und
   return environment[`LOCKSTEP_${name}`] || environment[`VAULT_${name}`] || undefined;
 }
 
-function isTrue(name: string, value: string | undefined): boolean {
+function parseBoolean(name: string, value: string | undefined): boolean {
   if (value === undefined || /^(0|f|false)$/i.test(value)) return false;
   if (/^(1|t|true)$/i.test(value)) return true;
-  throw localFailure(`${name} must be true or false, not "${value}"`);
+  throw localError(`${name} must be true or false, not "${value}"`);
 }
 
-function timeoutOf(value: string | undefined): number {
+function parseTimeoutMs(value: string | undefined): number {
   if (value === undefined) return timeoutMsDefault;
   const seconds = /^(\d{1,5})s?$/.exec(value)?.[1];
   if (seconds === undefined || seconds === '0')
-    throw localFailure(`CLIENT_TIMEOUT must be seconds, like 60, not "${value}"`);
+    throw localError(`CLIENT_TIMEOUT must be seconds, like 60, not "${value}"`);
   return Number(seconds) * 1000;
 }
 
@@ -83,7 +83,7 @@ export function tokenFilePath(home: string): string {
   return join(home, '.vault-token');
 }
 
-function tokenFile(home: string): string | undefined {
+function readTokenFile(home: string): string | undefined {
   const file = tokenFilePath(home);
   return existsSync(file) ? readFileSync(file, 'utf8').trim() || undefined : undefined;
 }

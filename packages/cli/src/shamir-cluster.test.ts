@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { run } from './program.ts';
 
 // Operates three Shamir-sealed `lockstep server` processes using only the CLI. Each test depends on the previous ones.
@@ -18,9 +18,9 @@ const home = mkdtempSync(join(tmpdir(), 'lockstep-shamir-'));
 const readyWithinMs = 180_000;
 /** Shutdown timeout. A node exits after five seconds even with requests in flight. */
 const stopWithinMs = 30_000;
-const askEveryMs = 50;
+const pollIntervalMs = 50;
 /** Enables the compile cache, as `scripts/lockstep` does, to speed up repeated starts. */
-const compiled = { NODE_COMPILE_CACHE: join(checkout, 'node_modules', '.cache', 'node') };
+const compileCacheEnvironment = { NODE_COMPILE_CACHE: join(checkout, 'node_modules', '.cache', 'node') };
 const servers = new Map<string, ChildProcess>();
 let cluster: ClusterFiles;
 let shares: readonly string[];
@@ -30,7 +30,7 @@ beforeAll(async () => {
   cluster = await openClusterFiles({
     directory: join(home, 'cluster'),
     nodes: 3,
-    basePort: anyBasePort(),
+    basePort: nextBasePort(),
     plainHttp: false,
   });
   for (const { configFile } of cluster.nodes) {
@@ -49,7 +49,7 @@ async function startAll(): Promise<void> {
   for (const node of cluster.nodes) {
     const log = openSync(node.logFile, 'a', 0o600);
     const stdio: StdioOptions = ['ignore', log, log];
-    const env = { ...process.env, ...compiled };
+    const env = { ...process.env, ...compileCacheEnvironment };
     servers.set(node.name, spawn(process.execPath, [program, 'server', '--config', node.configFile], { stdio, env }));
     closeSync(log);
   }
@@ -57,7 +57,7 @@ async function startAll(): Promise<void> {
     await until(async () => {
       const code = servers.get(node.name)?.exitCode;
       if (code !== null) throw new Error(`${node.name} ended with ${code}: ${readFileSync(node.logFile, 'utf8')}`);
-      return (await at(node, 'status')).exit === 2;
+      return (await runOn(node, 'status')).exit === 2;
     });
   }
 }
@@ -80,14 +80,14 @@ async function stopAll(): Promise<readonly unknown[]> {
   return codes;
 }
 
-interface Ran {
+interface CommandResult {
   readonly exit: number;
   readonly out: string;
   readonly err: string;
 }
 
 /** Runs a space-separated command line against a node, in this process to avoid startup costs. */
-async function at(node: DevNodeFiles, line: string, stdin = ''): Promise<Ran> {
+async function runOn(node: DevNodeFiles, line: string, stdin = ''): Promise<CommandResult> {
   let [out, err] = ['', ''];
   const exit = await run(line.split(' '), {
     print: (printed) => void (out += printed),
@@ -100,17 +100,17 @@ async function at(node: DevNodeFiles, line: string, stdin = ''): Promise<Ran> {
   return { exit, out, err };
 }
 
-async function must(node: DevNodeFiles, line: string, stdin = ''): Promise<string> {
-  const { exit, out, err } = await at(node, line, stdin);
+async function mustRun(node: DevNodeFiles, line: string, stdin = ''): Promise<string> {
+  const { exit, out, err } = await runOn(node, line, stdin);
   if (exit !== 0) throw new Error(`${node.name}: lockstep ${line} ended with ${exit}: ${err}${out}`);
   return out;
 }
 
-async function until(isSo: () => Promise<boolean>): Promise<void> {
+async function until(condition: () => Promise<boolean>): Promise<void> {
   const deadline = performance.now() + readyWithinMs;
-  while (!(await isSo())) {
+  while (!(await condition())) {
     if (performance.now() > deadline) throw new Error(`not within ${readyWithinMs} ms`);
-    await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
   }
 }
 
@@ -119,13 +119,13 @@ const share = (position: number): string => shares[position] ?? expect.unreachab
 
 async function unseal(node: DevNodeFiles, which: readonly number[]): Promise<string> {
   let last = '';
-  for (const position of which) last = await must(node, 'unseal -', `${share(position)}\n`);
+  for (const position of which) last = await mustRun(node, 'unseal -', `${share(position)}\n`);
   return last;
 }
 
 /** Returns the index of the leader, according to an unsealed node. */
-async function leaderBy(node: DevNodeFiles): Promise<number> {
-  const { out } = await at(node, 'status');
+async function findLeaderIndex(node: DevNodeFiles): Promise<number> {
+  const { out } = await runOn(node, 'status');
   return cluster.nodes.findIndex(({ http }) => new RegExp(`^Active Node Address +${http}$`, 'm').test(out));
 }
 
@@ -133,15 +133,18 @@ describe('a new cluster', () => {
   test(
     'reports that it is not initialized',
     async () => {
-      const status = await at(nodeAt(0), 'status');
+      const status = await runOn(nodeAt(0), 'status');
       expect(status).toMatchObject({ exit: 2, err: '' });
       expect(status.out).toMatch(/^Seal Type +shamir\nInitialized +false\nSealed +true$/m);
-      expect(await at(nodeAt(1), 'init -status')).toMatchObject({ exit: 2, out: 'The cluster is not initialized\n' });
-      expect(await at(nodeAt(2), 'unseal -', 'x')).toMatchObject({
+      expect(await runOn(nodeAt(1), 'init -status')).toMatchObject({
+        exit: 2,
+        out: 'The cluster is not initialized\n',
+      });
+      expect(await runOn(nodeAt(2), 'unseal -', 'x')).toMatchObject({
         exit: 2,
         err: expect.stringContaining('lockstep init'),
       });
-      const read = await at(nodeAt(0), 'kv get secret/a');
+      const read = await runOn(nodeAt(0), 'kv get secret/a');
       expect(read).toMatchObject({ exit: 2, out: '', err: expect.stringContaining('Code: 503 (not-initialized)') });
     },
     readyWithinMs,
@@ -150,20 +153,20 @@ describe('a new cluster', () => {
   test(
     'is initialized once, with five shares and a threshold of three',
     async () => {
-      let made: Ran | undefined;
+      let initResult: CommandResult | undefined;
       // Initialize through all nodes concurrently. Only one may succeed.
       await until(async () => {
         const tries = await Promise.all(
-          cluster.nodes.map((node) => at(node, 'init -key-shares=5 -key-threshold=3 -format=json')),
+          cluster.nodes.map((node) => runOn(node, 'init -key-shares=5 -key-threshold=3 -format=json')),
         );
         const [won, ...alsoWon] = tries.filter(({ exit }) => exit === 0);
         expect(alsoWon).toEqual([]);
         for (const { err } of tries.filter(({ exit }) => exit !== 0))
           expect(err).toMatch(won === undefined ? /\(no-leader\)/ : /\(no-leader\)|already initialized/);
-        made = won;
+        initResult = won;
         return won !== undefined;
       });
-      const keys = JSON.parse(made?.out ?? '');
+      const keys = JSON.parse(initResult?.out ?? '');
       expect(keys).toMatchObject({
         unseal_shares: 5,
         unseal_threshold: 3,
@@ -173,9 +176,9 @@ describe('a new cluster', () => {
       rootToken = keys.root_token;
       expect(new Set(shares).size).toBe(5);
       for (const node of cluster.nodes) {
-        await until(async () => (await at(node, 'init -status')).exit === 0);
-        expect((await at(node, 'init')).exit).toBe(2);
-        expect((await at(node, 'status')).out).toMatch(/^Sealed +true\n[^]*Unseal Progress +0\/3$/m);
+        await until(async () => (await runOn(node, 'init -status')).exit === 0);
+        expect((await runOn(node, 'init')).exit).toBe(2);
+        expect((await runOn(node, 'status')).out).toMatch(/^Sealed +true\n[^]*Unseal Progress +0\/3$/m);
       }
     },
     readyWithinMs,
@@ -187,16 +190,16 @@ describe('unsealing', () => {
     'requires three distinct shares, rejects invalid ones, and supports reset',
     async () => {
       const node = nodeAt(1);
-      expect(await at(node, 'unseal -', 'nonsense')).toMatchObject({
+      expect(await runOn(node, 'unseal -', 'nonsense')).toMatchObject({
         exit: 2,
         err: expect.stringContaining('unseal key must be'),
       });
-      expect(await must(node, 'unseal -', share(0))).toMatch(/Unseal Progress +1\/3/);
-      expect(await must(node, 'unseal -', share(0))).toMatch(/Unseal Progress +1\/3/);
-      expect(await must(node, `unseal ${share(1)}`)).toMatch(/Unseal Progress +2\/3/);
-      expect(await must(node, 'unseal -reset')).toMatch(/Unseal Progress +0\/3/);
+      expect(await mustRun(node, 'unseal -', share(0))).toMatch(/Unseal Progress +1\/3/);
+      expect(await mustRun(node, 'unseal -', share(0))).toMatch(/Unseal Progress +1\/3/);
+      expect(await mustRun(node, `unseal ${share(1)}`)).toMatch(/Unseal Progress +2\/3/);
+      expect(await mustRun(node, 'unseal -reset')).toMatch(/Unseal Progress +0\/3/);
       expect(await unseal(node, [4, 2, 0])).toMatch(/^Sealed +false$/m);
-      expect(await at(node, 'status')).toMatchObject({ exit: 0 });
+      expect(await runOn(node, 'status')).toMatchObject({ exit: 0 });
     },
     readyWithinMs,
   );
@@ -205,15 +208,15 @@ describe('unsealing', () => {
     'makes the first unsealed node the leader, and the cluster serves requests',
     async () => {
       const node = nodeAt(1);
-      expect(await must(node, 'login -', rootToken)).toMatch(/^token_policies +\[root\]$/m);
-      await until(async () => (await at(node, 'secrets enable -path=secret -version=2 kv')).exit === 0);
-      expect(await leaderBy(node)).toBe(1);
-      await must(node, 'kv put secret/first a=1');
+      expect(await mustRun(node, 'login -', rootToken)).toMatch(/^token_policies +\[root\]$/m);
+      await until(async () => (await runOn(node, 'secrets enable -path=secret -version=2 kv')).exit === 0);
+      expect(await findLeaderIndex(node)).toBe(1);
+      await mustRun(node, 'kv put secret/first a=1');
       for (const position of [0, 2]) {
-        const refused = await at(nodeAt(position), 'kv get secret/first');
+        const refused = await runOn(nodeAt(position), 'kv get secret/first');
         expect(refused).toMatchObject({ exit: 2, err: expect.stringContaining('Unseal the node: lockstep unseal.') });
         await unseal(nodeAt(position), [position, 3, 4]);
-        expect(await must(nodeAt(position), 'kv get -field=a secret/first')).toBe('1');
+        expect(await mustRun(nodeAt(position), 'kv get -field=a secret/first')).toBe('1');
       }
     },
     readyWithinMs,
@@ -224,13 +227,13 @@ describe('secrets and certificates', () => {
   test(
     'reads a secret that was written through another node',
     async () => {
-      await must(nodeAt(0), 'kv put secret/app/db user=app password=-', 'hunter2');
-      expect(await must(nodeAt(2), 'kv get -field=password secret/app/db')).toBe('hunter2');
-      const printed = JSON.parse(await must(nodeAt(1), 'kv get -format=json secret/app/db'));
+      await mustRun(nodeAt(0), 'kv put secret/app/db user=app password=-', 'hunter2');
+      expect(await mustRun(nodeAt(2), 'kv get -field=password secret/app/db')).toBe('hunter2');
+      const printed = JSON.parse(await mustRun(nodeAt(1), 'kv get -format=json secret/app/db'));
       expect(printed.data).toMatchObject({ data: { user: 'app' }, metadata: { version: 1 } });
-      expect(await must(nodeAt(1), 'kv list secret')).toBe('Keys\n----\napp/\nfirst\n');
-      expect(await at(nodeAt(1), 'kv get secret/none')).toMatchObject({ exit: 2, out: '' });
-      expect(await at(nodeAt(1), 'kv get')).toMatchObject({ exit: 1, out: '' });
+      expect(await mustRun(nodeAt(1), 'kv list secret')).toBe('Keys\n----\napp/\nfirst\n');
+      expect(await runOn(nodeAt(1), 'kv get secret/none')).toMatchObject({ exit: 2, out: '' });
+      expect(await runOn(nodeAt(1), 'kv get')).toMatchObject({ exit: 1, out: '' });
     },
     readyWithinMs,
   );
@@ -238,18 +241,18 @@ describe('secrets and certificates', () => {
   test(
     'creates a ten-year CA and issues a certificate',
     async () => {
-      await must(nodeAt(0), 'secrets enable -max-lease-ttl=87600h pki');
-      await must(nodeAt(1), 'pki generate-root CA key_type=ec ttl=87600h');
-      await must(nodeAt(2), 'pki role put web allowed_domains=example.com allow_subdomains=true max_ttl=72h');
-      const issued = await at(nodeAt(0), 'pki issue -format=json web common_name=a.example.com ttl=100h');
+      await mustRun(nodeAt(0), 'secrets enable -max-lease-ttl=87600h pki');
+      await mustRun(nodeAt(1), 'pki generate-root CA key_type=ec ttl=87600h');
+      await mustRun(nodeAt(2), 'pki role put web allowed_domains=example.com allow_subdomains=true max_ttl=72h');
+      const issued = await runOn(nodeAt(0), 'pki issue -format=json web common_name=a.example.com ttl=100h');
       const { data, warnings } = JSON.parse(issued.out);
-      const authority = new X509Certificate(await must(nodeAt(2), 'pki ca'));
-      expect(new X509Certificate(data.certificate).verify(authority.publicKey)).toBe(true);
-      expect(Date.parse(authority.validTo) - Date.now()).toBeGreaterThan(3_600_000 * 24 * 3649);
+      const ca = new X509Certificate(await mustRun(nodeAt(2), 'pki ca'));
+      expect(new X509Certificate(data.certificate).verify(ca.publicKey)).toBe(true);
+      expect(Date.parse(ca.validTo) - Date.now()).toBeGreaterThan(3_600_000 * 24 * 3649);
       expect(warnings).toEqual([expect.stringContaining('TTL "100h0m0s" is longer than permitted maxTTL "72h0m0s"')]);
-      const refused = await at(nodeAt(1), 'pki issue web common_name=evil.com');
+      const refused = await runOn(nodeAt(1), 'pki issue web common_name=evil.com');
       expect(refused).toMatchObject({ exit: 2, err: expect.stringContaining('evil.com not allowed by this role') });
-      const wrong = await at(nodeAt(1), 'pki issue web common_name=a.example.com ttl=long');
+      const wrong = await runOn(nodeAt(1), 'pki issue web common_name=a.example.com ttl=long');
       expect(wrong.err).toContain('Code: 400 (invalid-input, field ttl)');
     },
     readyWithinMs,
@@ -258,13 +261,13 @@ describe('secrets and certificates', () => {
   test(
     'limits a read-only token to reading its folder',
     async () => {
-      await must(nodeAt(0), 'policy write reader -', 'path "secret/data/app/*" { capabilities = ["read"] }');
-      const token = await must(nodeAt(0), 'token create -policy=reader -ttl=1h -field=token');
-      await must(nodeAt(2), 'login -no-print -', token);
-      expect(await must(nodeAt(2), 'kv get -field=user secret/app/db')).toBe('app');
-      expect(await at(nodeAt(2), 'kv put secret/app/db user=me')).toMatchObject({ exit: 2, out: '' });
-      expect(await at(nodeAt(2), 'seal')).toMatchObject({ exit: 2, out: '' });
-      await must(nodeAt(0), 'login -no-print -', rootToken);
+      await mustRun(nodeAt(0), 'policy write reader -', 'path "secret/data/app/*" { capabilities = ["read"] }');
+      const token = await mustRun(nodeAt(0), 'token create -policy=reader -ttl=1h -field=token');
+      await mustRun(nodeAt(2), 'login -no-print -', token);
+      expect(await mustRun(nodeAt(2), 'kv get -field=user secret/app/db')).toBe('app');
+      expect(await runOn(nodeAt(2), 'kv put secret/app/db user=me')).toMatchObject({ exit: 2, out: '' });
+      expect(await runOn(nodeAt(2), 'seal')).toMatchObject({ exit: 2, out: '' });
+      await mustRun(nodeAt(0), 'login -no-print -', rootToken);
     },
     readyWithinMs,
   );
@@ -274,16 +277,16 @@ describe('sealing', () => {
   test(
     'fails over from a sealed leader, which serves again once unsealed',
     async () => {
-      const leader = await leaderBy(nodeAt(0));
+      const leader = await findLeaderIndex(nodeAt(0));
       const other = nodeAt((leader + 1) % 3);
-      expect(await must(nodeAt(leader), 'seal')).toBe('Success! The node is sealed.\n');
-      expect(await at(nodeAt(leader), 'status')).toMatchObject({ exit: 2 });
-      const refused = await at(nodeAt(leader), 'kv get secret/app/db');
+      expect(await mustRun(nodeAt(leader), 'seal')).toBe('Success! The node is sealed.\n');
+      expect(await runOn(nodeAt(leader), 'status')).toMatchObject({ exit: 2 });
+      const refused = await runOn(nodeAt(leader), 'kv get secret/app/db');
       expect(refused).toMatchObject({ exit: 2, err: expect.stringContaining('Code: 503 (sealed)') });
-      await until(async () => (await at(other, 'kv put secret/meanwhile b=2')).exit === 0);
-      expect(await leaderBy(other)).not.toBe(leader);
+      await until(async () => (await runOn(other, 'kv put secret/meanwhile b=2')).exit === 0);
+      expect(await findLeaderIndex(other)).not.toBe(leader);
       await unseal(nodeAt(leader), [1, 2, 3]);
-      expect(await must(nodeAt(leader), 'kv get -field=b secret/meanwhile')).toBe('2');
+      expect(await mustRun(nodeAt(leader), 'kv get -field=b secret/meanwhile')).toBe('2');
     },
     readyWithinMs,
   );
@@ -295,10 +298,10 @@ describe('sealing', () => {
       renameSync(node.auditFile, `${node.auditFile}.1`);
       servers.get(node.name)?.kill('SIGHUP');
       await until(async () => {
-        await must(node, 'kv get secret/first');
-        return isThere(node.auditFile);
+        await mustRun(node, 'kv get secret/first');
+        return hasContent(node.auditFile);
       });
-      await must(node, 'kv get secret/first');
+      await mustRun(node, 'kv get secret/first');
       expect(readFileSync(node.auditFile, 'utf8')).toContain('"path":"secret/data/first"');
     },
     readyWithinMs,
@@ -311,15 +314,15 @@ describe('sealing', () => {
       await startAll();
       for (const node of cluster.nodes) await unseal(node, [0, 2, 4]);
       for (const node of cluster.nodes) {
-        await until(async () => (await at(node, 'kv get -field=password secret/app/db')).out === 'hunter2');
-        expect(await must(node, 'pki list')).toMatch(/^Keys\n----\n[0-9a-f:]{59}\n/);
+        await until(async () => (await runOn(node, 'kv get -field=password secret/app/db')).out === 'hunter2');
+        expect(await mustRun(node, 'pki list')).toMatch(/^Keys\n----\n[0-9a-f:]{59}\n/);
       }
     },
     2 * readyWithinMs,
   );
 });
 
-function isThere(file: string): boolean {
+function hasContent(file: string): boolean {
   try {
     return readFileSync(file, 'utf8').length > 0;
   } catch {

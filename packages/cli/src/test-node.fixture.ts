@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 
 /** A request received by the stub node. */
-export interface Asked {
+export interface StubRequest {
   readonly operation: string;
   readonly path: string;
   readonly data: { readonly [name: string]: unknown };
@@ -10,7 +10,7 @@ export interface Asked {
 }
 
 /** The stub node's response. An object body is sent as JSON, a string as a PEM file. */
-export interface Said {
+export interface StubResponse {
   readonly status: number;
   readonly body?: object | string;
   readonly code?: string;
@@ -23,13 +23,13 @@ export interface TestNode {
 }
 
 /** Starts a stub node for CLI tests, over plain HTTP on loopback. */
-export async function openTestNode(say: (asked: Asked) => Said): Promise<TestNode> {
+export async function openTestNode(respond: (request: StubRequest) => StubResponse): Promise<TestNode> {
   const server = createServer((request, response) => {
     let body = '';
     request.on('data', (chunk: Buffer) => {
       body += chunk.toString();
     });
-    request.on('end', () => send(response, say(askedOf(request, body))));
+    request.on('end', () => send(response, respond(parseRequest(request, body))));
   });
   await new Promise<void>((resolve) => {
     server.listen(0, '127.0.0.1', resolve);
@@ -54,7 +54,7 @@ const operations: { readonly [method: string]: string } = {
   GET: 'read',
 };
 
-function askedOf(request: IncomingMessage, body: string): Asked {
+function parseRequest(request: IncomingMessage, body: string): StubRequest {
   const [path = '', query] = (request.url ?? '').split('?');
   const { list, scan, ...parameters } = Object.fromEntries(new URLSearchParams(query));
   const header = (name: string): string | undefined => request.headers[name]?.toString();
@@ -67,7 +67,7 @@ function askedOf(request: IncomingMessage, body: string): Asked {
   };
 }
 
-function send(response: ServerResponse, { status, body, code, field }: Said): void {
+function send(response: ServerResponse, { status, body, code, field }: StubResponse): void {
   const type = typeof body === 'string' ? 'application/x-pem-file' : 'application/json';
   response.writeHead(status, {
     ...(body === undefined ? {} : { 'Content-Type': type }),

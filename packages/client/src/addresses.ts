@@ -4,7 +4,7 @@ import type { ClientOptions } from './client.ts';
 
 export interface Address {
   /** The address exactly as the caller supplied it. */
-  readonly spelled: string;
+  readonly text: string;
   readonly host: string;
   readonly port: number;
   readonly isPlain: boolean;
@@ -16,16 +16,16 @@ export interface Address {
  *
  * @throws {TypeError} If the address is malformed.
  */
-export function parseAddress(spelled: string, defaultPort: number): Address {
-  const found = /^(?:(https?):\/\/)?(\[[0-9a-fA-F:.]+\]|[^\s/:@[\]]+)(?::(\d{1,5}))?\/?$/.exec(spelled);
-  const port = found?.[3] === undefined ? defaultPort : Number(found[3]);
-  const host = found?.[2]?.replace(/^\[|\]$/g, '');
-  if (found === null || host === undefined || port < 1 || port > 65_535)
-    throw new TypeError(`address must be like node.example:${defaultPort}, not "${spelled}"`);
-  return { spelled, host, port, isPlain: found[1] === 'http', isIp: isIP(host) !== 0 };
+export function parseAddress(text: string, defaultPort: number): Address {
+  const match = /^(?:(https?):\/\/)?(\[[0-9a-fA-F:.]+\]|[^\s/:@[\]]+)(?::(\d{1,5}))?\/?$/.exec(text);
+  const port = match?.[3] === undefined ? defaultPort : Number(match[3]);
+  const host = match?.[2]?.replace(/^\[|\]$/g, '');
+  if (match === null || host === undefined || port < 1 || port > 65_535)
+    throw new TypeError(`address must be like node.example:${defaultPort}, not "${text}"`);
+  return { text, host, port, isPlain: match[1] === 'http', isIp: isIP(host) !== 0 };
 }
 
 /** Returns the CA certificate from `caPem`, or reads it from `caFile`. */
-export function caOf(options: Pick<ClientOptions, 'caPem' | 'caFile'>): string | undefined {
+export function loadCaPem(options: Pick<ClientOptions, 'caPem' | 'caFile'>): string | undefined {
   return options.caPem ?? (options.caFile === undefined ? undefined : readFileSync(options.caFile, 'utf8'));
 }

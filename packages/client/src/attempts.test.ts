@@ -1,19 +1,23 @@
 import { describe, expect, test } from 'vitest';
-import { type Attempt, Attempts, type Sending } from './attempts.ts';
+import { type AttemptResult, RequestRetrier, type AttemptContext } from './attempts.ts';
 import type { ClientOptions, Operation } from './client.ts';
 
-const refused = (code: string): Attempt<string> => ({ kind: 'refused', code, message: code });
-const lost: Attempt<string> = { kind: 'unknown', message: 'lost' };
-const broken: Attempt<string> = { kind: 'unknown', code: 'internal', message: 'broken' };
-const unreached: Attempt<string> = { kind: 'not-sent', message: 'unreached' };
-const applied: Attempt<string> = { kind: 'applied', data: 'x', address: 'a' };
+const refused = (code: string): AttemptResult<string> => ({ kind: 'refused', code, message: code });
+const lost: AttemptResult<string> = { kind: 'unknown', message: 'lost' };
+const broken: AttemptResult<string> = { kind: 'unknown', code: 'internal', message: 'broken' };
+const unreached: AttemptResult<string> = { kind: 'not-sent', message: 'unreached' };
+const applied: AttemptResult<string> = { kind: 'applied', data: 'x', address: 'a' };
 
 /** Runs one request against scripted attempt results. Returns the outcome and the attempts made. */
-async function run(operation: Operation, script: readonly Attempt<string>[], options: Partial<ClientOptions> = {}) {
-  const sent: Sending[] = [];
-  const attempts = new Attempts({ addresses: ['a', 'b', 'c'], attemptsMax: 7, ...options });
-  const outcome = await attempts.run(operation, {}, async (sending) => {
-    sent.push(sending);
+async function run(
+  operation: Operation,
+  script: readonly AttemptResult<string>[],
+  options: Partial<ClientOptions> = {},
+) {
+  const sent: AttemptContext[] = [];
+  const attempts = new RequestRetrier({ addresses: ['a', 'b', 'c'], attemptsMax: 7, ...options });
+  const outcome = await attempts.run(operation, {}, async (attemptContext) => {
+    sent.push(attemptContext);
     return script[sent.length - 1] ?? script.at(-1) ?? applied;
   });
   return { outcome, sent, addresses: sent.map(({ address }) => address).join('') };
@@ -97,16 +101,16 @@ describe('retry limits and outcomes', () => {
   });
 
   test('starts with the address that responded last', async () => {
-    const attempts = new Attempts({ addresses: ['a', 'b'] });
-    const asked: number[] = [];
-    const once = async (reply: (address: number) => Attempt<string>): Promise<unknown> =>
+    const attempts = new RequestRetrier({ addresses: ['a', 'b'] });
+    const triedAddresses: number[] = [];
+    const once = async (reply: (address: number) => AttemptResult<string>): Promise<unknown> =>
       await attempts.run('read', {}, async ({ address }) => {
-        asked.push(address);
+        triedAddresses.push(address);
         return reply(address);
       });
     await once((address) => (address === 0 ? unreached : applied));
     await once(() => applied);
-    expect(asked).toEqual([0, 1, 1]);
+    expect(triedAddresses).toEqual([0, 1, 1]);
   });
 
   test('reserves time for other nodes if one hangs', async () => {
@@ -119,5 +123,5 @@ describe('retry limits and outcomes', () => {
 });
 
 test('a client needs an address', () => {
-  expect(() => new Attempts({ addresses: [] })).toThrow('a client needs at least one address');
+  expect(() => new RequestRetrier({ addresses: [] })).toThrow('a client needs at least one address');
 });

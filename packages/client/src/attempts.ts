@@ -1,12 +1,12 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Applied, ClientOptions, Operation, Outcome, Refused, RequestOptions } from './client.ts';
-import { attemptMsMin, attemptsMaxDefault, deadlineMsDefault, pauseMsFirst, pauseMsLast } from './limits.ts';
+import type { AppliedOutcome, ClientOptions, Operation, Outcome, RefusedOutcome, RequestOptions } from './client.ts';
+import { attemptMsMin, attemptsMaxDefault, deadlineMsDefault, backoffMsInitial, backoffMsMax } from './limits.ts';
 
 /** Result of one attempt to send a request to one address. */
-export type Attempt<Data> =
-  | Applied<Data>
-  | Refused
+export type AttemptResult<Data> =
+  | AppliedOutcome<Data>
+  | RefusedOutcome
   /**
    * The request may have taken effect. `code` is set if the server reported an error, and absent if the response was
    * lost.
@@ -16,7 +16,7 @@ export type Attempt<Data> =
   | { readonly kind: 'not-sent'; readonly message: string };
 
 /** Per-attempt parameters passed to the transport. */
-export interface Sending {
+export interface AttemptContext {
   readonly address: number;
   /** Timeout for this attempt. */
   readonly timeoutMs: number;
@@ -25,13 +25,13 @@ export interface Sending {
   readonly wrapSeconds: number | undefined;
 }
 
-export type Send<Data> = (sending: Sending) => Promise<Attempt<Data>>;
+export type SendAttempt<Data> = (attemptContext: AttemptContext) => Promise<AttemptResult<Data>>;
 
 /** Error codes for requests that had no effect and may succeed later or on another node. */
-export const passing: ReadonlySet<string> = new Set(['no-leader', 'sealed', 'unavailable', 'contended']);
+export const transientErrorCodes: ReadonlySet<string> = new Set(['no-leader', 'sealed', 'unavailable', 'contended']);
 
 /** Retries requests across the configured addresses, starting with the one that responded last. */
-export class Attempts {
+export class RequestRetrier {
   readonly #addressCount: number;
   readonly #options: ClientOptions;
   #current = 0;
@@ -42,38 +42,45 @@ export class Attempts {
     this.#options = options;
   }
 
-  async run<Data>(operation: Operation, asked: RequestOptions, send: Send<Data>): Promise<Outcome<Data>> {
+  async run<Data>(
+    operation: Operation,
+    requestOptions: RequestOptions,
+    send: SendAttempt<Data>,
+  ): Promise<Outcome<Data>> {
     const isRead = operation === 'read' || operation === 'list' || operation === 'scan';
-    const idempotencyKey = isRead ? undefined : this.#keyFor(asked);
+    const idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);
     const isRepeatable = isRead || idempotencyKey !== undefined;
     const attemptsMax = this.#options.attemptsMax ?? attemptsMaxDefault;
-    const end = performance.now() + (asked.deadlineMs ?? this.#options.deadlineMs ?? deadlineMsDefault);
-    let last: Attempt<Data> = { kind: 'not-sent', message: 'the deadline passed before anything was sent' };
-    let lost: string | undefined;
+    const deadline = performance.now() + (requestOptions.deadlineMs ?? this.#options.deadlineMs ?? deadlineMsDefault);
+    let last: AttemptResult<Data> = { kind: 'not-sent', message: 'the deadline passed before anything was sent' };
+    let unknownMessage: string | undefined;
     for (let count = 0; count < attemptsMax; count++) {
-      if (count > 0 && count % this.#addressCount === 0 && !(await pauseWithin(count / this.#addressCount, end))) break;
-      const leftMs = end - performance.now();
-      if (leftMs <= 0) break;
+      if (count > 0 && count % this.#addressCount === 0 && !(await backOff(count / this.#addressCount, deadline)))
+        break;
+      const remainingMs = deadline - performance.now();
+      if (remainingMs <= 0) break;
       const address = this.#current;
       // Use half of the remaining time, so that a hung node cannot consume the whole deadline.
       const timeoutMs =
-        isRepeatable && this.#addressCount > 1 ? Math.max(leftMs / 2, Math.min(leftMs, attemptMsMin)) : leftMs;
-      const { token = this.#options.token, wrapSeconds } = asked;
+        isRepeatable && this.#addressCount > 1
+          ? Math.max(remainingMs / 2, Math.min(remainingMs, attemptMsMin))
+          : remainingMs;
+      const { token = this.#options.token, wrapSeconds } = requestOptions;
       last = await send({ address, timeoutMs, token, idempotencyKey, wrapSeconds });
       if (last.kind === 'applied') return last;
       if (last.kind === 'unknown') {
-        lost = last.message;
+        unknownMessage = last.message;
         // Do not retry internal errors, which are likely to recur.
         if (!isRepeatable || last.code === 'internal') break;
-      } else if (last.kind === 'refused' && !passing.has(last.code)) break;
+      } else if (last.kind === 'refused' && !transientErrorCodes.has(last.code)) break;
       if (this.#current === address) this.#current = (address + 1) % this.#addressCount;
     }
-    return conclude(last, isRead ? undefined : lost);
+    return toOutcome(last, isRead ? undefined : unknownMessage);
   }
 
-  #keyFor(asked: RequestOptions): string | undefined {
-    if (asked.idempotencyKey !== undefined) return asked.idempotencyKey;
-    return (asked.idempotencyKeys ?? this.#options.idempotencyKeys) === 'none' ? undefined : randomUUID();
+  #getIdempotencyKey(requestOptions: RequestOptions): string | undefined {
+    if (requestOptions.idempotencyKey !== undefined) return requestOptions.idempotencyKey;
+    return (requestOptions.idempotencyKeys ?? this.#options.idempotencyKeys) === 'none' ? undefined : randomUUID();
   }
 }
 
@@ -81,18 +88,18 @@ export class Attempts {
  * Converts the last failed attempt to an outcome. A write stays `unknown` after a lost response, because a later
  * refusal does not prove that the earlier attempt failed.
  */
-function conclude<Data>(last: Attempt<Data>, lost: string | undefined): Outcome<Data> {
-  if (lost !== undefined) return { kind: 'unknown', message: lost };
+function toOutcome<Data>(last: AttemptResult<Data>, unknownMessage: string | undefined): Outcome<Data> {
+  if (unknownMessage !== undefined) return { kind: 'unknown', message: unknownMessage };
   if (last.kind === 'not-sent') return { kind: 'refused', code: 'unavailable', message: last.message };
   if (last.kind === 'unknown') return { kind: 'refused', code: last.code ?? 'unavailable', message: last.message };
   return last;
 }
 
 /** Waits before the next round of attempts. Returns false without waiting if the delay would pass the deadline. */
-async function pauseWithin(round: number, end: number): Promise<boolean> {
-  const longest = Math.min(pauseMsFirst * 2 ** (round - 1), pauseMsLast);
+async function backOff(round: number, deadline: number): Promise<boolean> {
+  const longest = Math.min(backoffMsInitial * 2 ** (round - 1), backoffMsMax);
   const ms = longest / 2 + randomInt(Math.ceil(longest / 2) + 1);
-  if (performance.now() + ms >= end) return false;
+  if (performance.now() + ms >= deadline) return false;
   await pause(ms);
   return true;
 }

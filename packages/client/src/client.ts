@@ -8,10 +8,10 @@ export interface JsonObject {
 export type Operation = 'read' | 'write' | 'patch' | 'delete' | 'list' | 'scan';
 
 /** Result of a request. Cluster and network failures are returned as outcomes; only misuse of the client throws. */
-export type Outcome<Data = JsonObject> = Applied<Data> | Refused | Unknown;
+export type Outcome<Data = JsonObject> = AppliedOutcome<Data> | RefusedOutcome | UnknownOutcome;
 
 /** The request succeeded. An applied write is durable. */
-export interface Applied<Data = JsonObject> {
+export interface AppliedOutcome<Data = JsonObject> {
   readonly kind: 'applied';
   /** Response data, or an empty object if there is none. */
   readonly data: Data;
@@ -29,7 +29,7 @@ export interface Applied<Data = JsonObject> {
 }
 
 /** The request failed and is guaranteed to have had no effect. */
-export interface Refused {
+export interface RefusedOutcome {
   readonly kind: 'refused';
   /** Server error code, such as `denied`, `not-found` or `sealed`; `unavailable` if no node could be reached. */
   readonly code: string;
@@ -39,7 +39,7 @@ export interface Refused {
 }
 
 /** The write may have been applied, or may still be applied. Read the state before retrying. */
-export interface Unknown {
+export interface UnknownOutcome {
   readonly kind: 'unknown';
   readonly message: string;
 }

@@ -6,14 +6,14 @@ import { loadSync, type MethodDefinition } from '@grpc/proto-loader';
 import type { Address } from './addresses.ts';
 import { connectMsMax, replyBytesMax } from './limits.ts';
 
-export type Method = MethodDefinition<object, object>;
+export type GrpcMethod = MethodDefinition<object, object>;
 
 /** Loads the definitions of the gRPC methods that the client calls. */
-export function loadMethods(): { readonly call: Method; readonly issueCertificate: Method } {
+export function loadGrpcMethods(): { readonly call: GrpcMethod; readonly issueCertificate: GrpcMethod } {
   const root = dirname(createRequire(import.meta.url).resolve('@lockstep/protos/package.json'));
   const files = ['lockstep/sys/v1/sys.proto', 'lockstep/pki/v1/pki.proto'];
   const protos = loadSync(files, { includeDirs: [root], keepCase: true, longs: Number, enums: String, defaults: true });
-  const method = (service: string, name: string): Method => {
+  const method = (service: string, name: string): GrpcMethod => {
     const definition = protos[service];
     const found = definition === undefined || 'format' in definition ? undefined : definition[name];
     if (found === undefined) throw new Error(`protos have no ${service}.${name}`);
@@ -53,7 +53,7 @@ export function openChannel(address: Address, ca: string | undefined): GrpcClien
 }
 
 /** Converts a timeout to the absolute wall-clock deadline that grpc-js expects. */
-export function deadlineIn(ms: number): number {
+export function toGrpcDeadline(ms: number): number {
   return Date.now() + ms;
 }
 
@@ -61,17 +61,17 @@ export function deadlineIn(ms: number): number {
  * Waits for the channel to connect, and returns false on failure or timeout. Connecting before sending lets the caller
  * distinguish an unsent request from a lost response.
  */
-export async function isConnected(client: GrpcClient, withinMs: number): Promise<boolean> {
+export async function waitForConnection(client: GrpcClient, timeoutMs: number): Promise<boolean> {
   const channel = client.getChannel();
   let state = channel.getConnectivityState(true);
-  const until = deadlineIn(Math.min(withinMs, connectMsMax));
+  const until = toGrpcDeadline(Math.min(timeoutMs, connectMsMax));
   while (state !== connectivityState.READY) {
     if (state === connectivityState.TRANSIENT_FAILURE || state === connectivityState.SHUTDOWN) return false;
     const before = state;
-    const isLate = await new Promise<boolean>((resolve) => {
-      channel.watchConnectivityState(before, until, (fault) => resolve(fault !== undefined));
+    const hasTimedOut = await new Promise<boolean>((resolve) => {
+      channel.watchConnectivityState(before, until, (error) => resolve(error !== undefined));
     });
-    if (isLate) return false;
+    if (hasTimedOut) return false;
     state = channel.getConnectivityState(true);
   }
   return true;

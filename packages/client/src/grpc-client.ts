@@ -1,11 +1,11 @@
 import { type CallOptions, type Client as GrpcClient, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import { caOf, parseAddress } from './addresses.ts';
-import { type Attempt, Attempts, type Sending } from './attempts.ts';
-import type { Applied, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
-import { codeOf, fieldOf } from './error-code.ts';
+import { loadCaPem, parseAddress } from './addresses.ts';
+import { type AttemptResult, RequestRetrier, type AttemptContext } from './attempts.ts';
+import type { AppliedOutcome, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
+import { decodeErrorCode, decodeInvalidField } from './error-code.ts';
 import { replyBytesMax } from './limits.ts';
-import { wrappedOf } from './wrapped.ts';
-import { deadlineIn, isConnected, loadMethods, type Method, openChannel } from './grpc-channel.ts';
+import { parseWrapInfo } from './wrapped.ts';
+import { toGrpcDeadline, waitForConnection, loadGrpcMethods, type GrpcMethod, openChannel } from './grpc-channel.ts';
 
 interface Message {
   readonly [field: string]: unknown;
@@ -24,35 +24,43 @@ const defaultPort = 8202;
  * client.close();
  */
 export function openClient(options: ClientOptions): Client {
-  const attempts = new Attempts(options);
-  const methods = loadMethods();
-  const ca = caOf(options);
-  const nodes = options.addresses.map((spelled) => {
-    const address = parseAddress(spelled, defaultPort);
-    return { address: address.spelled, channel: openChannel(address, ca) };
+  const attempts = new RequestRetrier(options);
+  const methods = loadGrpcMethods();
+  const ca = loadCaPem(options);
+  const nodes = options.addresses.map((text) => {
+    const address = parseAddress(text, defaultPort);
+    return { address: address.text, channel: openChannel(address, ca) };
   });
   const send = async <Data>(
-    method: Method,
+    method: GrpcMethod,
     message: Message,
-    { read, sending }: { readonly read: (reply: Message) => ReadReply<Data>; readonly sending: Sending },
-  ): Promise<Attempt<Data>> => {
-    const node = nodes[sending.address];
-    if (node === undefined) throw new Error(`no address ${sending.address}`);
-    const deadline = deadlineIn(sending.timeoutMs);
-    if (!(await isConnected(node.channel, sending.timeoutMs)))
+    {
+      read,
+      sending: attemptContext,
+    }: { readonly read: (reply: Message) => DecodedReply<Data>; readonly sending: AttemptContext },
+  ): Promise<AttemptResult<Data>> => {
+    const node = nodes[attemptContext.address];
+    if (node === undefined) throw new Error(`no address ${attemptContext.address}`);
+    const deadline = toGrpcDeadline(attemptContext.timeoutMs);
+    if (!(await waitForConnection(node.channel, attemptContext.timeoutMs)))
       return { kind: 'not-sent', message: `cannot connect to ${node.address}` };
-    const got = await unary(node.channel, method, message, { metadata: metadataOf(sending), options: { deadline } });
-    if ('fault' in got) return failed(got.fault, node.address);
-    return { kind: 'applied', ...read(got.reply), address: node.address };
+    const result = await callUnary(node.channel, method, message, {
+      metadata: buildMetadata(attemptContext),
+      options: { deadline },
+    });
+    if ('fault' in result) return classifyError(result.fault, node.address);
+    return { kind: 'applied', ...read(result.reply), address: node.address };
   };
   return {
-    request: (operation, path, data, asked = {}) => {
-      const message = { operation: operationNames[operation], path, data_json: jsonBytes(data) };
-      return attempts.run(operation, asked, (sending) => send(methods.call, message, { read: callReply, sending }));
+    request: (operation, path, data, requestOptions = {}) => {
+      const message = { operation: operationNames[operation], path, data_json: encodeJson(data) };
+      return attempts.run(operation, requestOptions, (attemptContext) =>
+        send(methods.call, message, { read: decodeCallReply, sending: attemptContext }),
+      );
     },
-    issueCertificate: (request, asked = {}) =>
-      attempts.run('write', asked, (sending) =>
-        send(methods.issueCertificate, { ...request }, { read: certificateReply, sending }),
+    issueCertificate: (request, requestOptions = {}) =>
+      attempts.run('write', requestOptions, (attemptContext) =>
+        send(methods.issueCertificate, { ...request }, { read: decodeCertificateReply, sending: attemptContext }),
       ),
     close: () => {
       for (const { channel } of nodes) channel.close();
@@ -69,26 +77,26 @@ const operationNames: { readonly [O in Operation]: string } = {
   scan: 'OPERATION_SCAN',
 };
 
-function jsonBytes(data: JsonObject | undefined): Buffer {
+function encodeJson(data: JsonObject | undefined): Buffer {
   return data === undefined ? Buffer.alloc(0) : Buffer.from(JSON.stringify(data));
 }
 
-function metadataOf(sending: Sending): Metadata {
+function buildMetadata(attemptContext: AttemptContext): Metadata {
   const metadata = new Metadata();
-  if (sending.token !== undefined) metadata.set('authorization', `Bearer ${sending.token}`);
-  if (sending.idempotencyKey !== undefined) metadata.set('idempotency-key', sending.idempotencyKey);
-  if (sending.wrapSeconds !== undefined) metadata.set('x-vault-wrap-ttl', `${sending.wrapSeconds}s`);
+  if (attemptContext.token !== undefined) metadata.set('authorization', `Bearer ${attemptContext.token}`);
+  if (attemptContext.idempotencyKey !== undefined) metadata.set('idempotency-key', attemptContext.idempotencyKey);
+  if (attemptContext.wrapSeconds !== undefined) metadata.set('x-vault-wrap-ttl', `${attemptContext.wrapSeconds}s`);
   return metadata;
 }
 
-type Got = { readonly reply: Message } | { readonly fault: ServiceError };
+type UnaryResult = { readonly reply: Message } | { readonly fault: ServiceError };
 
-function unary(
+function callUnary(
   channel: GrpcClient,
-  method: Method,
+  method: GrpcMethod,
   message: Message,
   { metadata, options }: { readonly metadata: Metadata; readonly options: CallOptions },
-): Promise<Got> {
+): Promise<UnaryResult> {
   return new Promise((resolve) => {
     channel.makeUnaryRequest(
       method.path,
@@ -97,7 +105,7 @@ function unary(
       message,
       metadata,
       options,
-      (fault, reply) => resolve(fault === null ? { reply: { ...reply } } : { fault }),
+      (error, reply) => resolve(error === null ? { reply: { ...reply } } : { fault: error }),
     );
   });
 }
@@ -105,26 +113,26 @@ function unary(
 /**
  * Classifies a gRPC error by the server's error code. A transport error does not prove that the request had no effect.
  */
-function failed(fault: ServiceError, address: string): Attempt<never> {
-  const [details] = fault.metadata.get('grpc-status-details-bin');
-  const code = Buffer.isBuffer(details) ? codeOf(details) : undefined;
-  if (code === undefined) return withoutCode(fault, address);
-  if (code === 'outcome-unknown' || code === 'internal') return { kind: 'unknown', code, message: fault.details };
-  const field = Buffer.isBuffer(details) ? fieldOf(details) : undefined;
-  return { kind: 'refused', code, message: fault.details, ...(field === undefined ? {} : { field }) };
+function classifyError(error: ServiceError, address: string): AttemptResult<never> {
+  const [details] = error.metadata.get('grpc-status-details-bin');
+  const code = Buffer.isBuffer(details) ? decodeErrorCode(details) : undefined;
+  if (code === undefined) return classifyByStatus(error, address);
+  if (code === 'outcome-unknown' || code === 'internal') return { kind: 'unknown', code, message: error.details };
+  const field = Buffer.isBuffer(details) ? decodeInvalidField(details) : undefined;
+  return { kind: 'refused', code, message: error.details, ...(field === undefined ? {} : { field }) };
 }
 
-function withoutCode(fault: ServiceError, address: string): Attempt<never> {
-  switch (fault.code) {
+function classifyByStatus(error: ServiceError, address: string): AttemptResult<never> {
+  switch (error.code) {
     // grpc-js on the other side gives this before any handler has run.
     case status.UNIMPLEMENTED:
-      return { kind: 'refused', code: 'unsupported-operation', message: fault.details };
+      return { kind: 'refused', code: 'unsupported-operation', message: error.details };
     case status.RESOURCE_EXHAUSTED:
-      return isRequestTooLarge(fault)
-        ? { kind: 'refused', code: 'too-large', message: fault.details }
-        : { kind: 'unknown', message: fault.details };
+      return isRequestTooLarge(error)
+        ? { kind: 'refused', code: 'too-large', message: error.details }
+        : { kind: 'unknown', message: error.details };
     default:
-      return { kind: 'unknown', message: `no response from ${address}: ${fault.details}` };
+      return { kind: 'unknown', message: `no response from ${address}: ${error.details}` };
   }
 }
 
@@ -134,59 +142,59 @@ function isRequestTooLarge({ details }: ServiceError): boolean {
   return limit !== undefined && Number(limit) !== replyBytesMax;
 }
 
-interface ReadReply<Data> {
+interface DecodedReply<Data> {
   readonly data: Data;
-  readonly lease?: NonNullable<Applied['lease']>;
-  readonly wrapped?: NonNullable<Applied['wrapped']>;
+  readonly lease?: NonNullable<AppliedOutcome['lease']>;
+  readonly wrapped?: NonNullable<AppliedOutcome['wrapped']>;
   readonly auth?: JsonObject;
   readonly raw?: Uint8Array;
   readonly warnings?: readonly string[];
 }
 
 /** Decodes a CallResponse message. */
-function callReply(reply: Message): ReadReply<JsonObject> {
-  const data = bytesOf(reply, 'data_json');
-  const auth = bytesOf(reply, 'auth_json');
-  const raw = bytesOf(reply, 'raw');
-  const wrapped = bytesOf(reply, 'wrap_info_json');
+function decodeCallReply(reply: Message): DecodedReply<JsonObject> {
+  const data = getBytes(reply, 'data_json');
+  const auth = getBytes(reply, 'auth_json');
+  const raw = getBytes(reply, 'raw');
+  const wrapped = getBytes(reply, 'wrap_info_json');
   return {
     data: data.length === 0 ? {} : JSON.parse(data.toString('utf8')),
     ...(auth.length === 0 ? {} : { auth: JSON.parse(auth.toString('utf8')) }),
     ...(raw.length === 0 ? {} : { raw }),
-    ...(wrapped.length === 0 ? {} : { wrapped: wrappedOf(JSON.parse(wrapped.toString('utf8'))) }),
-    ...leaseOf(reply),
-    ...warningsOf(reply),
+    ...(wrapped.length === 0 ? {} : { wrapped: parseWrapInfo(JSON.parse(wrapped.toString('utf8'))) }),
+    ...decodeLease(reply),
+    ...decodeWarnings(reply),
   };
 }
 
-function leaseOf(reply: Message): Pick<ReadReply<JsonObject>, 'lease'> {
-  const id = textOf(reply, 'lease_id');
+function decodeLease(reply: Message): Pick<DecodedReply<JsonObject>, 'lease'> {
+  const id = getString(reply, 'lease_id');
   if (id === '') return {};
   return { lease: { id, durationSeconds: Number(reply['lease_duration']), isRenewable: reply['renewable'] === true } };
 }
 
 /** Decodes an IssueCertificateResponse message. */
-function certificateReply(reply: Message): ReadReply<IssuedCertificate> {
+function decodeCertificateReply(reply: Message): DecodedReply<IssuedCertificate> {
   return {
     data: {
-      certificate: textOf(reply, 'certificate'),
-      issuing_ca: textOf(reply, 'issuing_ca'),
-      ca_chain: textsOf(reply, 'ca_chain'),
-      private_key: textOf(reply, 'private_key'),
-      private_key_type: textOf(reply, 'private_key_type'),
-      serial_number: textOf(reply, 'serial_number'),
+      certificate: getString(reply, 'certificate'),
+      issuing_ca: getString(reply, 'issuing_ca'),
+      ca_chain: getStrings(reply, 'ca_chain'),
+      private_key: getString(reply, 'private_key'),
+      private_key_type: getString(reply, 'private_key_type'),
+      serial_number: getString(reply, 'serial_number'),
       expiration: Number(reply['expiration']),
     },
-    ...warningsOf(reply),
+    ...decodeWarnings(reply),
   };
 }
 
 // These casts are safe: the protos are loaded with defaults, so every field is present.
-const bytesOf = (reply: Message, field: string): Buffer => reply[field] as Buffer;
-const textOf = (reply: Message, field: string): string => reply[field] as string;
-const textsOf = (reply: Message, field: string): readonly string[] => reply[field] as readonly string[];
+const getBytes = (reply: Message, field: string): Buffer => reply[field] as Buffer;
+const getString = (reply: Message, field: string): string => reply[field] as string;
+const getStrings = (reply: Message, field: string): readonly string[] => reply[field] as readonly string[];
 
-function warningsOf(reply: Message): { readonly warnings?: readonly string[] } {
-  const warnings = textsOf(reply, 'warnings');
+function decodeWarnings(reply: Message): { readonly warnings?: readonly string[] } {
+  const warnings = getStrings(reply, 'warnings');
   return warnings.length === 0 ? {} : { warnings };
 }

@@ -1,19 +1,19 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { afterEach, expect, test } from 'vitest';
 import type { Client, ClientOptions } from './client.ts';
-import { openHttpClient, targetOf } from './http-client.ts';
+import { openHttpClient, buildRequestTarget } from './http-client.ts';
 
-type Answer = (request: IncomingMessage, response: ServerResponse, body: string) => void;
+type Handler = (request: IncomingMessage, response: ServerResponse, body: string) => void;
 const opened: { close: () => void }[] = [];
 afterEach(() => {
-  for (const one of opened.splice(0)) one.close();
+  for (const item of opened.splice(0)) item.close();
 });
 
-async function node(answer: Answer): Promise<string> {
+async function startServer(handler: Handler): Promise<string> {
   const server = createServer((request, response) => {
     let body = '';
     request.on('data', (chunk) => (body += chunk));
-    request.on('end', () => answer(request, response, body));
+    request.on('end', () => handler(request, response, body));
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   opened.push({
@@ -26,14 +26,14 @@ async function node(answer: Answer): Promise<string> {
   return `http://127.0.0.1:${typeof address === 'object' && address !== null ? address.port : 0}`;
 }
 
-function client(addresses: readonly string[], options: Partial<ClientOptions> = {}): Client {
-  const made = openHttpClient({ addresses, deadlineMs: 5000, token: 'hvs.x', ...options });
-  opened.push(made);
-  return made;
+function createClient(addresses: readonly string[], options: Partial<ClientOptions> = {}): Client {
+  const created = openHttpClient({ addresses, deadlineMs: 5000, token: 'hvs.x', ...options });
+  opened.push(created);
+  return created;
 }
 
 const json =
-  (status: number, body: object, headers: Record<string, string> = {}): Answer =>
+  (status: number, body: object, headers: Record<string, string> = {}): Handler =>
   (_request, response) => {
     response.writeHead(status, { 'Content-Type': 'application/json', ...headers });
     response.end(JSON.stringify(body));
@@ -52,11 +52,13 @@ const ok = json(200, envelope);
 
 test('sends a write and parses the response', async () => {
   let seen: { method: string | undefined; url: string | undefined; headers: object; body: string } | undefined;
-  const address = await node((request, response, body) => {
+  const address = await startServer((request, response, body) => {
     seen = { method: request.method, url: request.url, headers: request.headers, body };
     ok(request, response, body);
   });
-  expect(await client([address]).request('write', 'kv/data/a b', { data: { x: 1 } }, { idempotencyKey: 'k' })).toEqual({
+  expect(
+    await createClient([address]).request('write', 'kv/data/a b', { data: { x: 1 } }, { idempotencyKey: 'k' }),
+  ).toEqual({
     kind: 'applied',
     data: { a: 1 },
     address,
@@ -71,44 +73,49 @@ test('sends a write and parses the response', async () => {
 
 test('lets a request override the idempotency key setting', async () => {
   const keys: unknown[] = [];
-  const address = await node((request, response, body) => {
+  const address = await startServer((request, response, body) => {
     keys.push(request.headers['idempotency-key']);
     ok(request, response, body);
   });
-  await client([address]).request('write', 'pki/issue/web', {}, { idempotencyKeys: 'none' });
-  await client([address], { idempotencyKeys: 'none' }).request('write', 'x', {}, { idempotencyKeys: 'each-write' });
+  await createClient([address]).request('write', 'pki/issue/web', {}, { idempotencyKeys: 'none' });
+  await createClient([address], { idempotencyKeys: 'none' }).request(
+    'write',
+    'x',
+    {},
+    { idempotencyKeys: 'each-write' },
+  );
   expect(keys).toEqual([undefined, expect.any(String)]);
 });
 
 test('requests response wrapping', async () => {
-  let asked: unknown;
-  const address = await node((request, response, body) => {
-    asked = request.headers['x-vault-wrap-ttl'];
+  let wrapTtl: unknown;
+  const address = await startServer((request, response, body) => {
+    wrapTtl = request.headers['x-vault-wrap-ttl'];
     json(200, { ...envelope, data: null, wrap_info: { token: 'hvs.w', accessor: 'a', ttl: 60 } })(
       request,
       response,
       body,
     );
   });
-  const outcome = await client([address]).request('read', 'secret/data/a', undefined, { wrapSeconds: 60 });
+  const outcome = await createClient([address]).request('read', 'secret/data/a', undefined, { wrapSeconds: 60 });
   expect(outcome).toMatchObject({ data: {}, wrapped: { token: 'hvs.w', accessor: 'a', ttlSeconds: 60 } });
-  expect(asked).toBe('60s');
+  expect(wrapTtl).toBe('60s');
 });
 
 test('issues a certificate', async () => {
   let url: string | undefined;
-  const address = await node((request, response, body) => {
+  const address = await startServer((request, response, body) => {
     ({ url } = request);
     json(200, { ...envelope, data: { certificate: JSON.parse(body).common_name } })(request, response, body);
   });
-  expect(await client([address]).issueCertificate({ role: 'web', common_name: 'a.example' })).toMatchObject({
+  expect(await createClient([address]).issueCertificate({ role: 'web', common_name: 'a.example' })).toMatchObject({
     kind: 'applied',
     data: { certificate: 'a.example' },
   });
   expect(url).toBe('/v1/pki/issue/web');
 });
 
-test.each<[string, Answer, object]>([
+test.each<[string, Handler, object]>([
   ['nothing', (_q, r) => r.writeHead(204).end(), { kind: 'applied', data: {} }],
   ['a flat body', json(200, { sealed: true }), { kind: 'applied', data: { sealed: true } }],
   [
@@ -151,30 +158,30 @@ test.each<[string, Answer, object]>([
     },
     { kind: 'unknown' },
   ],
-])('a write that gets %s', async (_name, answer, expected) => {
-  const address = await node(answer);
-  expect(await client([address], { idempotencyKeys: 'none' }).request('write', 'x', {})).toMatchObject(expected);
+])('a write that gets %s', async (_name, handler, expected) => {
+  const address = await startServer(handler);
+  expect(await createClient([address], { idempotencyKeys: 'none' }).request('write', 'x', {})).toMatchObject(expected);
 });
 
 test('fails over from dead and leaderless nodes', async () => {
-  const dead = await node(ok);
+  const dead = await startServer(ok);
   opened.shift()?.close();
-  const leaderless = await node(json(503, { errors: ['no leader'] }, { 'X-Lockstep-Error': 'no-leader' }));
-  const serving = await node(ok);
+  const leaderless = await startServer(json(503, { errors: ['no leader'] }, { 'X-Lockstep-Error': 'no-leader' }));
+  const serving = await startServer(ok);
   expect(
-    await client([dead, leaderless, serving], { idempotencyKeys: 'none' }).request('write', 'x', {}),
+    await createClient([dead, leaderless, serving], { idempotencyKeys: 'none' }).request('write', 'x', {}),
   ).toMatchObject({ kind: 'applied', address: serving });
 });
 
 test('returns unknown if a write without an idempotency key times out', async () => {
-  const silent = await node(() => {});
+  const silent = await startServer(() => {});
   expect(
-    await client([silent], { idempotencyKeys: 'none' }).request('write', 'x', {}, { deadlineMs: 100 }),
+    await createClient([silent], { idempotencyKeys: 'none' }).request('write', 'x', {}, { deadlineMs: 100 }),
   ).toMatchObject({ kind: 'unknown' });
 });
 
 test('paths and queries are encoded', () => {
-  expect(targetOf('a/b c/é%', { list: true, after: 'x&y', versions: [1, 2], none: undefined })).toBe(
+  expect(buildRequestTarget('a/b c/é%', { list: true, after: 'x&y', versions: [1, 2], none: undefined })).toBe(
     '/v1/a/b%20c/%C3%A9%25?list=true&after=x%26y&versions=1&versions=2',
   );
 });
@@ -186,13 +193,17 @@ test.each([
   [403, 'text/plain', '', 'refused'],
   [302, 'text/html', 'Found', 'refused'],
 ])("does not report a write as applied after a proxy's %i in %s", async (status, type, body, kind) => {
-  const address = await node((_request, response) => response.writeHead(status, { 'Content-Type': type }).end(body));
-  expect(await client([address], { idempotencyKeys: 'none' }).request('write', 'kv/a', {})).toMatchObject({ kind });
+  const address = await startServer((_request, response) =>
+    response.writeHead(status, { 'Content-Type': type }).end(body),
+  );
+  expect(await createClient([address], { idempotencyKeys: 'none' }).request('write', 'kv/a', {})).toMatchObject({
+    kind,
+  });
 });
 
 test('returns the body of sys/health at an error status', async () => {
-  const address = await node(json(429, { standby: true }));
-  expect(await client([address]).request('read', 'sys/health')).toMatchObject({
+  const address = await startServer(json(429, { standby: true }));
+  expect(await createClient([address]).request('read', 'sys/health')).toMatchObject({
     kind: 'applied',
     data: { standby: true },
   });

@@ -1,8 +1,8 @@
-import { caOf, parseAddress } from './addresses.ts';
-import { type Attempt, Attempts, type Sending } from './attempts.ts';
-import type { Applied, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
-import { exchange, type HttpExchange, type HttpNode, type HttpRequest, openHttpNode } from './http-exchange.ts';
-import { type WrapInfo, wrappedOf } from './wrapped.ts';
+import { loadCaPem, parseAddress } from './addresses.ts';
+import { type AttemptResult, RequestRetrier, type AttemptContext } from './attempts.ts';
+import type { AppliedOutcome, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
+import { sendHttpRequest, type HttpExchange, type HttpNode, type HttpRequest, openHttpNode } from './http-exchange.ts';
+import { type WrapInfo, parseWrapInfo } from './wrapped.ts';
 
 const defaultPort = 8200;
 
@@ -16,20 +16,22 @@ const defaultPort = 8200;
  * client.close();
  */
 export function openHttpClient(options: ClientOptions): Client {
-  const attempts = new Attempts(options);
-  const ca = caOf(options);
-  const nodes = options.addresses.map((spelled) => openHttpNode(parseAddress(spelled, defaultPort), { ca }));
-  const send = async <Data>(request: Asked, sending: Sending): Promise<Attempt<Data>> => {
-    const node = nodes[sending.address];
-    if (node === undefined) throw new Error(`no address ${sending.address}`);
-    return attemptOf(await exchange(node, httpRequest(request, sending)), node, request);
+  const attempts = new RequestRetrier(options);
+  const ca = loadCaPem(options);
+  const nodes = options.addresses.map((text) => openHttpNode(parseAddress(text, defaultPort), { ca }));
+  const send = async <Data>(request: RequestParams, attemptContext: AttemptContext): Promise<AttemptResult<Data>> => {
+    const node = nodes[attemptContext.address];
+    if (node === undefined) throw new Error(`no address ${attemptContext.address}`);
+    return parseResponse(await sendHttpRequest(node, buildHttpRequest(request, attemptContext)), node, request);
   };
   return {
-    request: (operation, path, data, asked = {}) =>
-      attempts.run(operation, asked, (sending) => send<JsonObject>({ operation, path, data }, sending)),
-    issueCertificate: ({ mount = 'pki', role, ...fields }, asked = {}) =>
-      attempts.run('write', asked, (sending) =>
-        send<IssuedCertificate>({ operation: 'write', path: `${mount}/issue/${role}`, data: fields }, sending),
+    request: (operation, path, data, requestOptions = {}) =>
+      attempts.run(operation, requestOptions, (attemptContext) =>
+        send<JsonObject>({ operation, path, data }, attemptContext),
+      ),
+    issueCertificate: ({ mount = 'pki', role, ...fields }, requestOptions = {}) =>
+      attempts.run('write', requestOptions, (attemptContext) =>
+        send<IssuedCertificate>({ operation: 'write', path: `${mount}/issue/${role}`, data: fields }, attemptContext),
       ),
     close: () => {
       for (const { agent } of nodes) agent.destroy();
@@ -37,7 +39,7 @@ export function openHttpClient(options: ClientOptions): Client {
   };
 }
 
-interface Asked {
+interface RequestParams {
   readonly operation: Operation;
   readonly path: string;
   readonly data: JsonObject | undefined;
@@ -52,72 +54,82 @@ const methods: { readonly [O in Operation]: string } = {
   scan: 'GET',
 };
 
-function httpRequest({ operation, path, data }: Asked, sending: Sending): HttpRequest {
+function buildHttpRequest({ operation, path, data }: RequestParams, attemptContext: AttemptContext): HttpRequest {
   const takesBody = operation === 'write' || operation === 'patch';
   const headers: { [name: string]: string } = {
     'X-Vault-Request': 'true',
-    'X-Lockstep-Timeout': timeoutHeader(sending.timeoutMs),
+    'X-Lockstep-Timeout': formatTimeout(attemptContext.timeoutMs),
   };
-  if (sending.token !== undefined) headers['X-Vault-Token'] = sending.token;
-  if (sending.idempotencyKey !== undefined) headers['Idempotency-Key'] = sending.idempotencyKey;
-  if (sending.wrapSeconds !== undefined) headers['X-Vault-Wrap-TTL'] = `${sending.wrapSeconds}s`;
+  if (attemptContext.token !== undefined) headers['X-Vault-Token'] = attemptContext.token;
+  if (attemptContext.idempotencyKey !== undefined) headers['Idempotency-Key'] = attemptContext.idempotencyKey;
+  if (attemptContext.wrapSeconds !== undefined) headers['X-Vault-Wrap-TTL'] = `${attemptContext.wrapSeconds}s`;
   if (takesBody) headers['Content-Type'] = operation === 'patch' ? 'application/merge-patch+json' : 'application/json';
   return {
     method: methods[operation],
-    target: targetOf(path, takesBody ? {} : { ...data, ...listingQuery(operation) }),
+    target: buildRequestTarget(path, takesBody ? {} : { ...data, ...buildListQuery(operation) }),
     headers,
     body: takesBody ? JSON.stringify(data ?? {}) : undefined,
-    timeoutMs: sending.timeoutMs,
+    timeoutMs: attemptContext.timeoutMs,
   };
 }
 
 /** Returns the query parameter that turns a GET into a list or a recursive scan. */
-export function listingQuery(operation: Operation): JsonObject {
+export function buildListQuery(operation: Operation): JsonObject {
   return operation === 'list' || operation === 'scan' ? { [operation]: true } : {};
 }
 
 /** Builds `/v1/<path>?<query>`, percent-encoding each path segment and query parameter. */
-export function targetOf(path: string, query: JsonObject): string {
+export function buildRequestTarget(path: string, query: JsonObject): string {
   const encoded = path.split('/').map(encodeURIComponent).join('/');
   const pairs = Object.entries(query).flatMap(([name, value]) =>
     (Array.isArray(value) ? value : [value])
-      .filter((one) => one !== undefined && one !== null)
+      .filter((item) => item !== undefined && item !== null)
       .map(
-        (one) =>
-          `${encodeURIComponent(name)}=${encodeURIComponent(typeof one === 'string' ? one : JSON.stringify(one))}`,
+        (item) =>
+          `${encodeURIComponent(name)}=${encodeURIComponent(typeof item === 'string' ? item : JSON.stringify(item))}`,
       ),
   );
   return `/v1/${encoded}${pairs.length === 0 ? '' : `?${pairs.join('&')}`}`;
 }
 
-function timeoutHeader(ms: number): string {
+function formatTimeout(ms: number): string {
   return `${Math.max(1, Math.min(Math.floor(ms), 9_999_999))}ms`;
 }
 
 /** Parses a response in Vault's format. */
-function attemptOf<Data>(got: HttpExchange, { address }: HttpNode, { path }: Asked): Attempt<Data> {
-  if (got.kind === 'not-sent') return got;
-  if (got.kind === 'lost') return { kind: 'unknown', message: got.message };
-  const { status, headers, body } = got;
+function parseResponse<Data>(
+  result: HttpExchange,
+  { address }: HttpNode,
+  { path }: RequestParams,
+): AttemptResult<Data> {
+  if (result.kind === 'not-sent') return result;
+  if (result.kind === 'lost') return { kind: 'unknown', message: result.message };
+  const { status, headers, body } = result;
   const isJson = headers['content-type'] === 'application/json';
   const parsed = isJson && body.length > 0 ? parse<Data>(body) : {};
-  if (parsed === undefined) return { kind: 'unknown', message: `${address.spelled} returned invalid JSON` };
+  if (parsed === undefined) return { kind: 'unknown', message: `${address.text} returned invalid JSON` };
   const code = headers['x-lockstep-error'];
   if (code !== undefined || (status >= 400 && parsed.errors !== undefined))
-    return refusal(typeof code === 'string' ? code : codeByStatus(status), parsed.errors ?? [], fieldIn(headers));
+    return toFailedAttempt(
+      typeof code === 'string' ? code : statusToErrorCode(status),
+      parsed.errors ?? [],
+      getInvalidField(headers),
+    );
   const isEnveloped = parsed.request_id !== undefined;
   // sys/health reports the node's state in its status. Any other such response may come from a proxy.
   if (status >= 300 && !isEnveloped && !(isJson && path === 'sys/health'))
-    return refusal(codeByStatus(status), [`${address.spelled} returned status ${status}`], {});
+    return toFailedAttempt(statusToErrorCode(status), [`${address.text} returned status ${status}`], {});
   return {
     kind: 'applied',
     data: (isEnveloped ? (parsed.data ?? {}) : parsed) as Data,
     ...(parsed.auth === undefined || parsed.auth === null ? {} : { auth: parsed.auth }),
     ...(parsed.warnings === undefined || parsed.warnings === null ? {} : { warnings: parsed.warnings }),
-    ...(parsed.wrap_info === undefined || parsed.wrap_info === null ? {} : { wrapped: wrappedOf(parsed.wrap_info) }),
-    ...(parsed.lease_id === undefined || parsed.lease_id === '' ? {} : { lease: leaseOf(parsed) }),
+    ...(parsed.wrap_info === undefined || parsed.wrap_info === null
+      ? {}
+      : { wrapped: parseWrapInfo(parsed.wrap_info) }),
+    ...(parsed.lease_id === undefined || parsed.lease_id === '' ? {} : { lease: parseLease(parsed) }),
     ...(isJson || body.length === 0 ? {} : { raw: body }),
-    address: address.spelled,
+    address: address.text,
   };
 }
 
@@ -133,7 +145,7 @@ interface Envelope<Data> {
   readonly renewable?: boolean;
 }
 
-function leaseOf({ lease_id, lease_duration, renewable }: Envelope<unknown>): NonNullable<Applied['lease']> {
+function parseLease({ lease_id, lease_duration, renewable }: Envelope<unknown>): NonNullable<AppliedOutcome['lease']> {
   return { id: lease_id ?? '', durationSeconds: lease_duration ?? 0, isRenewable: renewable === true };
 }
 
@@ -146,12 +158,16 @@ function parse<Data>(body: Buffer): Envelope<Data> | undefined {
   }
 }
 
-function fieldIn(headers: { readonly [name: string]: unknown }): { readonly field?: string } {
+function getInvalidField(headers: { readonly [name: string]: unknown }): { readonly field?: string } {
   const field = headers['x-lockstep-field'];
   return typeof field === 'string' ? { field } : {};
 }
 
-function refusal(code: string, errors: readonly string[], field: { readonly field?: string }): Attempt<never> {
+function toFailedAttempt(
+  code: string,
+  errors: readonly string[],
+  field: { readonly field?: string },
+): AttemptResult<never> {
   // The server puts hints on separate lines; join them into one.
   const message = errors.join('; ').replaceAll('\n* ', '; ') || code;
   if (code === 'outcome-unknown' || code === 'internal') return { kind: 'unknown', code, message };
@@ -159,7 +175,7 @@ function refusal(code: string, errors: readonly string[], field: { readonly fiel
 }
 
 /** Infers the error code of a response that lacks one, such as a proxy error or an HTTP parse error. */
-function codeByStatus(status: number): string {
+function statusToErrorCode(status: number): string {
   if (status === 403) return 'denied';
   if (status === 404) return 'not-found';
   if (status === 405) return 'unsupported-operation';

@@ -1,9 +1,9 @@
 import { WebSocket } from 'ws';
-import { collect, type HttpExchange, type HttpNode, reasonOf } from './http-exchange.ts';
-import { eventBytesMax, silentMsMax } from './limits.ts';
+import { readResponseBody, type HttpExchange, type HttpNode, describeNetworkError } from './http-exchange.ts';
+import { eventBytesMax, eventStreamIdleMsMax } from './limits.ts';
 
 /** Result of an event subscription: rejected by the server, never connected, or closed after connecting. */
-export type Listened =
+export type SubscriptionResult =
   | HttpExchange
   /** `position` is the event ID from which to resume. */
   | { readonly kind: 'ended'; readonly code: number; readonly reason: string; readonly position: string };
@@ -12,51 +12,51 @@ export type Listened =
  * Receives events over a WebSocket until the node closes it or `signal` aborts. Passes each event to `onEvent` as one
  * line of JSON. Rejects if `onEvent` throws or an event is not valid JSON.
  */
-export function listen(
+export function subscribeToEvents(
   { address, agent }: HttpNode,
   request: { readonly target: string; readonly headers: { readonly [name: string]: string } },
-  { take, signal }: { readonly take: (event: string) => void; readonly signal: AbortSignal },
-): Promise<Listened> {
+  { onEvent, signal }: { readonly onEvent: (event: string) => void; readonly signal: AbortSignal },
+): Promise<SubscriptionResult> {
   return new Promise((resolve, reject) => {
     const { target, headers } = request;
-    const origin = `${address.isPlain ? 'ws' : 'wss'}://${bracketed(address.host)}:${address.port}`;
+    const origin = `${address.isPlain ? 'ws' : 'wss'}://${formatHost(address.host)}:${address.port}`;
     const socket = new WebSocket(`${origin}${target}`, {
       agent,
       headers,
       maxPayload: eventBytesMax,
       perMessageDeflate: false,
-      handshakeTimeout: silentMsMax,
+      handshakeTimeout: eventStreamIdleMsMax,
     });
     let position = '';
     // The node pings every 30 seconds with its current position in the event stream.
-    let silent: NodeJS.Timeout | undefined;
-    const heard = (at: unknown): void => {
-      if (typeof at === 'string' && /^\d+-\d+$/.test(at)) position = at;
-      clearTimeout(silent);
-      silent = setTimeout(() => socket.terminate(), silentMsMax);
+    let idleTimer: NodeJS.Timeout | undefined;
+    const recordActivity = (eventId: unknown): void => {
+      if (typeof eventId === 'string' && /^\d+-\d+$/.test(eventId)) position = eventId;
+      clearTimeout(idleTimer);
+      idleTimer = setTimeout(() => socket.terminate(), eventStreamIdleMsMax);
     };
     const stop = (): void => socket.close(1000);
     signal.addEventListener('abort', stop);
-    socket.on('upgrade', ({ headers: answered }) => heard(answered['x-lockstep-events-after']));
-    socket.on('ping', (data) => heard(data.toString()));
+    socket.on('upgrade', ({ headers: responseHeaders }) => recordActivity(responseHeaders['x-lockstep-events-after']));
+    socket.on('ping', (data) => recordActivity(data.toString()));
     socket.on('message', (data: Buffer) => {
       const text = data.toString();
       try {
-        take(text);
-        heard(JSON.parse(text).id);
-      } catch (fault) {
+        onEvent(text);
+        recordActivity(JSON.parse(text).id);
+      } catch (error) {
         socket.terminate();
-        reject(fault);
+        reject(error);
       }
     });
-    socket.on('unexpected-response', (_request, response) => collect(response, resolve));
+    socket.on('unexpected-response', (_request, response) => readResponseBody(response, resolve));
     // Once the socket is open, the `close` handler reports failures.
-    socket.on('error', (fault) => {
+    socket.on('error', (error) => {
       if (position === '')
-        resolve({ kind: 'not-sent', message: `cannot connect to ${address.spelled}: ${reasonOf(fault)}` });
+        resolve({ kind: 'not-sent', message: `cannot connect to ${address.text}: ${describeNetworkError(error)}` });
     });
     socket.on('close', (code, reason) => {
-      clearTimeout(silent);
+      clearTimeout(idleTimer);
       signal.removeEventListener('abort', stop);
       resolve({ kind: 'ended', code, reason: reason.toString(), position });
     });
@@ -64,4 +64,4 @@ export function listen(
   });
 }
 
-const bracketed = (host: string): string => (host.includes(':') ? `[${host}]` : host);
+const formatHost = (host: string): string => (host.includes(':') ? `[${host}]` : host);

@@ -53,40 +53,40 @@ export type HttpExchange =
   | { readonly kind: 'lost'; readonly message: string };
 
 /** Sends one request and buffers the response. Never rejects. Does not follow redirects, which could leak the token. */
-export function exchange({ address, agent }: HttpNode, request: HttpRequest): Promise<HttpExchange> {
+export function sendHttpRequest({ address, agent }: HttpNode, request: HttpRequest): Promise<HttpExchange> {
   return new Promise((resolve) => {
     const { method, target: path, body } = request;
     const headers =
       body === undefined ? request.headers : { ...request.headers, 'Content-Length': Buffer.byteLength(body) };
     const target = { host: address.host, port: address.port, method, path, headers, agent };
-    const sent = address.isPlain ? plainRequest(target) : tlsRequest(target);
+    const outgoing = address.isPlain ? plainRequest(target) : tlsRequest(target);
     let isConnected = false;
     const timer = setTimeout(
-      () => sent.destroy(new Error(`no response within ${Math.round(request.timeoutMs)} ms`)),
+      () => outgoing.destroy(new Error(`no response within ${Math.round(request.timeoutMs)} ms`)),
       request.timeoutMs,
     );
     const end = (result: HttpExchange): void => {
       clearTimeout(timer);
       resolve(result);
     };
-    sent.once('socket', (socket) => {
+    outgoing.once('socket', (socket) => {
       if (!socket.connecting) isConnected = true;
       else socket.once(address.isPlain ? 'connect' : 'secureConnect', () => (isConnected = true));
     });
-    sent.once('response', (response) => collect(response, end));
-    sent.once('error', (fault) =>
+    outgoing.once('response', (response) => readResponseBody(response, end));
+    outgoing.once('error', (error) =>
       end(
         isConnected
-          ? { kind: 'lost', message: `no response from ${address.spelled}: ${fault.message}` }
-          : { kind: 'not-sent', message: `cannot connect to ${address.spelled}: ${reasonOf(fault)}` },
+          ? { kind: 'lost', message: `no response from ${address.text}: ${error.message}` }
+          : { kind: 'not-sent', message: `cannot connect to ${address.text}: ${describeNetworkError(error)}` },
       ),
     );
-    sent.end(body);
+    outgoing.end(body);
   });
 }
 
 /** Buffers a response body of up to `replyBytesMax` bytes and passes the result to `end`. */
-export function collect(response: IncomingMessage, end: (result: HttpExchange) => void): void {
+export function readResponseBody(response: IncomingMessage, end: (result: HttpExchange) => void): void {
   const chunks: Buffer[] = [];
   let size = 0;
   response.on('data', (chunk: Buffer) => {
@@ -102,14 +102,14 @@ export function collect(response: IncomingMessage, end: (result: HttpExchange) =
       body: Buffer.concat(chunks, size),
     }),
   );
-  response.once('error', (fault) => end({ kind: 'lost', message: `response interrupted: ${fault.message}` }));
+  response.once('error', (error) => end({ kind: 'lost', message: `response interrupted: ${error.message}` }));
 }
 
 /**
  * Returns the error's message, or else its code. The AggregateError raised when all of a host's addresses fail has no
  * message.
  */
-export function reasonOf(fault: Error): string {
-  if (fault.message !== '') return fault.message;
-  return 'code' in fault ? String(fault.code) : fault.name;
+export function describeNetworkError(error: Error): string {
+  if (error.message !== '') return error.message;
+  return 'code' in error ? String(error.code) : error.name;
 }

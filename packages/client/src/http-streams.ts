@@ -1,7 +1,7 @@
 import { type ClientRequest, type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
 import { once } from 'node:events';
-import { collect, type HttpExchange, type HttpNode, reasonOf } from './http-exchange.ts';
+import { readResponseBody, type HttpExchange, type HttpNode, describeNetworkError } from './http-exchange.ts';
 
 export interface StreamRequest {
   readonly method: string;
@@ -13,7 +13,7 @@ export interface StreamRequest {
 }
 
 /** Result of a download whose whole body was streamed to the caller. */
-export interface Streamed {
+export interface StreamedResponse {
   readonly kind: 'streamed';
   readonly headers: IncomingMessage['headers'];
   readonly bytes: number;
@@ -26,24 +26,24 @@ export interface Streamed {
 export async function download(
   node: HttpNode,
   request: StreamRequest,
-  take: (data: Uint8Array) => Promise<void>,
-): Promise<HttpExchange | Streamed> {
-  const sent = begin(node, request, {});
-  sent.end();
-  const response = await responseTo(node, sent);
+  onChunk: (data: Uint8Array) => Promise<void>,
+): Promise<HttpExchange | StreamedResponse> {
+  const outgoing = startRequest(node, request, {});
+  outgoing.end();
+  const response = await waitForResponse(node, outgoing);
   if ('kind' in response) return response;
   if (response.statusCode !== 200 || response.headers['content-type'] === 'application/json')
-    return await new Promise((resolve) => collect(response, resolve));
+    return await new Promise((resolve) => readResponseBody(response, resolve));
   let bytes = 0;
   const body = response[Symbol.asyncIterator]();
   for (;;) {
-    const next = await nextOf(body);
+    const next = await readChunk(body);
     if (next instanceof Error) return { kind: 'lost', message: `response interrupted: ${next.message}` };
     if (next.done === true) break;
     bytes += next.value.length;
-    await take(next.value).catch((fault: unknown) => {
+    await onChunk(next.value).catch((error: unknown) => {
       response.destroy();
-      throw fault;
+      throw error;
     });
   }
   const declared = response.headers['content-length'];
@@ -58,85 +58,89 @@ export async function upload(
   request: StreamRequest,
   body: { readonly bytes: number; readonly data: AsyncIterable<Uint8Array> },
 ): Promise<HttpExchange> {
-  const sent = begin(node, request, { 'Content-Length': String(body.bytes), Expect: '100-continue' });
-  sent.flushHeaders();
-  const answered = responseTo(node, sent);
-  const isWanted = await Promise.race([
-    once(sent, 'continue').then(
+  const outgoing = startRequest(node, request, { 'Content-Length': String(body.bytes), Expect: '100-continue' });
+  outgoing.flushHeaders();
+  const responsePromise = waitForResponse(node, outgoing);
+  const shouldContinue = await Promise.race([
+    once(outgoing, 'continue').then(
       () => true,
       () => false,
     ),
-    answered.then(() => false),
+    responsePromise.then(() => false),
   ]);
-  if (isWanted) await send(sent, body.data);
-  const response = await answered;
+  if (shouldContinue) await send(outgoing, body.data);
+  const response = await responsePromise;
   if ('kind' in response) return response;
-  const exchange = await new Promise<HttpExchange>((resolve) => collect(response, resolve));
+  const exchange = await new Promise<HttpExchange>((resolve) => readResponseBody(response, resolve));
   // The server rejected the upload, so do not send the rest of the body.
-  if (!sent.writableEnded) sent.destroy();
+  if (!outgoing.writableEnded) outgoing.destroy();
   return exchange;
 }
 
-async function send(sent: ClientRequest, data: AsyncIterable<Uint8Array>): Promise<void> {
+async function send(outgoing: ClientRequest, data: AsyncIterable<Uint8Array>): Promise<void> {
   try {
-    for await (const piece of data) {
-      if (sent.destroyed) return;
-      if (!sent.write(piece)) await drained(sent);
+    for await (const chunk of data) {
+      if (outgoing.destroyed) return;
+      if (!outgoing.write(chunk)) await waitForDrain(outgoing);
     }
-    sent.end();
-  } catch (fault) {
-    sent.destroy();
-    throw fault;
+    outgoing.end();
+  } catch (error) {
+    outgoing.destroy();
+    throw error;
   }
 }
 
 /** Resolves when the request stream drains or closes. */
-function drained(sent: ClientRequest): Promise<void> {
+function waitForDrain(outgoing: ClientRequest): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
-      sent.off('drain', end);
-      sent.off('close', end);
+      outgoing.off('drain', end);
+      outgoing.off('close', end);
       resolve();
     };
-    sent.on('drain', end);
-    sent.on('close', end);
-    if (sent.destroyed) end();
+    outgoing.on('drain', end);
+    outgoing.on('close', end);
+    if (outgoing.destroyed) end();
   });
 }
 
-function begin({ address, agent }: HttpNode, request: StreamRequest, more: { [name: string]: string }): ClientRequest {
+function startRequest(
+  { address, agent }: HttpNode,
+  request: StreamRequest,
+  extraHeaders: { [name: string]: string },
+): ClientRequest {
   const { method, target: path, idleMs } = request;
-  const headers = { ...request.headers, ...more };
+  const headers = { ...request.headers, ...extraHeaders };
   const target = { host: address.host, port: address.port, method, path, headers, agent };
-  const sent = address.isPlain ? plainRequest(target) : tlsRequest(target);
-  sent.setTimeout(idleMs, () => sent.destroy(new Error(`connection idle for ${Math.round(idleMs / 1000)} s`)));
-  return sent;
+  const outgoing = address.isPlain ? plainRequest(target) : tlsRequest(target);
+  outgoing.setTimeout(idleMs, () => outgoing.destroy(new Error(`connection idle for ${Math.round(idleMs / 1000)} s`)));
+  return outgoing;
 }
 
 /** Waits for the response headers. Returns failures instead of rejecting. */
-function responseTo({ address }: HttpNode, sent: ClientRequest): Promise<IncomingMessage | HttpExchange> {
+function waitForResponse({ address }: HttpNode, outgoing: ClientRequest): Promise<IncomingMessage | HttpExchange> {
   let isConnected = false;
-  sent.once('socket', (socket) => {
+  outgoing.once('socket', (socket) => {
     if (!socket.connecting) isConnected = true;
     else socket.once(address.isPlain ? 'connect' : 'secureConnect', () => (isConnected = true));
   });
   return new Promise((resolve) => {
-    sent.once('response', resolve);
-    sent.on('error', (fault) =>
+    outgoing.once('response', resolve);
+    outgoing.on('error', (error) =>
       resolve(
         isConnected
-          ? { kind: 'lost', message: `no response from ${address.spelled}: ${fault.message}` }
-          : { kind: 'not-sent', message: `cannot connect to ${address.spelled}: ${reasonOf(fault)}` },
+          ? { kind: 'lost', message: `no response from ${address.text}: ${error.message}` }
+          : { kind: 'not-sent', message: `cannot connect to ${address.text}: ${describeNetworkError(error)}` },
       ),
     );
   });
 }
 
 /** Returns the next body chunk, or the read error. */
-async function nextOf(body: AsyncIterator<Buffer>): Promise<IteratorResult<Buffer> | Error> {
+async function readChunk(body: AsyncIterator<Buffer>): Promise<IteratorResult<Buffer> | Error> {
   try {
     return await body.next();
-  } catch (fault) {
-    return fault instanceof Error ? fault : new Error(String(fault));
+  } catch (error) {
+    return error instanceof Error ? error : new Error(String(error));
   }
 }

@@ -1,25 +1,25 @@
 import { setImmediate as settled } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { Client, Outcome } from './client.ts';
-import { type Later, loggedIn } from './logged-in.ts';
+import { type ScheduleTimer, createAuthenticatedClient } from './logged-in.ts';
 
 const applied = { kind: 'applied', data: {}, address: 'a' } as const;
 const refused = (code: string): Outcome => ({ kind: 'refused', code, message: code });
 const login = { path: 'auth/approle/login', data: () => ({}) };
 
 /** A clock that tests advance manually. */
-class Clock {
+class FakeClock {
   #nowMs = 0;
   readonly #waiting = new Set<{ readonly atMs: number; readonly work: () => void }>();
 
-  readonly later: Later = (ms, work) => {
+  readonly schedule: ScheduleTimer = (ms, work) => {
     // Like setTimeout, fire after 1 ms if the delay overflows 32 bits.
-    const one = { atMs: this.#nowMs + (ms > 2 ** 31 - 1 ? 1 : ms), work };
-    this.#waiting.add(one);
-    return () => this.#waiting.delete(one);
+    const item = { atMs: this.#nowMs + (ms > 2 ** 31 - 1 ? 1 : ms), work };
+    this.#waiting.add(item);
+    return () => this.#waiting.delete(item);
   };
 
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     const endMs = this.#nowMs + ms;
     for (;;) {
       await settled();
@@ -34,9 +34,9 @@ class Clock {
 }
 
 /** Issues tokens and leases with a fixed TTL. Revoking a token invalidates its leases. */
-class Cluster {
-  readonly asked: string[] = [];
-  isAway = false;
+class FakeCluster {
+  readonly requestedPaths: string[] = [];
+  isUnavailable = false;
   #token = 0;
   #lease = 0;
   readonly #seconds: number;
@@ -47,24 +47,24 @@ class Cluster {
 
   readonly client: Client = {
     request: async (_operation, path, data, options) => {
-      this.asked.push(path);
-      return this.#answer(path, data?.['lease_id'], options?.token);
+      this.requestedPaths.push(path);
+      return this.#respond(path, data?.['lease_id'], options?.token);
     },
     issueCertificate: () => Promise.reject(new Error('unexpected call')),
     close: () => undefined,
   };
 
   count(path: string): number {
-    return this.asked.filter((one) => one === path).length;
+    return this.requestedPaths.filter((item) => item === path).length;
   }
 
-  endToken(): void {
+  revokeToken(): void {
     this.#token++;
   }
 
-  #answer(path: string, leaseId: unknown, token: string | undefined): Outcome {
+  #respond(path: string, leaseId: unknown, token: string | undefined): Outcome {
     const auth = { client_token: `${this.#token}`, lease_duration: this.#seconds, renewable: true };
-    if (this.isAway) return refused('no-leader');
+    if (this.isUnavailable) return refused('no-leader');
     if (path === login.path) return { ...applied, auth };
     if (token !== `${this.#token}`) return refused('denied');
     if (path === 'auth/token/renew-self') return { ...applied, auth };
@@ -79,43 +79,43 @@ class Cluster {
 }
 
 test('renews one-year tokens and leases daily without timer overflow', async () => {
-  const cluster = new Cluster(365 * 86_400);
-  const clock = new Clock();
-  const service = loggedIn(cluster.client, login, clock.later);
-  service.keep('database/creds/web', () => undefined);
-  await clock.pass(3 * 86_400_000 + 1_000);
+  const cluster = new FakeCluster(365 * 86_400);
+  const clock = new FakeClock();
+  const service = createAuthenticatedClient(cluster.client, login, clock.schedule);
+  service.maintainLease('database/creds/web', () => undefined);
+  await clock.advance(3 * 86_400_000 + 1_000);
   expect([cluster.count('auth/token/renew-self'), cluster.count('sys/leases/renew')]).toEqual([3, 3]);
   service.close();
 });
 
 test('retries renewal while there is no leader and keeps the token and lease', async () => {
-  const cluster = new Cluster(60);
-  const clock = new Clock();
-  const service = loggedIn(cluster.client, login, clock.later);
+  const cluster = new FakeCluster(60);
+  const clock = new FakeClock();
+  const service = createAuthenticatedClient(cluster.client, login, clock.schedule);
   let changes = 0;
-  service.keep('database/creds/web', () => changes++);
-  await clock.pass(39_000);
-  cluster.isAway = true;
-  await clock.pass(6_000);
-  cluster.isAway = false;
-  await clock.pass(60_000);
+  service.maintainLease('database/creds/web', () => changes++);
+  await clock.advance(39_000);
+  cluster.isUnavailable = true;
+  await clock.advance(6_000);
+  cluster.isUnavailable = false;
+  await clock.advance(60_000);
   expect([changes, cluster.count(login.path)]).toEqual([1, 1]);
   service.close();
 });
 
 test('fetches leased secrets again immediately after a new login', async () => {
-  const cluster = new Cluster(3_600);
-  const clock = new Clock();
-  const service = loggedIn(cluster.client, login, clock.later);
+  const cluster = new FakeCluster(3_600);
+  const clock = new FakeClock();
+  const service = createAuthenticatedClient(cluster.client, login, clock.schedule);
   let changes = 0;
-  const kept = service.keep('database/creds/web', () => changes++);
-  await clock.pass(1_000);
-  cluster.endToken();
+  const lease = service.maintainLease('database/creds/web', () => changes++);
+  await clock.advance(1_000);
+  cluster.revokeToken();
   await service.request('read', 'secret/data/a');
-  await clock.pass(10);
+  await clock.advance(10);
   expect([changes, cluster.count(login.path)]).toEqual([2, 2]);
-  await kept.release();
-  await clock.pass(86_400_000);
+  await lease.release();
+  await clock.advance(86_400_000);
   expect(changes).toBe(2);
   service.close();
 });
@@ -123,7 +123,7 @@ test('fetches leased secrets again immediately after a new login', async () => {
 test('retries the login after the credentials could not be read', async () => {
   let attempts = 0;
   const data = () => (++attempts === 1 ? Promise.reject(new Error('ENOENT')) : {});
-  const session = loggedIn(new Cluster(60).client, { ...login, data }, new Clock().later);
+  const session = createAuthenticatedClient(new FakeCluster(60).client, { ...login, data }, new FakeClock().schedule);
   expect(await session.request('read', 'kv/a')).toMatchObject({ kind: 'refused', code: 'unavailable' });
   expect(await session.request('read', 'kv/a')).toMatchObject({ kind: 'applied' });
 });

@@ -1,23 +1,23 @@
-import type { Applied, Client, JsonObject, Operation, Outcome, RequestOptions } from './client.ts';
-import { passing } from './attempts.ts';
-import { renewAfterMsMax, renewAfterShare, retryMsFirst, retryMsLast } from './limits.ts';
+import type { AppliedOutcome, Client, JsonObject, Operation, Outcome, RequestOptions } from './client.ts';
+import { transientErrorCodes } from './attempts.ts';
+import { renewAfterMsMax, renewAfterTtlFraction, retryDelayMsInitial, retryDelayMsMax } from './limits.ts';
 
 /**
  * Login path (such as `auth/approle/login`) and credentials. `data` is called for every login, because credentials such
  * as Kubernetes tokens rotate.
  */
-export interface Login {
+export interface LoginConfig {
   readonly path: string;
   readonly data: () => JsonObject | Promise<JsonObject>;
 }
 
 /** Handle to a lease that is renewed automatically. */
-export interface KeptLease {
+export interface ManagedLease {
   /** Stops renewal and revokes the lease. */
   readonly release: () => Promise<void>;
 }
 
-export interface LoggedInClient {
+export interface AuthenticatedClient {
   /** Like `Client.request`, but uses the automatically managed token. */
   readonly request: (
     operation: Operation,
@@ -31,16 +31,16 @@ export interface LoggedInClient {
    *
    * @param onChange - Called with the outcome of every read, including failures.
    */
-  readonly keep: (path: string, onChange: (outcome: Outcome) => void) => KeptLease;
+  readonly maintainLease: (path: string, onChange: (outcome: Outcome) => void) => ManagedLease;
   /** Stops all renewals. Does not revoke the token, because its leases may still be in use. */
   readonly close: () => void;
 }
 
 /** Schedules `work` after `ms` and returns a function that cancels it. */
-export type Later = (ms: number, work: () => void) => () => void;
+export type ScheduleTimer = (ms: number, work: () => void) => () => void;
 
 /** Uses an unreferenced timer, so that renewals do not keep the process alive. */
-const byTimer: Later = (ms, work) => {
+const scheduleWithTimeout: ScheduleTimer = (ms, work) => {
   const timer = setTimeout(work, ms).unref();
   return () => clearTimeout(timer);
 };
@@ -54,39 +54,43 @@ const byTimer: Later = (ms, work) => {
  * path: 'auth/approle/login', data: () => ({ role_id, secret_id }) });
  * const outcome = await service.request('read', 'secret/data/app');
  */
-export function loggedIn(client: Client, login: Login, later: Later = byTimer): LoggedInClient {
-  const session = new Session(client, login, later);
+export function createAuthenticatedClient(
+  client: Client,
+  login: LoginConfig,
+  schedule: ScheduleTimer = scheduleWithTimeout,
+): AuthenticatedClient {
+  const session = new Session(client, login, schedule);
   return {
     request: async (operation, path, data, options) => await session.request(operation, path, { data, options }),
-    keep: (path, onChange) => session.keep(path, onChange),
+    maintainLease: (path, onChange) => session.maintainLease(path, onChange),
     close: () => session.close(),
   };
 }
 
-interface Asked {
+interface RequestParams {
   readonly data?: JsonObject | undefined;
   readonly options?: RequestOptions | undefined;
 }
 
 class Session {
   readonly #client: Client;
-  readonly #login: Login;
+  readonly #login: LoginConfig;
   /** The current login, shared by concurrent requests. Resolves to the token or the failed outcome. */
   #token: Promise<string | Outcome> | undefined;
-  readonly #later: Later;
+  readonly #schedule: ScheduleTimer;
   /** Cancel functions of the pending timers. */
-  readonly #waiting = new Set<() => void>();
+  readonly #timers = new Set<() => void>();
   /** Callbacks that renew each lease after a new login, to detect leases that expired with the previous token. */
-  readonly #kept = new Set<() => void>();
+  readonly #leaseRenewers = new Set<() => void>();
   #isClosed = false;
 
-  constructor(client: Client, login: Login, later: Later) {
+  constructor(client: Client, login: LoginConfig, schedule: ScheduleTimer) {
     this.#client = client;
     this.#login = login;
-    this.#later = later;
+    this.#schedule = schedule;
   }
 
-  async request(operation: Operation, path: string, { data, options = {} }: Asked): Promise<Outcome> {
+  async request(operation: Operation, path: string, { data, options = {} }: RequestParams): Promise<Outcome> {
     const used = (this.#token ??= this.#logIn());
     const token = await used;
     if (typeof token !== 'string') {
@@ -95,7 +99,7 @@ class Session {
       return token;
     }
     const outcome = await this.#client.request(operation, path, data, { ...options, token });
-    if (outcome.kind !== 'refused' || outcome.code !== 'denied' || (await this.#isAlive(token))) return outcome;
+    if (outcome.kind !== 'refused' || outcome.code !== 'denied' || (await this.#isTokenValid(token))) return outcome;
     if (this.#token === used) this.#token = undefined;
     const next = await (this.#token ??= this.#logIn());
     return typeof next === 'string'
@@ -103,46 +107,47 @@ class Session {
       : next;
   }
 
-  keep(path: string, onChange: (outcome: Outcome) => void): KeptLease {
+  maintainLease(path: string, onChange: (outcome: Outcome) => void): ManagedLease {
     let lease: string | undefined;
-    let isAsking = false;
+    let isInFlight = false;
     let cancel = (): void => undefined;
     // Each lease has at most one request in flight and one pending timer.
-    const alone = async (work: () => Promise<void>): Promise<void> => {
-      if (isAsking || this.#isClosed) return;
-      isAsking = true;
+    const runExclusive = async (work: () => Promise<void>): Promise<void> => {
+      if (isInFlight || this.#isClosed) return;
+      isInFlight = true;
       await work().finally(() => {
-        isAsking = false;
+        isInFlight = false;
       });
     };
     const next = (ms: number, work: () => Promise<void>): void => {
       cancel();
-      cancel = this.#after(ms, () => alone(work));
+      cancel = this.#setTimer(ms, () => runExclusive(work));
     };
-    const readAnew = async (retryMs: number): Promise<void> => {
+    const fetchSecret = async (retryMs: number): Promise<void> => {
       const outcome = await this.request('read', path, {});
-      if (!this.#kept.has(renewNow)) return;
+      if (!this.#leaseRenewers.has(renewNow)) return;
       onChange(outcome);
-      if (outcome.kind !== 'applied') return next(retryMs, () => readAnew(longer(retryMs)));
+      if (outcome.kind !== 'applied') return next(retryMs, () => fetchSecret(increaseBackoff(retryMs)));
       lease = outcome.lease?.id;
-      if (outcome.lease !== undefined) next(renewAfter(outcome.lease.durationSeconds), () => renew(retryMsFirst));
+      if (outcome.lease !== undefined)
+        next(getRenewalDelayMs(outcome.lease.durationSeconds), () => renew(retryDelayMsInitial));
     };
     const renew = async (retryMs: number): Promise<void> => {
       if (lease === undefined) return;
       const outcome = await this.request('write', 'sys/leases/renew', { data: { lease_id: lease } });
-      if (!this.#kept.has(renewNow)) return;
-      if (mayPass(outcome)) return next(retryMs, () => renew(longer(retryMs)));
+      if (!this.#leaseRenewers.has(renewNow)) return;
+      if (isTransientFailure(outcome)) return next(retryMs, () => renew(increaseBackoff(retryMs)));
       const granted = outcome.kind === 'applied' ? (outcome.lease?.durationSeconds ?? 0) : 0;
       // Fetch a new secret if the renewal granted one second or less.
-      if (granted > 1) next(renewAfter(granted), () => renew(retryMsFirst));
-      else await readAnew(retryMsFirst);
+      if (granted > 1) next(getRenewalDelayMs(granted), () => renew(retryDelayMsInitial));
+      else await fetchSecret(retryDelayMsInitial);
     };
-    const renewNow = (): void => void alone(() => renew(retryMsFirst));
-    this.#kept.add(renewNow);
-    void alone(() => readAnew(retryMsFirst));
+    const renewNow = (): void => void runExclusive(() => renew(retryDelayMsInitial));
+    this.#leaseRenewers.add(renewNow);
+    void runExclusive(() => fetchSecret(retryDelayMsInitial));
     return {
       release: async () => {
-        this.#kept.delete(renewNow);
+        this.#leaseRenewers.delete(renewNow);
         cancel();
         if (lease !== undefined)
           await this.request('write', 'sys/leases/revoke', { data: { lease_id: lease, sync: false } });
@@ -152,7 +157,7 @@ class Session {
 
   close(): void {
     this.#isClosed = true;
-    for (const cancel of this.#waiting) cancel();
+    for (const cancel of this.#timers) cancel();
   }
 
   async #logIn(): Promise<string | Outcome> {
@@ -166,55 +171,55 @@ class Session {
     const token = outcome.kind === 'applied' ? outcome.auth?.['client_token'] : undefined;
     if (outcome.kind !== 'applied' || typeof token !== 'string') return outcome;
     this.#renewToken(token, outcome);
-    for (const renewNow of this.#kept) renewNow();
+    for (const renewNow of this.#leaseRenewers) renewNow();
     return token;
   }
 
-  #renewToken(token: string, { auth = {} }: Applied): void {
+  #renewToken(token: string, { auth = {} }: AppliedOutcome): void {
     const seconds = Number(auth['lease_duration'] ?? 0);
     if (seconds <= 0 || auth['renewable'] !== true) return;
     const renew = async (retryMs: number): Promise<void> => {
       const renewed = await this.#client.request('write', 'auth/token/renew-self', {}, { token });
       if (renewed.kind === 'applied') this.#renewToken(token, renewed);
       // Retry only transient failures. Otherwise, use the token until it is rejected and then log in again.
-      else if (mayPass(renewed)) this.#after(retryMs, () => renew(longer(retryMs)));
+      else if (isTransientFailure(renewed)) this.#setTimer(retryMs, () => renew(increaseBackoff(retryMs)));
     };
-    this.#after(renewAfter(seconds), () => renew(retryMsFirst));
+    this.#setTimer(getRenewalDelayMs(seconds), () => renew(retryDelayMsInitial));
   }
 
   /** Distinguishes an expired or revoked token from one that only lacks a permission. */
-  async #isAlive(token: string): Promise<boolean> {
+  async #isTokenValid(token: string): Promise<boolean> {
     return (await this.#client.request('read', 'auth/token/lookup-self', {}, { token })).kind !== 'refused';
   }
 
   /** Schedules `work` and returns a function that cancels it. */
-  #after(ms: number, work: () => Promise<void>): () => void {
+  #setTimer(ms: number, work: () => Promise<void>): () => void {
     if (this.#isClosed) return () => undefined;
-    const stop = this.#later(ms, () => {
-      this.#waiting.delete(cancel);
+    const stop = this.#schedule(ms, () => {
+      this.#timers.delete(cancel);
       void work();
     });
     const cancel = (): void => {
-      this.#waiting.delete(cancel);
+      this.#timers.delete(cancel);
       stop();
     };
-    this.#waiting.add(cancel);
+    this.#timers.add(cancel);
     return cancel;
   }
 }
 
-function renewAfter(seconds: number): number {
-  return Math.min(seconds * 1_000 * renewAfterShare, renewAfterMsMax);
+function getRenewalDelayMs(seconds: number): number {
+  return Math.min(seconds * 1_000 * renewAfterTtlFraction, renewAfterMsMax);
 }
 
-function longer(retryMs: number): number {
-  return Math.min(retryMs * 2, retryMsLast);
+function increaseBackoff(retryMs: number): number {
+  return Math.min(retryMs * 2, retryDelayMsMax);
 }
 
 /** Returns true if the outcome is unknown or a temporary error, so that a retry may succeed. */
-function mayPass(outcome: Outcome): boolean {
+function isTransientFailure(outcome: Outcome): boolean {
   return (
     outcome.kind === 'unknown' ||
-    (outcome.kind === 'refused' && (passing.has(outcome.code) || outcome.code === 'rate-limited'))
+    (outcome.kind === 'refused' && (transientErrorCodes.has(outcome.code) || outcome.code === 'rate-limited'))
   );
 }

@@ -1,4 +1,4 @@
-import type { Applied } from './client.ts';
+import type { AppliedOutcome } from './client.ts';
 
 /** Vault's `wrap_info` response field. `ttl` is in seconds. */
 export interface WrapInfo {
@@ -7,6 +7,6 @@ export interface WrapInfo {
   readonly ttl: number;
 }
 
-export function wrappedOf({ token, accessor, ttl }: WrapInfo): NonNullable<Applied['wrapped']> {
+export function parseWrapInfo({ token, accessor, ttl }: WrapInfo): NonNullable<AppliedOutcome['wrapped']> {
   return { token, accessor, ttlSeconds: ttl };
 }

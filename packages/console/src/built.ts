@@ -2,4 +2,4 @@
 import { join } from 'node:path';
 
 /** Directory of the built console assets, written by `npm run console`. */
-export const builtFolder: string = join(import.meta.dirname, '..', 'dist', 'site');
+export const consoleAssetsDirectory: string = join(import.meta.dirname, '..', 'dist', 'site');

@@ -1,23 +1,23 @@
 import { describe, expect, it } from 'vitest';
-import { commandFor } from './api/kv.ts';
-import { placeOf } from './place.ts';
-import { columnsOf } from './pages/certificate-horizon.tsx';
-import { rowsOf, valueOfRows } from './pages/edit-secret.tsx';
-import { howChanged } from './pages/secret-versions.tsx';
-import { inWords } from './components/time.tsx';
+import { buildKvGetCommand } from './api/kv.ts';
+import { parseHashRoute } from './place.ts';
+import { bucketByExpiry } from './pages/certificate-horizon.tsx';
+import { secretToRows, rowsToSecret } from './pages/edit-secret.tsx';
+import { classifyFieldChange } from './pages/secret-versions.tsx';
+import { formatDuration } from './components/time.tsx';
 
 describe('hash routes', () => {
   it('distinguishes slashes in a mount name from path separators', () => {
-    expect(placeOf('#/secrets/team%2Fkv/a/b?version=2')).toMatchObject({
+    expect(parseHashRoute('#/secrets/team%2Fkv/a/b?version=2')).toMatchObject({
       section: 'secrets',
       parts: ['team/kv', 'a', 'b'],
     });
-    expect(placeOf('#/secrets/kv/folder/').parts).toEqual(['kv', 'folder', '']);
+    expect(parseHashRoute('#/secrets/kv/folder/').parts).toEqual(['kv', 'folder', '']);
   });
 
   it('tolerates malformed and empty input', () => {
-    expect(placeOf('#/secrets/100%')).toMatchObject({ parts: ['100%'] });
-    expect(placeOf('')).toMatchObject({ section: '', parts: [] });
+    expect(parseHashRoute('#/secrets/100%')).toMatchObject({ parts: ['100%'] });
+    expect(parseHashRoute('')).toMatchObject({ section: '', parts: [] });
   });
 });
 
@@ -32,27 +32,27 @@ describe('row editor', () => {
       object: { a: 'b' },
       digits: '007',
     };
-    expect(valueOfRows(rowsOf(value))).toEqual(value);
+    expect(rowsToSecret(secretToRows(value))).toEqual(value);
   });
 
   it('rejects missing names, duplicate names and invalid JSON', () => {
     const row = { id: 1, key: 'a', text: '1', isJson: false };
-    expect(() => valueOfRows([{ ...row, key: '' }])).toThrow('a field has a value and no name');
-    expect(() => valueOfRows([row, { ...row, id: 2 }])).toThrow('duplicate field "a"');
-    expect(() => valueOfRows([{ ...row, text: '{', isJson: true }])).toThrow('"a" must be valid JSON');
+    expect(() => rowsToSecret([{ ...row, key: '' }])).toThrow('a field has a value and no name');
+    expect(() => rowsToSecret([row, { ...row, id: 2 }])).toThrow('duplicate field "a"');
+    expect(() => rowsToSecret([{ ...row, text: '{', isJson: true }])).toThrow('"a" must be valid JSON');
   });
 });
 
 it('shell-quotes the secret name in a copied command', () => {
   const mount = { path: 'team/kv', description: '', isVersioned: true };
-  expect(commandFor(mount, 'web/app')).toBe('lockstep kv get -mount=team/kv web/app');
-  expect(commandFor(mount, "it's; $(reboot)")).toBe(`lockstep kv get -mount=team/kv 'it'\\''s; $(reboot)'`);
+  expect(buildKvGetCommand(mount, 'web/app')).toBe('lockstep kv get -mount=team/kv web/app');
+  expect(buildKvGetCommand(mount, "it's; $(reboot)")).toBe(`lockstep kv get -mount=team/kv 'it'\\''s; $(reboot)'`);
 });
 
 it('classifies field changes between two versions', () => {
   const before = { a: 1, b: [1], c: 'x' };
   const after = { b: [1], c: 'y', d: 1 };
-  expect(['a', 'b', 'c', 'd'].map((key) => howChanged(before, after, key))).toEqual([
+  expect(['a', 'b', 'c', 'd'].map((key) => classifyFieldChange(before, after, key))).toEqual([
     'removed',
     'same',
     'changed',
@@ -62,7 +62,7 @@ it('classifies field changes between two versions', () => {
 
 it('counts each certificate in one bucket and omits those beyond the range', () => {
   const day = 86_400_000;
-  const columns = columnsOf([0, day - 1, day, 30 * day - 1, 30 * day], { now: 0, days: 30 });
+  const columns = bucketByExpiry([0, day - 1, day, 30 * day - 1, 30 * day], { now: 0, days: 30 });
   expect(columns).toHaveLength(30);
   expect(columns.map(({ count }) => count).filter((count) => count > 0)).toEqual([2, 1, 1]);
 });
@@ -73,6 +73,6 @@ it.each([
   [3 * 3_600_000, '3 hours'],
   [47 * 3_600_000, '47 hours'],
   [400 * 86_400_000, '400 days'],
-])('formats %i ms as %s', (ms, words) => {
-  expect(inWords(ms)).toBe(words);
+])('formats %i ms as %s', (ms, expected) => {
+  expect(formatDuration(ms)).toBe(expected);
 });

@@ -5,9 +5,9 @@ import './style/ground.css';
 import './style/pieces.css';
 import './style/rooms.css';
 import { render } from 'preact';
-import { returnToLogin } from './api/oidc.ts';
+import { handleOidcCallback } from './api/oidc.ts';
 import { Console } from './console.tsx';
 
-const at = document.getElementById('console');
+const root = document.getElementById('console');
 // The OIDC popup only forwards its callback and closes, so do not render the console in it.
-if (at !== null && !returnToLogin()) render(<Console />, at);
+if (root !== null && !handleOidcCallback()) render(<Console />, root);

@@ -4,20 +4,20 @@ import { useEffect, useState } from 'preact/hooks';
  * A parsed route, such as `#/secrets/team/app?version=2`. Routes contain secret names, so they use the URL fragment,
  * which browsers do not send to servers.
  */
-export interface Place {
-  readonly room: string;
+export interface HashRoute {
+  readonly section: string;
   /** Decoded path segments after the section. */
   readonly parts: readonly string[];
   readonly query: URLSearchParams;
 }
 
-export function placeOf(hash: string): Place {
+export function parseHashRoute(hash: string): HashRoute {
   const [path = '', query = ''] = hash.replace(/^#\/?/, '').split('?', 2);
-  const [room = '', ...parts] = path.split('/').map(decoded);
-  return { room, parts, query: new URLSearchParams(query) };
+  const [section = '', ...parts] = path.split('/').map(decodeSegment);
+  return { section, parts, query: new URLSearchParams(query) };
 }
 
-function decoded(part: string): string {
+function decodeSegment(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {
@@ -27,30 +27,30 @@ function decoded(part: string): string {
 }
 
 /** Builds a hash link, encoding each segment. An empty last segment denotes a folder. */
-export function linkTo(
-  room: string,
+export function buildLink(
+  section: string,
   parts: readonly string[] = [],
   query: { readonly [name: string]: string } = {},
 ): string {
   const search = new URLSearchParams(query);
-  return `#/${[room, ...parts].map(encodeURIComponent).join('/')}${search.size > 0 ? `?${search}` : ''}`;
+  return `#/${[section, ...parts].map(encodeURIComponent).join('/')}${search.size > 0 ? `?${search}` : ''}`;
 }
 
 /** Splits a path such as `team/app/` into segments for `buildLink`. */
-export function partsOf(path: string): readonly string[] {
+export function splitPath(path: string): readonly string[] {
   return path.split('/');
 }
 
-export function usePlace(): Place {
+export function useHashRoute(): HashRoute {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {
-    const moved = (): void => setHash(location.hash);
-    addEventListener('hashchange', moved);
-    return () => removeEventListener('hashchange', moved);
+    const onHashChange = (): void => setHash(location.hash);
+    addEventListener('hashchange', onHashChange);
+    return () => removeEventListener('hashchange', onHashChange);
   }, []);
-  return placeOf(hash);
+  return parseHashRoute(hash);
 }
 
-export function go(link: string): void {
+export function navigate(link: string): void {
   location.hash = link;
 }

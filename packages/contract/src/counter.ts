@@ -10,7 +10,7 @@ export function readCounter(value: Uint8Array | undefined): number {
  *
  * @throws {RangeError} If `count` is negative or not a safe integer.
  */
-export function counterValue(count: number): Uint8Array {
+export function encodeCounter(count: number): Uint8Array {
   if (!Number.isSafeInteger(count) || count < 0)
     throw new RangeError(`a counter must be a safe integer, not negative: ${count}`);
   const value = new Uint8Array(8);

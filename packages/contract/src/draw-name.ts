@@ -7,7 +7,7 @@ const alphanumeric = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
  * @param random - Source of cryptographically secure bytes, such as `call.random`.
  * @param length - Number of characters. The default of 24 is unguessable (142 bits).
  */
-export function drawName(random: (size: number) => Buffer, length = 24): string {
+export function generateAlphanumeric(random: (size: number) => Buffer, length = 24): string {
   let name = '';
   while (name.length < length) {
     for (const byte of random(length)) {

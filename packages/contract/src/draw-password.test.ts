@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { defaultPasswordPolicy, drawPassword } from './draw-password.ts';
+import { defaultPasswordPolicy, generatePassword } from './draw-password.ts';
 
 test('satisfies the length, charsets and minimum counts of the policy', () => {
   const charset = fc.record({
@@ -12,16 +12,16 @@ test('satisfies the length, charsets and minimum counts of the policy', () => {
     fc.property(
       fc.array(charset, { minLength: 1, maxLength: 5 }),
       fc.integer({ min: 0, max: 50 }),
-      (charsets, more) => {
-        const length = charsets.reduce((sum, { minCount }) => sum + minCount, more);
-        const password = drawPassword(randomBytes, { length, charsets });
+      (charsets, extraLength) => {
+        const length = charsets.reduce((sum, { minCount }) => sum + minCount, extraLength);
+        const password = generatePassword(randomBytes, { length, charsets });
         expect(password).toHaveLength(length);
         for (const { characters, minCount } of charsets)
-          expect(Array.from(password).filter((one) => characters.includes(one)).length).toBeGreaterThanOrEqual(
-            minCount,
-          );
+          expect(
+            Array.from(password).filter((character) => characters.includes(character)).length,
+          ).toBeGreaterThanOrEqual(minCount);
         const all = charsets.map(({ characters }) => characters).join('');
-        expect(Array.from(password).every((one) => all.includes(one))).toBe(true);
+        expect(Array.from(password).every((character) => all.includes(character))).toBe(true);
       },
     ),
   );
@@ -31,8 +31,8 @@ test('distributes characters uniformly at every position', () => {
   const policy = { length: 4, charsets: [{ characters: 'abc', minCount: 1 }] };
   const counts = new Map<string, number>();
   for (let drawn = 0; drawn < 30_000; drawn++) {
-    for (const [place, one] of Array.from(drawPassword(randomBytes, policy)).entries())
-      counts.set(`${place}${one}`, (counts.get(`${place}${one}`) ?? 0) + 1);
+    for (const [position, character] of Array.from(generatePassword(randomBytes, policy)).entries())
+      counts.set(`${position}${character}`, (counts.get(`${position}${character}`) ?? 0) + 1);
   }
   // The tolerance of 816 is ten standard deviations.
   expect([...counts.values()].every((count) => Math.abs(count - 10_000) < 816)).toBe(true);
@@ -40,5 +40,7 @@ test('distributes characters uniformly at every position', () => {
 });
 
 test('includes both letter cases, a digit and a dash by default', () => {
-  expect(drawPassword(randomBytes, defaultPasswordPolicy)).toMatch(/^(?=.*[a-z])(?=.*[A-Z])(?=.*\d)(?=.*-)[\w-]{20}$/);
+  expect(generatePassword(randomBytes, defaultPasswordPolicy)).toMatch(
+    /^(?=.*[a-z])(?=.*[A-Z])(?=.*\d)(?=.*-)[\w-]{20}$/,
+  );
 });

@@ -25,22 +25,22 @@ export const defaultPasswordPolicy: PasswordPolicy = {
  * @example
  * const password = generatePassword(call.random, defaultPasswordPolicy);
  */
-export function drawPassword(random: (size: number) => Buffer, policy: PasswordPolicy): string {
-  const below = evenly(random);
-  const draw = (characters: readonly string[], count: number): readonly string[] =>
-    Array.from({ length: count }, () => characters[below(characters.length)] ?? '');
-  const drawn = policy.charsets.flatMap(({ characters, minCount }) => draw(Array.from(characters), minCount));
-  const all = [...new Set(policy.charsets.flatMap(({ characters }) => Array.from(characters)))];
-  const password = [...drawn, ...draw(all, policy.length - drawn.length)];
+export function generatePassword(random: (size: number) => Buffer, policy: PasswordPolicy): string {
+  const randomBelow = createUniformSampler(random);
+  const pick = (characters: readonly string[], count: number): readonly string[] =>
+    Array.from({ length: count }, () => characters[randomBelow(characters.length)] ?? '');
+  const drawn = policy.charsets.flatMap(({ characters, minCount }) => pick(Array.from(characters), minCount));
+  const alphabet = [...new Set(policy.charsets.flatMap(({ characters }) => Array.from(characters)))];
+  const password = [...drawn, ...pick(alphabet, policy.length - drawn.length)];
   for (let last = password.length - 1; last > 0; last--) {
-    const other = below(last + 1);
+    const other = randomBelow(last + 1);
     [password[last], password[other]] = [password[other] ?? '', password[last] ?? ''];
   }
   return password.join('');
 }
 
 /** Returns a function that generates uniformly distributed integers in [0, bound). */
-function evenly(random: (size: number) => Buffer): (bound: number) => number {
+function createUniformSampler(random: (size: number) => Buffer): (bound: number) => number {
   let pool: Buffer = Buffer.alloc(0);
   const next = (): number => {
     if (pool.length < 4) pool = random(256);

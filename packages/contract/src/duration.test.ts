@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { durationSecondsMax, goDuration, parseDuration } from './duration.ts';
+import { durationSecondsMax, formatGoDuration, parseDuration } from './duration.ts';
 
 const accepted: readonly (readonly [unknown, number])[] = [
   [0, 0],
@@ -99,6 +99,6 @@ it.each([
   [3_725.25, '1h2m5.25s'],
   [2_764_800, '768h0m0s'],
 ])('formats %s seconds in Go syntax as %s', (seconds, text) => {
-  expect(goDuration(seconds)).toBe(text);
-  expect(parseDuration('ttl', goDuration(Math.floor(seconds)))).toBe(Math.floor(seconds));
+  expect(formatGoDuration(seconds)).toBe(text);
+  expect(parseDuration('ttl', formatGoDuration(Math.floor(seconds)))).toBe(Math.floor(seconds));
 });

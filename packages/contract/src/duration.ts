@@ -1,6 +1,6 @@
 import { fieldError } from './errors.ts';
 
-const secondsIn: { readonly [unit: string]: number } = {
+const secondsPerUnit: { readonly [unit: string]: number } = {
   ns: 1e-9,
   us: 1e-6,
   µs: 1e-6,
@@ -36,29 +36,29 @@ export function parseDuration(field: string, raw: unknown): number {
 /** Returns the seconds in a duration, without rounding or range checks, or undefined if it is empty or malformed. */
 export function tryParseDuration(raw: unknown): number | undefined {
   if (typeof raw === 'number') return raw;
-  return typeof raw === 'string' ? secondsOf(raw) : undefined;
+  return typeof raw === 'string' ? parseSeconds(raw) : undefined;
 }
 
-function secondsOf(text: string): number | undefined {
+function parseSeconds(text: string): number | undefined {
   if (/^-?\d+$/.test(text)) return Number(text);
   const sign = text.startsWith('-') ? -1 : 1;
   const body = text.replace(/^[+-]/, '');
   const part = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h|d)/y;
   let total = 0;
-  let at = 0;
-  while (at < body.length) {
-    part.lastIndex = at;
-    const found = part.exec(body);
-    const unit = found?.[2];
-    if (found === null || unit === undefined) return undefined;
-    total += Number(found[1]) * (secondsIn[unit] ?? Number.NaN);
-    at = part.lastIndex;
+  let offset = 0;
+  while (offset < body.length) {
+    part.lastIndex = offset;
+    const match = part.exec(body);
+    const unit = match?.[2];
+    if (match === null || unit === undefined) return undefined;
+    total += Number(match[1]) * (secondsPerUnit[unit] ?? Number.NaN);
+    offset = part.lastIndex;
   }
-  return at === 0 ? undefined : sign * total;
+  return offset === 0 ? undefined : sign * total;
 }
 
 /** Formats seconds like Go's `Duration.String` (`768h0m0s`, `2.5s`, `20ms`), truncated to milliseconds. */
-export function goDuration(seconds: number): string {
+export function formatGoDuration(seconds: number): string {
   const ms = Math.floor(seconds * 1_000);
   if (ms > 0 && ms < 1_000) return `${ms}ms`;
   const [hours, minutes, rest] = [Math.floor(ms / 3_600_000), Math.floor(ms / 60_000) % 60, (ms % 60_000) / 1_000];

@@ -5,11 +5,11 @@ import type { LogIndex, MountId, NamespaceId, TimeMs } from './ids.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { EngineGauge } from './engine-gauge.ts';
 import type { LockstepError } from './errors.ts';
-import type { Happening } from './happening.ts';
+import type { EngineEvent } from './happening.ts';
 import type { PluginFile } from './plugin-file.ts';
 import type { JsonObject } from './json.ts';
-import type { Lockout } from './lockout.ts';
-import type { OutsideRequest } from './outside-request.ts';
+import type { LockoutSettings } from './lockout.ts';
+import type { OutboundRequest } from './outside-request.ts';
 import type { ScheduledJob } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
 import type { ReadableState, WritableState } from './state.ts';
@@ -25,16 +25,16 @@ export type Operation = 'read' | 'write' | 'patch' | 'delete' | 'list' | 'scan';
 export type Capability = 'create' | 'read' | 'update' | 'patch' | 'delete' | 'list' | 'scan' | 'subscribe' | 'sudo';
 
 /** A precondition checked at apply. If it fails, the transaction has no effect and the handler runs again. */
-export type Expect =
+export type Expectation =
   | { readonly kind: 'unchanged'; readonly key: string; readonly version: number }
   | { readonly kind: 'absent'; readonly key: string }
   /** The counter at `key` (see counter.ts) is below `limit`. */
   | { readonly kind: 'below'; readonly key: string; readonly limit: number };
 
 /** The value at `key`, with the precondition that it is unchanged when the decision is applied. */
-export interface Observed {
+export interface ObservedValue {
   readonly value: Uint8Array | undefined;
-  readonly unchanged: Expect;
+  readonly unchanged: Expectation;
 }
 
 /**
@@ -45,7 +45,7 @@ export interface Observed {
  * if (role.value === undefined) throw new LockstepError('not-found', 'role does not exist');
  * return { facts, expects: [role.unchanged], reply: {} };
  */
-export function observe(state: Pick<ReadableState, 'get' | 'version'>, key: string): Observed {
+export function observe(state: Pick<ReadableState, 'get' | 'version'>, key: string): ObservedValue {
   return { value: state.get(key), unchanged: { kind: 'unchanged', key, version: state.version(key) } };
 }
 
@@ -53,7 +53,7 @@ export function observe(state: Pick<ReadableState, 'get' | 'version'>, key: stri
  * Returns the precondition that `key` is unchanged at apply. In a handler it refers to the first read of the key: see
  * `trackReadVersions`.
  */
-export function unchanged(state: Pick<ReadableState, 'version'>, key: string): Expect {
+export function expectUnchanged(state: Pick<ReadableState, 'version'>, key: string): Expectation {
   return { kind: 'unchanged', key, version: state.version(key) };
 }
 
@@ -102,9 +102,9 @@ export interface AuthReply {
 /** A handler's result: the facts to record, their preconditions, and the reply to send once they are applied. */
 export interface Decision<Fact> {
   readonly facts?: readonly Fact[];
-  readonly expects?: readonly Expect[];
+  readonly expects?: readonly Expectation[];
   /** Events sent to subscribers once the facts are applied; see `withEvent`. */
-  readonly events?: readonly Happening[];
+  readonly events?: readonly EngineEvent[];
   /**
    * The reply, or a function that builds it from apply's result for each fact. With a function, `data` must be exactly
    * the first fact's result, because a retry with the same idempotency key returns that.
@@ -124,7 +124,7 @@ export interface Decision<Fact> {
   /** The reply has a secret that the log omits. It is not stored, so retries with the idempotency key are refused. */
   readonly isSecret?: boolean;
   /** The credential is not stored. A retry could neither return nor revoke it, so idempotency keys are refused. */
-  readonly leavesNoTrace?: boolean;
+  readonly isUntracked?: boolean;
 }
 
 /** The terms of a lease that a handler requests for a credential. */
@@ -157,7 +157,7 @@ export interface LoginGrant {
 }
 
 /** A lease or login token, as passed to the engine that issued it. */
-export interface Held {
+export interface IssuedCredential {
   readonly payload: Uint8Array;
   readonly issuedMs: TimeMs;
   /** Expiry time in milliseconds since the Unix epoch; 0 means no expiry. */
@@ -181,7 +181,7 @@ export interface Caller {
   /** The caller's identity, for templates in roles. If it changes during the request, the handler runs again. */
   readonly identity: TemplateIdentity;
   /** Whether the caller has any capability under `prefix`. If so, it may see what is mounted there. */
-  readonly mayUseBelow: (prefix: string) => boolean;
+  readonly hasAccessUnder: (prefix: string) => boolean;
 }
 
 /** The network origin of a request. */
@@ -196,7 +196,7 @@ export interface CallOrigin {
 }
 
 /** A node's cached resource for a mount, such as a connection or fetched keys. Never the only copy of any data. */
-export type Kept = object & {
+export type MountResource = object & {
   /** Called when the mount is removed, or the node is sealed or closed. */
   readonly close?: () => void | Promise<void>;
 };
@@ -228,9 +228,9 @@ export interface Call {
   /** Aborts at the request's deadline or when the client disconnects. Pass it to every external call. */
   readonly signal: AbortSignal;
   /** Makes an outbound HTTP request. Rejects with `unavailable` if there is no response. */
-  readonly fetch: (url: string, request?: OutsideRequest) => Promise<Response>;
+  readonly fetch: (url: string, request?: OutboundRequest) => Promise<Response>;
   /** Returns this node's cached resource `name` for the mount, creating it with `make` if needed. */
-  readonly keep: <T extends Kept>(name: string, make: () => T) => T;
+  readonly keep: <T extends MountResource>(name: string, make: () => T) => T;
   /** Returns a policy from `sys/policies/password`. Throws `not-found` if it doesn't exist. */
   readonly passwordPolicy: (name: string) => PasswordPolicy;
   /** The node's Kubernetes settings: `KUBERNETES_SERVICE_HOST` and `_PORT`, `LOCKSTEP_POD_FILES`, and `pod_token_hosts` (comma-separated). */
@@ -261,7 +261,7 @@ export interface MountView {
   readonly defaultLeaseTtlSeconds: number;
   readonly maxLeaseTtlSeconds: number;
   /** User lockout settings of an auth mount. The defaults are Vault's. */
-  readonly lockout?: Lockout;
+  readonly lockout?: LockoutSettings;
   /** The token type for roles that specify none. `service` and `batch` override every role. */
   readonly tokenKind?: TokenKind;
 }
@@ -292,12 +292,12 @@ export interface Route<Fact> {
   /** Allowed when disks are almost full, because it frees space or must take effect immediately. */
   readonly allowedWhenDiskFull: boolean;
   /** Only points the caller to another path. Omitted from the API documentation. */
-  readonly isSignpost: boolean;
+  readonly isPathHint: boolean;
   readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
 /** The declaration of a route, with typed fields and optional flags. {@link Route} documents the properties. */
-export interface RouteRow<Fact, S extends Fields> {
+export interface RouteDefinition<Fact, S extends Fields> {
   readonly operation: Operation;
   readonly path: string;
   readonly summary: string;
@@ -309,7 +309,7 @@ export interface RouteRow<Fact, S extends Fields> {
   readonly takesBody?: boolean;
   /** Set this for revocations. It defaults to true for deletes. */
   readonly allowedWhenDiskFull?: boolean;
-  readonly isSignpost?: boolean;
+  readonly isPathHint?: boolean;
   readonly handle: (call: Call, fields: FieldValues<S>) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
@@ -330,20 +330,20 @@ export interface RouteRow<Fact, S extends Fields> {
  *   handle: (_call, { name, body }) => ({ facts: [{ type: 'noteWritten', name, body }], reply: {} }),
  * });
  */
-export function routesOf<Fact>(): <S extends Fields>(row: RouteRow<Fact, S>) => Route<Fact> {
-  return (row) => ({
-    operation: row.operation,
-    path: row.path,
-    summary: row.summary,
-    fields: row.fields,
-    exists: row.exists,
-    needsSudo: row.needsSudo ?? false,
-    isPublic: row.isPublic ?? false,
-    onRepeat: row.onRepeat ?? 'replay',
-    takesBody: row.takesBody ?? false,
-    allowedWhenDiskFull: row.allowedWhenDiskFull ?? row.operation === 'delete',
-    isSignpost: row.isSignpost ?? false,
-    handle: row.handle,
+export function createRouteFactory<Fact>(): <S extends Fields>(definition: RouteDefinition<Fact, S>) => Route<Fact> {
+  return (definition) => ({
+    operation: definition.operation,
+    path: definition.path,
+    summary: definition.summary,
+    fields: definition.fields,
+    exists: definition.exists,
+    needsSudo: definition.needsSudo ?? false,
+    isPublic: definition.isPublic ?? false,
+    onRepeat: definition.onRepeat ?? 'replay',
+    takesBody: definition.takesBody ?? false,
+    allowedWhenDiskFull: definition.allowedWhenDiskFull ?? definition.operation === 'delete',
+    isPathHint: definition.isPathHint ?? false,
+    handle: definition.handle,
   });
 }
 
@@ -380,12 +380,15 @@ export interface EngineSpec<Fact> {
    * Renews a lease or login; the decision's `lease` or `login` has the new terms. A refusal revokes nothing. Must be
    * idempotent: it may extend the external credential, by at least as long, before the host records the renewal.
    */
-  readonly renew?: (call: Call, held: Held & { readonly incrementSeconds: number }) => Promise<Decision<Fact>>;
+  readonly renew?: (
+    call: Call,
+    credential: IssuedCredential & { readonly incrementSeconds: number },
+  ) => Promise<Decision<Fact>>;
   /**
    * Revokes a leased credential. Any node may retry it until it succeeds, so a missing credential is a success. An
    * engine with `revoke` changes external systems, which is paused after a restore (see `lockstep lease resume`).
    */
-  readonly revoke?: (call: Call, held: Held) => Promise<Decision<Fact>>;
+  readonly revoke?: (call: Call, credential: IssuedCredential) => Promise<Decision<Fact>>;
   readonly gauges?: readonly EngineGauge[];
   /** The engine has `revoke` but changes only its own state, so effects and due work continue after a restore. */
   readonly isSelfContained?: boolean;
@@ -419,7 +422,7 @@ export type Engine = EngineSpec<Uint8Array>;
  */
 export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { readonly class?: EngineClass }): Engine {
   const { renew, revoke, due } = spec;
-  const sealed = (decision: Decision<Fact>): Decision<Uint8Array> => encoded(decision, spec.facts);
+  const encode = (decision: Decision<Fact>): Decision<Uint8Array> => encodeDecision(decision, spec.facts);
   return {
     class: spec.class ?? 'secret',
     kind: spec.kind,
@@ -430,22 +433,22 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     externalSystem: spec.externalSystem ?? (() => undefined),
     gauges: spec.gauges ?? [],
     facts: { encode: (fact) => Buffer.from(fact.buffer, fact.byteOffset, fact.length), decode: (bytes) => bytes },
-    routes: spec.routes.map((row) => ({
-      ...row,
-      handle: async (call: Call, fields: never) => sealed(await row.handle(call, fields)),
+    routes: spec.routes.map((definition) => ({
+      ...definition,
+      handle: async (call: Call, fields: never) => encode(await definition.handle(call, fields)),
     })),
     apply: (state, bytes, at) => spec.apply(state, spec.facts.decode(bytes), at),
-    ...(renew === undefined ? {} : { renew: async (call, held) => sealed(await renew(call, held)) }),
-    ...(revoke === undefined ? {} : { revoke: async (call, held) => sealed(await revoke(call, held)) }),
-    ...(due === undefined ? {} : { due: async (call, key) => sealed(await due(call, key)) }),
+    ...(renew === undefined ? {} : { renew: async (call, credential) => encode(await renew(call, credential)) }),
+    ...(revoke === undefined ? {} : { revoke: async (call, credential) => encode(await revoke(call, credential)) }),
+    ...(due === undefined ? {} : { due: async (call, key) => encode(await due(call, key)) }),
   };
 }
 
-function encoded<Fact>(decision: Decision<Fact>, codec: Codec<Fact>): Decision<Uint8Array> {
+function encodeDecision<Fact>(decision: Decision<Fact>, codec: Codec<Fact>): Decision<Uint8Array> {
   const { effect, facts = [], ...rest } = decision;
   return {
     ...rest,
     facts: facts.map((fact) => codec.encode(fact)),
-    ...(effect === undefined ? {} : { effect: async (call) => encoded(await effect(call), codec) }),
+    ...(effect === undefined ? {} : { effect: async (call) => encodeDecision(await effect(call), codec) }),
   };
 }

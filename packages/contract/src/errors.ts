@@ -71,9 +71,9 @@ export function fieldError(field: string, rule: string, options: { readonly caus
 }
 
 /** The prefix of a failed `assert` message. The rest may contain states and numbers, but never client input. */
-export const brokenInvariant = 'invariant broken: ';
+export const assertionPrefix = 'invariant broken: ';
 
 /** Checks for a programming error. On failure the node stops and writes nothing more. */
-export function assert(claim: unknown, message: string): asserts claim {
-  if (!claim) throw new Error(`${brokenInvariant}${message}`);
+export function assert(condition: unknown, message: string): asserts condition {
+  if (!condition) throw new Error(`${assertionPrefix}${message}`);
 }

@@ -9,8 +9,8 @@ import { LockstepError } from './errors.ts';
 export const newestFactVersion = 4;
 
 /** Throws `failed-precondition` while the cluster's fact version is below `since`, the version that introduced the feature. */
-export function requireFactVersion(inForce: { readonly factVersion: number }, since: number, feature: string): void {
-  if (inForce.factVersion >= since) return;
+export function requireFactVersion(active: { readonly factVersion: number }, since: number, feature: string): void {
+  if (active.factVersion >= since) return;
   throw new LockstepError(
     'failed-precondition',
     `${feature} needs a finished upgrade: see lockstep upgrade status, then run lockstep upgrade finish`,

@@ -15,13 +15,13 @@ import {
   textLengthMax,
 } from './fields.ts';
 
-const described = { description: 'a field' };
+const baseOptions = { description: 'a field' };
 
 function parse<T>(spec: FieldSpec<T>, raw: unknown): T {
   return parseFields({ field: spec }, { field: raw }).values.field;
 }
 
-function refusal(spec: FieldSpec<unknown>, raw: unknown): string {
+function getParseError(spec: FieldSpec<unknown>, raw: unknown): string {
   try {
     parse(spec, raw);
   } catch (error) {
@@ -32,10 +32,10 @@ function refusal(spec: FieldSpec<unknown>, raw: unknown): string {
 }
 
 describe('textField', () => {
-  const spec = textField(described);
+  const spec = textField(baseOptions);
 
   it.each([[[]], [{}], [['a']]])('rejects %j', (raw) => {
-    expect(refusal(spec, raw)).toBe('field must be a string');
+    expect(getParseError(spec, raw)).toBe('field must be a string');
   });
 
   it('converts numbers and booleans to strings, as Vault does', () => {
@@ -45,41 +45,43 @@ describe('textField', () => {
 
   it('enforces the default or a custom length limit', () => {
     expect(parse(spec, 'a'.repeat(textLengthMax))).toHaveLength(textLengthMax);
-    expect(refusal(spec, 'a'.repeat(textLengthMax + 1))).toBe(`field must be at most ${textLengthMax} characters long`);
-    const short = textField({ ...described, max: 3 });
+    expect(getParseError(spec, 'a'.repeat(textLengthMax + 1))).toBe(
+      `field must be at most ${textLengthMax} characters long`,
+    );
+    const short = textField({ ...baseOptions, max: 3 });
     expect(parse(short, 'abc')).toBe('abc');
-    expect(refusal(short, 'abcd')).toBe('field must be at most 3 characters long');
+    expect(getParseError(short, 'abcd')).toBe('field must be at most 3 characters long');
   });
 
   it('rejects NUL and lone surrogates', () => {
-    expect(refusal(spec, 'a\0b')).toBe('field must not contain a NUL character');
-    expect(refusal(spec, 'a\ud800')).toBe('field must be valid Unicode');
+    expect(getParseError(spec, 'a\0b')).toBe('field must not contain a NUL character');
+    expect(getParseError(spec, 'a\ud800')).toBe('field must be valid Unicode');
   });
 
   it('lists the allowed values in a oneOf error', () => {
-    const kind = textField({ ...described, oneOf: ['rsa', 'ec'] });
+    const kind = textField({ ...baseOptions, oneOf: ['rsa', 'ec'] });
     expect(parse(kind, 'ec')).toBe('ec');
-    expect(refusal(kind, 'EC')).toBe('field must be one of rsa, ec');
-    expect(refusal(kind, 'constructor')).toBe('field must be one of rsa, ec');
+    expect(getParseError(kind, 'EC')).toBe('field must be one of rsa, ec');
+    expect(getParseError(kind, 'constructor')).toBe('field must be one of rsa, ec');
   });
 });
 
 describe('integerField', () => {
-  const spec = integerField({ ...described, min: 2, max: 5 });
+  const spec = integerField({ ...baseOptions, min: 2, max: 5 });
 
   it('enforces min and max', () => {
     expect(parse(spec, 2)).toBe(2);
     expect(parse(spec, 5)).toBe(5);
-    expect(refusal(spec, 1)).toBe('field must be from 2 to 5');
-    expect(refusal(spec, 6)).toBe('field must be from 2 to 5');
+    expect(getParseError(spec, 1)).toBe('field must be from 2 to 5');
+    expect(getParseError(spec, 6)).toBe('field must be from 2 to 5');
   });
 
   it('accepts any non-negative safe integer by default', () => {
-    const any = integerField(described);
+    const any = integerField(baseOptions);
     expect(parse(any, 0)).toBe(0);
     expect(parse(any, Number.MAX_SAFE_INTEGER)).toBe(Number.MAX_SAFE_INTEGER);
-    expect(refusal(any, -1)).toBe('field must be at least 0');
-    expect(refusal(any, Number.MAX_SAFE_INTEGER + 1)).toBe('field must be a whole number');
+    expect(getParseError(any, -1)).toBe('field must be at least 0');
+    expect(getParseError(any, Number.MAX_SAFE_INTEGER + 1)).toBe('field must be a whole number');
   });
 
   it('accepts a numeric string', () => {
@@ -89,13 +91,13 @@ describe('integerField', () => {
   it.each([1.5, Number.NaN, Number.POSITIVE_INFINITY, '1.5', '0x3', '3e0', 'three', true, [3], {}, '9'.repeat(17)])(
     'rejects %j',
     (raw) => {
-      expect(refusal(spec, raw)).toBe('field must be a whole number');
+      expect(getParseError(spec, raw)).toBe('field must be a whole number');
     },
   );
 });
 
 describe('booleanField', () => {
-  const spec = booleanField(described);
+  const spec = booleanField(baseOptions);
 
   it.each([true, 1, '1', 't', 'T', 'true', 'TRUE', 'True'])('%j is true', (raw) => {
     expect(parse(spec, raw)).toBe(true);
@@ -104,19 +106,19 @@ describe('booleanField', () => {
     expect(parse(spec, raw)).toBe(false);
   });
   it.each([2, 'yes', 'tRUE', ' true', [], {}])('rejects %j', (raw) => {
-    expect(refusal(spec, raw)).toBe('field must be true or false');
+    expect(getParseError(spec, raw)).toBe('field must be true or false');
   });
 });
 
 describe('durationField', () => {
   it('returns seconds and rejects malformed input', () => {
-    expect(parse(durationField(described), '1h')).toBe(3600);
-    expect(refusal(durationField(described), 'soon')).toContain('field must be a duration');
+    expect(parse(durationField(baseOptions), '1h')).toBe(3600);
+    expect(getParseError(durationField(baseOptions), 'soon')).toContain('field must be a duration');
   });
 });
 
 describe('listField', () => {
-  const spec = listField(described);
+  const spec = listField(baseOptions);
 
   it('accepts an array or comma-separated string, trims elements and drops empty ones', () => {
     expect(parse(spec, ['a', ' b ', '', 3])).toEqual(['a', 'b', '3']);
@@ -126,27 +128,29 @@ describe('listField', () => {
   });
 
   it.each([7, true, {}])('rejects %j', (raw) => {
-    expect(refusal(spec, raw)).toBe('field must be a list of strings, or one string with commas');
+    expect(getParseError(spec, raw)).toBe('field must be a list of strings, or one string with commas');
   });
 
   it('rejects non-string and oversized elements', () => {
-    expect(refusal(spec, [['a']])).toBe('field must be a string');
-    expect(refusal(spec, [null])).toBe('field must be a string');
-    expect(refusal(spec, ['a'.repeat(textLengthMax + 1)])).toContain('must be at most');
+    expect(getParseError(spec, [['a']])).toBe('field must be a string');
+    expect(getParseError(spec, [null])).toBe('field must be a string');
+    expect(getParseError(spec, ['a'.repeat(textLengthMax + 1)])).toContain('must be at most');
   });
 
   it('enforces the default or a custom element limit in both forms', () => {
     expect(parse(spec, Array<string>(listLengthMax).fill('a'))).toHaveLength(listLengthMax);
-    expect(refusal(spec, Array<string>(listLengthMax + 1).fill('a'))).toBe('field must have at most 1000 elements');
-    expect(refusal(spec, ','.repeat(listLengthMax))).toBe('field must have at most 1000 elements');
-    const two = listField({ ...described, max: 2 });
+    expect(getParseError(spec, Array<string>(listLengthMax + 1).fill('a'))).toBe(
+      'field must have at most 1000 elements',
+    );
+    expect(getParseError(spec, ','.repeat(listLengthMax))).toBe('field must have at most 1000 elements');
+    const two = listField({ ...baseOptions, max: 2 });
     expect(parse(two, 'a,b')).toEqual(['a', 'b']);
-    expect(refusal(two, 'a,b,c')).toBe('field must have at most 2 elements');
+    expect(getParseError(two, 'a,b,c')).toBe('field must have at most 2 elements');
   });
 });
 
 describe('mapField', () => {
-  const spec = mapField(described);
+  const spec = mapField(baseOptions);
 
   it('accepts an object, a key=value string or a list of such strings', () => {
     expect(parse(spec, { a: 'x', b: 2 })).toEqual({ a: 'x', b: '2' });
@@ -155,17 +159,17 @@ describe('mapField', () => {
   });
 
   it('rejects other input and non-string values', () => {
-    expect(refusal(spec, 1)).toBe('field must be an object of strings');
-    expect(refusal(spec, 'a')).toBe('field must hold elements of the form key=value');
-    expect(refusal(spec, ['a'])).toBe('field must hold elements of the form key=value');
-    expect(refusal(spec, ['=a'])).toBe('field must hold elements of the form key=value');
-    expect(refusal(spec, { a: { b: 'c' } })).toBe('field.a must be a string');
+    expect(getParseError(spec, 1)).toBe('field must be an object of strings');
+    expect(getParseError(spec, 'a')).toBe('field must hold elements of the form key=value');
+    expect(getParseError(spec, ['a'])).toBe('field must hold elements of the form key=value');
+    expect(getParseError(spec, ['=a'])).toBe('field must hold elements of the form key=value');
+    expect(getParseError(spec, { a: { b: 'c' } })).toBe('field.a must be a string');
   });
 
   it('limits the number of keys', () => {
     const keys = (count: number): object => Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, 'v']));
     expect(Object.keys(parse(spec, keys(listLengthMax)) ?? {})).toHaveLength(listLengthMax);
-    expect(refusal(spec, keys(listLengthMax + 1))).toBe('field must have at most 1000 keys');
+    expect(getParseError(spec, keys(listLengthMax + 1))).toBe('field must have at most 1000 keys');
   });
 
   it('treats __proto__ as an ordinary key', () => {
@@ -178,18 +182,18 @@ describe('mapField', () => {
 describe('objectField', () => {
   it('returns objects unchanged and rejects other values', () => {
     const value = { a: [1, { b: null }] };
-    expect(parse(objectField(described), value)).toEqual(value);
+    expect(parse(objectField(baseOptions), value)).toEqual(value);
     for (const raw of [[], 'a', 7, true]) {
-      expect(refusal(objectField(described), raw)).toBe('field must be an object');
+      expect(getParseError(objectField(baseOptions), raw)).toBe('field must be an object');
     }
   });
 });
 
 describe('parseFields', () => {
   const specs = {
-    name: textField({ ...described, required: true }),
-    ttl: durationField({ ...described, default: 60 }),
-    note: textField(described),
+    name: textField({ ...baseOptions, required: true }),
+    ttl: durationField({ ...baseOptions, default: 60 }),
+    note: textField(baseOptions),
   };
 
   it('uses defaults for absent or null fields', () => {
@@ -203,7 +207,7 @@ describe('parseFields', () => {
 
   it('ignores inherited properties', () => {
     expect(() => parseFields(specs, Object.create({ name: 'inherited' }))).toThrow('name is required');
-    const inherited = { toString: textField(described) };
+    const inherited = { toString: textField(baseOptions) };
     expect(parseFields(inherited, {}).values.toString).toBeUndefined();
   });
 
@@ -217,12 +221,12 @@ describe('parseFields', () => {
 
   it('treats an empty string as unset, except for free text and lists', () => {
     const specs = {
-      kind: textField({ ...described, default: 'service', oneOf: ['service', 'batch'] }),
-      count: integerField({ ...described, default: 7 }),
-      ttl: durationField({ ...described, default: 60 }),
-      isOpen: booleanField({ ...described, default: true }),
-      note: textField({ ...described, default: 'kept' }),
-      names: listField({ ...described, default: ['kept'] }),
+      kind: textField({ ...baseOptions, default: 'service', oneOf: ['service', 'batch'] }),
+      count: integerField({ ...baseOptions, default: 7 }),
+      ttl: durationField({ ...baseOptions, default: 60 }),
+      isOpen: booleanField({ ...baseOptions, default: true }),
+      note: textField({ ...baseOptions, default: 'kept' }),
+      names: listField({ ...baseOptions, default: ['kept'] }),
     };
     const empty = Object.fromEntries(Object.keys(specs).map((name) => [name, '']));
     const initial = { kind: 'service', count: 7, ttl: 60, isOpen: true };
@@ -231,7 +235,7 @@ describe('parseFields', () => {
 
   it('passes the whole body to a body field, without path parameters', () => {
     const { values, unknown } = parseFields(
-      { path: textField(described), all: bodyField(described) },
+      { path: textField(baseOptions), all: bodyField(baseOptions) },
       { path: 'in the body', x: 1 },
       { path: 'a/b' },
     );

@@ -31,30 +31,30 @@ export interface FieldSpec<T> {
 // oxlint-disable-next-line typescript/no-explicit-any -- the value type is restored per field by FieldValues.
 export type Fields = { readonly [name: string]: FieldSpec<any> };
 /** The field specs that parse to the request type `V`. */
-export type FieldsOf<V> = { readonly [K in keyof V]: FieldSpec<V[K]> };
+export type FieldSpecs<V> = { readonly [K in keyof V]: FieldSpec<V[K]> };
 /** The parsed values of the field specs `S`, as passed to a handler. */
 export type FieldValues<S extends Fields> = { readonly [K in keyof S]: S[K] extends FieldSpec<infer T> ? T : never };
 
-interface Described {
+interface BaseOptions {
   readonly description: string;
 }
-interface WithDefault<T> extends Described {
+interface WithDefault<T> extends BaseOptions {
   readonly default: T;
 }
-interface Required extends Described {
+interface RequiredOptions extends BaseOptions {
   readonly required: true;
 }
 
-const refuse = (name: string, rule: string): never => {
+const throwFieldError = (name: string, rule: string): never => {
   throw fieldError(name, rule);
 };
 
-function field<T>(
+function createField<T>(
   type: FieldType,
-  options: Described,
+  options: BaseOptions,
   parse: (name: string, raw: unknown) => T,
 ): FieldSpec<T | undefined> {
-  const given = options as Partial<WithDefault<T> & Required> & Described;
+  const given = options as Partial<WithDefault<T> & RequiredOptions> & BaseOptions;
   return {
     type,
     description: options.description,
@@ -76,13 +76,13 @@ function parseText(options: TextOptions): (name: string, raw: unknown) => string
   const max = options.max ?? textLengthMax;
   return (name, raw) => {
     if (typeof raw !== 'string' && typeof raw !== 'number' && typeof raw !== 'boolean')
-      return refuse(name, 'must be a string');
+      return throwFieldError(name, 'must be a string');
     const value = String(raw);
-    if (value.length > max) return refuse(name, `must be at most ${max} characters long`);
-    if (value.includes('\0')) return refuse(name, 'must not contain a NUL character');
-    if (!value.isWellFormed()) return refuse(name, 'must be valid Unicode');
+    if (value.length > max) return throwFieldError(name, `must be at most ${max} characters long`);
+    if (value.includes('\0')) return throwFieldError(name, 'must not contain a NUL character');
+    if (!value.isWellFormed()) return throwFieldError(name, 'must be valid Unicode');
     if (options.oneOf !== undefined && !options.oneOf.includes(value))
-      return refuse(name, `must be one of ${options.oneOf.join(', ')}`);
+      return throwFieldError(name, `must be one of ${options.oneOf.join(', ')}`);
     return value;
   };
 }
@@ -93,10 +93,10 @@ function parseText(options: TextOptions): (name: string, raw: unknown) => string
  * @example
  * const keyType = textField({ description: 'Key type', oneOf: ['rsa', 'ec'], default: 'ec' });
  */
-export function textField(options: TextOptions & (WithDefault<string> | Required)): FieldSpec<string>;
-export function textField(options: TextOptions & Described): FieldSpec<string | undefined>;
-export function textField(options: TextOptions & Described): FieldSpec<string | undefined> {
-  return field('string', options, parseText(options));
+export function textField(options: TextOptions & (WithDefault<string> | RequiredOptions)): FieldSpec<string>;
+export function textField(options: TextOptions & BaseOptions): FieldSpec<string | undefined>;
+export function textField(options: TextOptions & BaseOptions): FieldSpec<string | undefined> {
+  return createField('string', options, parseText(options));
 }
 
 interface IntegerOptions {
@@ -113,9 +113,9 @@ function parseInteger(options: IntegerOptions): (name: string, raw: unknown) => 
         : typeof raw === 'string' && /^-?\d{1,16}$/.test(raw.trim())
           ? Number(raw)
           : Number.NaN;
-    if (!Number.isSafeInteger(value)) return refuse(name, 'must be a whole number');
+    if (!Number.isSafeInteger(value)) return throwFieldError(name, 'must be a whole number');
     if (value < min || value > max)
-      return refuse(
+      return throwFieldError(
         name,
         max === Number.MAX_SAFE_INTEGER ? `must be at least ${min}` : `must be from ${min} to ${max}`,
       );
@@ -129,10 +129,10 @@ function parseInteger(options: IntegerOptions): (name: string, raw: unknown) => 
  * @example
  * const digits = integerField({ description: 'Code length', min: 6, max: 8, default: 6 });
  */
-export function integerField(options: IntegerOptions & (WithDefault<number> | Required)): FieldSpec<number>;
-export function integerField(options: IntegerOptions & Described): FieldSpec<number | undefined>;
-export function integerField(options: IntegerOptions & Described): FieldSpec<number | undefined> {
-  return field('integer', options, parseInteger(options));
+export function integerField(options: IntegerOptions & (WithDefault<number> | RequiredOptions)): FieldSpec<number>;
+export function integerField(options: IntegerOptions & BaseOptions): FieldSpec<number | undefined>;
+export function integerField(options: IntegerOptions & BaseOptions): FieldSpec<number | undefined> {
+  return createField('integer', options, parseInteger(options));
 }
 
 /**
@@ -147,20 +147,20 @@ export function parseBoolean(name: string, raw: unknown): boolean {
     if (/^(1|t|T|true|TRUE|True)$/.test(spelled)) return true;
     if (/^(0|f|F|false|FALSE|False)$/.test(spelled)) return false;
   }
-  return refuse(name, 'must be true or false');
+  return throwFieldError(name, 'must be true or false');
 }
 /** Declares a boolean field. See {@link parseBoolean} for the accepted values. */
-export function booleanField(options: WithDefault<boolean> | (Required & Described)): FieldSpec<boolean>;
-export function booleanField(options: Described): FieldSpec<boolean | undefined>;
-export function booleanField(options: Described): FieldSpec<boolean | undefined> {
-  return field('boolean', options, parseBoolean);
+export function booleanField(options: WithDefault<boolean> | (RequiredOptions & BaseOptions)): FieldSpec<boolean>;
+export function booleanField(options: BaseOptions): FieldSpec<boolean | undefined>;
+export function booleanField(options: BaseOptions): FieldSpec<boolean | undefined> {
+  return createField('boolean', options, parseBoolean);
 }
 
 /** Declares a duration field, such as `3600` or `"1h30m"`. The parsed value and the default are in seconds. */
-export function durationField(options: WithDefault<number> | (Required & Described)): FieldSpec<number>;
-export function durationField(options: Described): FieldSpec<number | undefined>;
-export function durationField(options: Described): FieldSpec<number | undefined> {
-  return field('duration', options, parseDuration);
+export function durationField(options: WithDefault<number> | (RequiredOptions & BaseOptions)): FieldSpec<number>;
+export function durationField(options: BaseOptions): FieldSpec<number | undefined>;
+export function durationField(options: BaseOptions): FieldSpec<number | undefined> {
+  return createField('duration', options, parseDuration);
 }
 
 /** The default maximum number of elements in a list field. */
@@ -180,8 +180,8 @@ function parseList(options: ListOptions): (name: string, raw: unknown) => readon
         ? raw === ''
           ? []
           : raw.split(',')
-        : refuse(name, 'must be a list of strings, or one string with commas');
-    if (parts.length > max) return refuse(name, `must have at most ${max} elements`);
+        : throwFieldError(name, 'must be a list of strings, or one string with commas');
+    if (parts.length > max) return throwFieldError(name, `must have at most ${max} elements`);
     return parts.map((part: unknown) => element(name, part).trim()).filter((part) => part !== '');
   };
 }
@@ -193,11 +193,11 @@ function parseList(options: ListOptions): (name: string, raw: unknown) => readon
  * const domains = listField({ description: 'Allowed domains', max: 100, default: [] });
  */
 export function listField(
-  options: ListOptions & (WithDefault<readonly string[]> | Required),
+  options: ListOptions & (WithDefault<readonly string[]> | RequiredOptions),
 ): FieldSpec<readonly string[]>;
-export function listField(options: ListOptions & Described): FieldSpec<readonly string[] | undefined>;
-export function listField(options: ListOptions & Described): FieldSpec<readonly string[] | undefined> {
-  return field('list', options, parseList(options));
+export function listField(options: ListOptions & BaseOptions): FieldSpec<readonly string[] | undefined>;
+export function listField(options: ListOptions & BaseOptions): FieldSpec<readonly string[] | undefined> {
+  return createField('list', options, parseList(options));
 }
 
 /** Reports whether `raw` is an object other than null or an array. */
@@ -206,18 +206,18 @@ export function isObject(raw: unknown): raw is { readonly [key: string]: unknown
 }
 
 function parseObject(name: string, raw: unknown): JsonObject {
-  if (!isObject(raw)) return refuse(name, 'must be an object');
+  if (!isObject(raw)) return throwFieldError(name, 'must be an object');
   return raw as JsonObject;
 }
 /** Declares a field that accepts any JSON object and passes it on unchanged. */
-export function objectField(options: WithDefault<JsonObject> | (Required & Described)): FieldSpec<JsonObject>;
-export function objectField(options: Described): FieldSpec<JsonObject | undefined>;
-export function objectField(options: Described): FieldSpec<JsonObject | undefined> {
-  return field('object', options, parseObject);
+export function objectField(options: WithDefault<JsonObject> | (RequiredOptions & BaseOptions)): FieldSpec<JsonObject>;
+export function objectField(options: BaseOptions): FieldSpec<JsonObject | undefined>;
+export function objectField(options: BaseOptions): FieldSpec<JsonObject | undefined> {
+  return createField('object', options, parseObject);
 }
 
 /** Declares a field that receives the whole request body, with any keys. Path parameters are not included. */
-export function bodyField(options: Described): FieldSpec<JsonObject> {
+export function bodyField(options: BaseOptions): FieldSpec<JsonObject> {
   return { type: 'body', description: options.description, isRequired: false, initial: {}, parse: parseObject };
 }
 
@@ -225,22 +225,25 @@ export function bodyField(options: Described): FieldSpec<JsonObject> {
 export function mapField(
   options: WithDefault<{ readonly [key: string]: string }>,
 ): FieldSpec<{ readonly [key: string]: string }>;
-export function mapField(options: Described): FieldSpec<{ readonly [key: string]: string } | undefined>;
-export function mapField(options: Described): FieldSpec<{ readonly [key: string]: string } | undefined> {
+export function mapField(options: BaseOptions): FieldSpec<{ readonly [key: string]: string } | undefined>;
+export function mapField(options: BaseOptions): FieldSpec<{ readonly [key: string]: string } | undefined> {
   const element = parseText({});
-  return field('map', options, (name, raw) => {
+  return createField('map', options, (name, raw) => {
     const pairs: readonly (readonly [string, unknown])[] = isObject(raw)
       ? Object.entries(raw)
-      : (Array.isArray(raw) ? raw : typeof raw === 'string' ? [raw] : refuse(name, 'must be an object of strings')).map(
-          (pair: unknown): readonly [string, unknown] => {
-            const spelled = element(name, pair);
-            const at = spelled.indexOf('=');
-            return at < 1
-              ? refuse(name, 'must hold elements of the form key=value')
-              : [spelled.slice(0, at), spelled.slice(at + 1)];
-          },
-        );
-    if (pairs.length > listLengthMax) return refuse(name, `must have at most ${listLengthMax} keys`);
+      : (Array.isArray(raw)
+          ? raw
+          : typeof raw === 'string'
+            ? [raw]
+            : throwFieldError(name, 'must be an object of strings')
+        ).map((pair: unknown): readonly [string, unknown] => {
+          const spelled = element(name, pair);
+          const at = spelled.indexOf('=');
+          return at < 1
+            ? throwFieldError(name, 'must hold elements of the form key=value')
+            : [spelled.slice(0, at), spelled.slice(at + 1)];
+        });
+    if (pairs.length > listLengthMax) return throwFieldError(name, `must have at most ${listLengthMax} keys`);
     return Object.fromEntries(pairs.map(([key, value]) => [element(name, key), element(`${name}.${key}`, value)]));
   });
 }
@@ -280,7 +283,7 @@ export function parseFields<S extends Fields>(
     }
     const given = Object.hasOwn(raw, name) ? raw[name] : undefined;
     if (isUnset(spec, given)) {
-      if (spec.isRequired) refuse(name, 'is required');
+      if (spec.isRequired) throwFieldError(name, 'is required');
       values[name] = spec.initial;
     } else values[name] = spec.parse(name, given);
   }

@@ -1,12 +1,12 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LockstepError } from './errors.ts';
 
-interface Work {
+interface DriverScope {
   readonly fail: (error: Error) => void;
 }
 
 /** Tracks the current driver operation across callbacks, timers and sockets. */
-const working = new AsyncLocalStorage<Work>();
+const driverScope = new AsyncLocalStorage<DriverScope>();
 
 /**
  * Runs an operation of a third-party driver and contains its uncaught exceptions.
@@ -19,11 +19,11 @@ const working = new AsyncLocalStorage<Work>();
  * @example
  * const result = await runDriverOperation('PostgreSQL', () => client.query('SELECT 1'));
  */
-export function runForeignCode<T>(name: string, work: () => Promise<T>): Promise<T> {
+export function runDriverOperation<T>(name: string, work: () => Promise<T>): Promise<T> {
   return new Promise<T>((resolve, reject) => {
     const fail = (cause: Error): void =>
       reject(new LockstepError('unavailable', `${name} sent a response that its driver cannot parse`, { cause }));
-    void working.run({ fail }, () => work().then(resolve, reject));
+    void driverScope.run({ fail }, () => work().then(resolve, reject));
   });
 }
 
@@ -33,13 +33,13 @@ export function runForeignCode<T>(name: string, work: () => Promise<T>): Promise
  * @param fail - Receives the resource's uncaught exceptions, and must close it.
  * @param begin - Creates the resource.
  */
-export function ownForeignCode<T>(fail: (error: Error) => void, begin: () => T): T {
-  return working.run({ fail }, begin);
+export function withDriverErrorHandler<T>(fail: (error: Error) => void, begin: () => T): T {
+  return driverScope.run({ fail }, begin);
 }
 
 /** Fails the driver operation that caused an uncaught exception. Returns false if it did not come from a driver. */
-export function failForeignCode(error: unknown): boolean {
-  const work = working.getStore();
+export function handleUncaughtDriverError(error: unknown): boolean {
+  const work = driverScope.getStore();
   if (work === undefined) return false;
   work.fail(error instanceof Error ? error : new Error(String(error)));
   return true;

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { matchedCharactersMax, matchesGlob, requireMatchable } from './glob.ts';
+import { matchedCharactersMax, matchesGlob, checkGlobCost } from './glob.ts';
 
 test('accepts input at the matching cost limit and rejects input above it', () => {
   const texts = ['a'.repeat(matchedCharactersMax / 2 - 1)];
-  expect(() => requireMatchable('names', { patterns: ['a', 'b'], texts })).not.toThrow();
-  expect(() => requireMatchable('names', { patterns: ['a', 'bc'], texts })).toThrow(/^names are too many/);
+  expect(() => checkGlobCost('names', { patterns: ['a', 'b'], texts })).not.toThrow();
+  expect(() => checkGlobCost('names', { patterns: ['a', 'bc'], texts })).toThrow(/^names are too many/);
 });
 
 describe('matchesGlob', () => {

@@ -23,7 +23,7 @@ export function matchesGlob(pattern: string, text: string): boolean {
   if (rest.length > 0) chargeWork(activity, 150 * rest.length + 6 * (pattern.length + text.length));
   // Take the earliest match of each piece, which leaves the most text for the remaining pieces.
   for (const piece of rest) {
-    at = endOf(piece, text, at);
+    at = findMatchEnd(piece, text, at);
     if (at > end) return false;
   }
   return true;
@@ -33,9 +33,9 @@ export function matchesGlob(pattern: string, text: string): boolean {
  * Returns the end offset of the first `piece` at or after `from`, or Infinity if there is none. Uses Knuth-Morris-Pratt
  * because `indexOf` is quadratic in the worst case.
  */
-function endOf(piece: string, text: string, from: number): number {
+function findMatchEnd(piece: string, text: string, from: number): number {
   if (piece === '') return from;
-  const borders = bordersOf(piece);
+  const borders = buildPrefixTable(piece);
   let matched = 0;
   for (let at = from; at < text.length; at++) {
     while (matched > 0 && piece.charCodeAt(matched) !== text.charCodeAt(at)) matched = borders[matched - 1] ?? 0;
@@ -48,7 +48,7 @@ function endOf(piece: string, text: string, from: number): number {
 /**
  * Builds the Knuth-Morris-Pratt table: for each prefix, the length of its longest proper prefix that is also a suffix.
  */
-function bordersOf(text: string): Uint32Array {
+function buildPrefixTable(text: string): Uint32Array {
   const borders = new Uint32Array(text.length);
   let length = 0;
   for (let at = 1; at < text.length; at++) {
@@ -62,15 +62,15 @@ function bordersOf(text: string): Uint32Array {
 /**
  * Throws `invalid-input` if matching every text against every pattern would stall the node. Call it before matching.
  */
-export function requireMatchable(
+export function checkGlobCost(
   field: string,
   { patterns, texts }: { readonly patterns: readonly string[]; readonly texts: readonly string[] },
 ): void {
-  const characters = characterCount(patterns) * texts.length + characterCount(texts) * patterns.length;
+  const characters = countCharacters(patterns) * texts.length + countCharacters(texts) * patterns.length;
   if (characters > matchedCharactersMax)
     throw fieldError(field, 'are too many or too long to match against the allowed patterns');
 }
 
-function characterCount(texts: readonly string[]): number {
+function countCharacters(texts: readonly string[]): number {
   return texts.reduce((sum, text) => sum + text.length, 0);
 }

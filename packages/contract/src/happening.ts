@@ -1,7 +1,7 @@
 import type { Call, Decision } from './engine.ts';
 
 /** An event that an engine publishes to subscribers. It may contain names and numbers, but never a secret. */
-export interface Happening {
+export interface EngineEvent {
   /** Event type, such as `kv-v2/data-write`. Uses Vault's name if one exists. */
   readonly type: string;
   /** API path of the request, relative to the mount. */
@@ -23,21 +23,21 @@ export interface Happening {
  * @example
  * const handle = withEvent(({ name }: NoteRequest) => ({ type: 'notes/write', path: `notes/${name}` }), writeNote);
  */
-export function telling<Fact, Asked>(
-  happening: (fields: Asked, call: Call) => Happening,
-  handle: (call: Call, fields: Asked) => Decision<Fact> | Promise<Decision<Fact>>,
-): (call: Call, fields: Asked) => Promise<Decision<Fact>> {
+export function withEvent<Fact, Input>(
+  event: (fields: Input, call: Call) => EngineEvent,
+  handle: (call: Call, fields: Input) => Decision<Fact> | Promise<Decision<Fact>>,
+): (call: Call, fields: Input) => Promise<Decision<Fact>> {
   return async (call, fields) => {
     // Build the event first, because it may depend on state that the request changes.
-    const told = happening(fields, call);
+    const builtEvent = event(fields, call);
     const decision = await handle(call, fields);
-    const changes = (decision.facts ?? []).length > 0 || decision.effect !== undefined;
-    return changes && decision.refusal === undefined ? andTell(decision, told) : decision;
+    const hasChanges = (decision.facts ?? []).length > 0 || decision.effect !== undefined;
+    return hasChanges && decision.refusal === undefined ? appendEvent(decision, builtEvent) : decision;
   };
 }
 
-function andTell<Fact>(decision: Decision<Fact>, happening: Happening): Decision<Fact> {
+function appendEvent<Fact>(decision: Decision<Fact>, event: EngineEvent): Decision<Fact> {
   const { effect, events = [] } = decision;
-  if (effect === undefined) return { ...decision, events: [...events, happening] };
-  return { ...decision, effect: async (call) => andTell(await effect(call), happening) };
+  if (effect === undefined) return { ...decision, events: [...events, event] };
+  return { ...decision, effect: async (call) => appendEvent(await effect(call), event) };
 }

@@ -39,12 +39,12 @@ export interface TemplateGroup {
 }
 
 /** A parsed template: a sequence of literal strings and `{{…}}` identity lookups. */
-export type Template = readonly (string | Lookup)[];
+export type IdentityTemplate = readonly (string | IdentityLookup)[];
 /** The identity of a caller without an entity. */
-export const nobody: TemplateIdentity = { entity: undefined, groups: [] };
+export const emptyIdentity: TemplateIdentity = { entity: undefined, groups: [] };
 
 /** Resolves one placeholder. Returns undefined if the identity lacks the value. */
-export type Lookup = (identity: TemplateIdentity) => string | undefined;
+export type IdentityLookup = (identity: TemplateIdentity) => string | undefined;
 
 /**
  * Parses a string with placeholders such as `{{identity.entity.name}}`.
@@ -52,17 +52,18 @@ export type Lookup = (identity: TemplateIdentity) => string | undefined;
  * @param fail - Called for unbalanced braces or an unknown placeholder, which could never resolve. Must throw.
  * @returns The template, or undefined if `text` has no placeholders.
  */
-export function parseTemplate(text: string, refuse: (rule: string) => never): Template | undefined {
+export function parseTemplate(text: string, fail: (rule: string) => never): IdentityTemplate | undefined {
   if (!text.includes('{{') && !text.includes('}}')) return undefined;
-  const parts: (string | Lookup)[] = [];
+  const parts: (string | IdentityLookup)[] = [];
   for (const [at, piece] of text.split('{{').entries()) {
     const [inside = '', after, more] = piece.split('}}');
-    if (more !== undefined || (after === undefined) !== (at === 0))
-      refuse('has unbalanced "{{" and "}}"');
+    if (more !== undefined || (after === undefined) !== (at === 0)) fail('has unbalanced "{{" and "}}"');
     if (after === undefined) parts.push(inside);
     else
       parts.push(
-        charged(lookupOf(inside.trim()) ?? refuse(`uses "${inside.trim()}", which is not an identity attribute`)),
+        withWorkCharge(
+          parseLookup(inside.trim()) ?? fail(`uses "${inside.trim()}", which is not an identity attribute`),
+        ),
         after,
       );
   }
@@ -70,7 +71,7 @@ export function parseTemplate(text: string, refuse: (rule: string) => never): Te
 }
 
 /** Charges each lookup to the work budget, because a short placeholder can expand to a long value. */
-function charged(lookup: Lookup): Lookup {
+function withWorkCharge(lookup: IdentityLookup): IdentityLookup {
   return (identity) => {
     const value = lookup(identity);
     chargeWork('expanding identity templates', 2_000 + 20 * (value?.length ?? 0));
@@ -81,29 +82,29 @@ function charged(lookup: Lookup): Lookup {
 const aliasFields = /^identity\.entity\.aliases\.([^.]+)\.(?:(id|name)|(metadata|custom_metadata)\.(.+))$/;
 const groupFields = /^identity\.groups\.(ids|names)\.(.+?)\.(?:(id|name)|metadata\.(.+))$/;
 
-function lookupOf(name: string): Lookup | undefined {
+function parseLookup(name: string): IdentityLookup | undefined {
   if (name === 'identity.entity.id') return ({ entity }) => entity?.id;
   if (name === 'identity.entity.name') return ({ entity }) => entity?.name;
   const [, key] = /^identity\.entity\.metadata\.(.+)$/.exec(name) ?? [];
   if (key !== undefined) return ({ entity }) => entity?.metadata.get(key);
   const alias = aliasFields.exec(name);
-  if (alias !== null) return aliasLookup(alias);
+  if (alias !== null) return createAliasLookup(alias);
   const group = groupFields.exec(name);
-  return group === null ? undefined : groupLookup(group);
+  return group === null ? undefined : createGroupLookup(group);
 }
 
-function aliasLookup([, accessor, own, kind, key = '']: RegExpExecArray): Lookup {
+function createAliasLookup([, accessor, attribute, kind, key = '']: RegExpExecArray): IdentityLookup {
   return ({ entity }) => {
     const alias = entity?.aliases.find(({ mountAccessor }) => mountAccessor === accessor);
-    if (own !== undefined) return own === 'id' ? alias?.id : alias?.name;
+    if (attribute !== undefined) return attribute === 'id' ? alias?.id : alias?.name;
     return (kind === 'metadata' ? alias?.metadata : alias?.customMetadata)?.get(key);
   };
 }
 
-function groupLookup([, by, value, own, key = '']: RegExpExecArray): Lookup {
+function createGroupLookup([, by, value, attribute, key = '']: RegExpExecArray): IdentityLookup {
   return ({ groups }) => {
     const group = groups.find(({ id, name }) => (by === 'ids' ? id : name) === value);
-    if (own !== undefined) return own === 'id' ? group?.id : group?.name;
+    if (attribute !== undefined) return attribute === 'id' ? group?.id : group?.name;
     return group?.metadata.get(key);
   };
 }

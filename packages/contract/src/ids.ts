@@ -14,15 +14,15 @@ export type MountId = Branded<string, 'MountId'>;
 /** The id of a namespace (tenant). Only `root` exists so far. */
 export type NamespaceId = Branded<string, 'NamespaceId'>;
 
-function checked(n: number, what: string): number {
-  if (!Number.isSafeInteger(n) || n < 0) throw new RangeError(`${what} must be a safe integer, not negative: ${n}`);
+function requireUnsigned(n: number, label: string): number {
+  if (!Number.isSafeInteger(n) || n < 0) throw new RangeError(`${label} must be a safe integer, not negative: ${n}`);
   return n;
 }
 
-export const LogIndex = (n: number): LogIndex => checked(n, 'log index') as LogIndex;
-export const Term = (n: number): Term => checked(n, 'term') as Term;
-export const NodeId = (n: number): NodeId => checked(n, 'node id') as NodeId;
-export const TimeMs = (n: number): TimeMs => checked(n, 'time') as TimeMs;
+export const LogIndex = (n: number): LogIndex => requireUnsigned(n, 'log index') as LogIndex;
+export const Term = (n: number): Term => requireUnsigned(n, 'term') as Term;
+export const NodeId = (n: number): NodeId => requireUnsigned(n, 'node id') as NodeId;
+export const TimeMs = (n: number): TimeMs => requireUnsigned(n, 'time') as TimeMs;
 export const MountId = (s: string): MountId => s as MountId;
 export const NamespaceId = (s: string): NamespaceId => s as NamespaceId;
 

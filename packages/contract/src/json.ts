@@ -9,6 +9,6 @@ export function isJsonObject(value: Json | undefined): value is JsonObject {
 }
 
 /** Returns null for an empty list, as Vault does in some response fields. */
-export function orNull(list: readonly string[]): readonly string[] | null {
+export function nullIfEmpty(list: readonly string[]): readonly string[] | null {
   return list.length === 0 ? null : list;
 }

@@ -1,6 +1,6 @@
 // Pagination of LIST by `after` and `limit`, as in OpenBao.
 import { LockstepError } from './errors.ts';
-import { type FieldsOf, type FieldSpec, integerField, textField } from './fields.ts';
+import { type FieldSpecs, type FieldSpec, integerField, textField } from './fields.ts';
 import type { ReadableState } from './state.ts';
 
 export interface PageRequest {
@@ -21,7 +21,7 @@ const pageKeysMax = 20_000;
 const keysPerRead = 1_000;
 
 /** Pagination fields for routes that use `listPage` or `slicePage`. */
-export const listPageFields: FieldsOf<PageRequest> = {
+export const listPageFields: FieldSpecs<PageRequest> = {
   after: textField({ description: 'Start after this name', default: '' }),
   limit: limitField(pageKeysMax),
 };

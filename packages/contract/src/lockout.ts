@@ -1,5 +1,5 @@
 /** An auth mount's settings for locking out users after failed password logins. */
-export interface Lockout {
+export interface LockoutSettings {
   readonly isOff: boolean;
   /** Number of consecutive failed logins that triggers a lockout. */
   readonly threshold: number;
@@ -9,4 +9,9 @@ export interface Lockout {
 }
 
 /** Default lockout settings, the same as Vault's. */
-export const usualLockout: Lockout = { isOff: false, threshold: 5, lockedMs: 15 * 60_000, resetMs: 15 * 60_000 };
+export const defaultLockout: LockoutSettings = {
+  isOff: false,
+  threshold: 5,
+  lockedMs: 15 * 60_000,
+  resetMs: 15 * 60_000,
+};

@@ -4,7 +4,7 @@ import { MemoryState } from './memory-state.ts';
 
 const value = (text: string): Uint8Array => Buffer.from(text);
 
-function stateWith(...keys: readonly string[]): MemoryState {
+function createState(...keys: readonly string[]): MemoryState {
   const state = new MemoryState();
   state.transact(1, (writable) => {
     for (const key of keys) writable.put(key, value(key));
@@ -15,13 +15,13 @@ function stateWith(...keys: readonly string[]): MemoryState {
 describe('keys', () => {
   it('sorts by UTF-8 bytes, not UTF-16 code units', async () => {
     // U+FFFD sorts before U+1F600 in bytes and after its surrogates in UTF-16.
-    const state = stateWith('k/\u{1f600}', 'k/\ufffd', 'k/Z', 'k/a', 'k/');
+    const state = createState('k/\u{1f600}', 'k/\ufffd', 'k/Z', 'k/a', 'k/');
     const keys = await state.readable.keys({ prefix: 'k/', limit: 10 });
     expect(keys).toEqual(['k/', 'k/Z', 'k/a', 'k/\ufffd', 'k/\u{1f600}']);
   });
 
   it('honors prefix, from and limit', async () => {
-    const state = stateWith('a/1', 'a/2', 'a/3', 'a', 'b/1');
+    const state = createState('a/1', 'a/2', 'a/3', 'a', 'b/1');
     expect(await state.readable.keys({ prefix: 'a/', limit: 2 })).toEqual(['a/1', 'a/2']);
     expect(await state.readable.keys({ prefix: 'a/', from: 'a/2', limit: 2 })).toEqual(['a/2', 'a/3']);
     expect(await state.readable.keys({ prefix: 'a/', from: 'a/20', limit: 2 })).toEqual(['a/3']);
@@ -33,7 +33,7 @@ describe('keys', () => {
   it('returns entries in byte order for arbitrary keys', () => {
     fc.assert(
       fc.property(fc.uniqueArray(fc.string({ unit: 'grapheme', maxLength: 6 })), (keys) => {
-        const listed = stateWith(...keys)
+        const listed = createState(...keys)
           .entries()
           .map(([key]) => Buffer.from(key));
         expect(listed).toEqual(listed.toSorted((a, b) => Buffer.compare(a, b)));
@@ -45,7 +45,7 @@ describe('keys', () => {
 
 describe('transact', () => {
   it('rolls back if the callback throws', () => {
-    const state = stateWith('a', 'b');
+    const state = createState('a', 'b');
     const before = state.entries();
     expect(() =>
       state.transact(2, (writable) => {
@@ -59,7 +59,7 @@ describe('transact', () => {
   });
 
   it('reads its own writes and deletions', () => {
-    const seen = stateWith('a').transact(2, (writable) => {
+    const seen = createState('a').transact(2, (writable) => {
       writable.put('b', value('new'));
       writable.delete('a');
       return [writable.get('a'), writable.get('b'), writable.get('c')];
@@ -68,7 +68,7 @@ describe('transact', () => {
   });
 
   it('sets the version of written keys to the log index, and of deleted keys to 0', () => {
-    const state = stateWith('a', 'b', 'c');
+    const state = createState('a', 'b', 'c');
     state.transact(7, (writable) => {
       writable.put('a', value('a'));
       writable.delete('b');
@@ -78,6 +78,6 @@ describe('transact', () => {
   });
 
   it('returns the result of the callback', () => {
-    expect(stateWith().transact(1, () => 42)).toBe(42);
+    expect(createState().transact(1, () => 42)).toBe(42);
   });
 });

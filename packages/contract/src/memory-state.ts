@@ -1,6 +1,6 @@
 import type { KeyRange, ReadableState, WritableState } from './state.ts';
 
-interface Cell {
+interface VersionedValue {
   readonly value: Uint8Array;
   readonly version: number;
 }
@@ -14,18 +14,18 @@ interface Cell {
  * state.readable.version('a'); // 7
  */
 export class MemoryState {
-  readonly #cells = new Map<string, Cell>();
-  readonly #wakes = new Map<string, number>();
+  readonly #values = new Map<string, VersionedValue>();
+  readonly #schedule = new Map<string, number>();
 
   readonly readable: ReadableState = {
-    get: (key) => this.#cells.get(key)?.value,
-    version: (key) => this.#cells.get(key)?.version ?? 0,
+    get: (key) => this.#values.get(key)?.value,
+    version: (key) => this.#values.get(key)?.version ?? 0,
     keys: (range) => Promise.resolve(this.#keys(range)),
   };
 
   #keys({ prefix, from, limit }: KeyRange): readonly string[] {
     const start = Buffer.from(from ?? prefix);
-    return [...this.#cells.keys()]
+    return [...this.#values.keys()]
       .filter((key) => key.startsWith(prefix))
       .map((key) => Buffer.from(key))
       .filter((key) => Buffer.compare(key, start) >= 0)
@@ -39,42 +39,42 @@ export class MemoryState {
     const writes = new Map<string, Uint8Array | undefined>();
     const wakes = new Map<string, number | undefined>();
     const result = apply({
-      get: (key) => (writes.has(key) ? writes.get(key) : this.#cells.get(key)?.value),
+      get: (key) => (writes.has(key) ? writes.get(key) : this.#values.get(key)?.value),
       put: (key, value) => void writes.set(key, value),
       delete: (key) => void writes.set(key, undefined),
       wake: (key, atMs) => void wakes.set(key, atMs),
     });
     for (const [key, atMs] of wakes) {
-      if (atMs === undefined) this.#wakes.delete(key);
-      else this.#wakes.set(key, atMs);
+      if (atMs === undefined) this.#schedule.delete(key);
+      else this.#schedule.set(key, atMs);
     }
     for (const [key, value] of writes) {
-      if (value === undefined) this.#cells.delete(key);
-      else this.#cells.set(key, { value, version: index });
+      if (value === undefined) this.#values.delete(key);
+      else this.#values.set(key, { value, version: index });
     }
     return result;
   }
 
   /** Returns the keys that are due at `nowMs`, earliest first. */
   due(nowMs: number): readonly string[] {
-    const due = [...this.#wakes].filter(([, atMs]) => atMs <= nowMs);
+    const due = [...this.#schedule].filter(([, atMs]) => atMs <= nowMs);
     return due.sort(([a, aMs], [b, bMs]) => aMs - bMs || (a < b ? -1 : 1)).map(([key]) => key);
   }
 
   /** Returns the time for which `key` is scheduled, or undefined if it is not scheduled. */
   wakesAt(key: string): number | undefined {
-    return this.#wakes.get(key);
+    return this.#schedule.get(key);
   }
 
   get size(): number {
-    return this.#cells.size;
+    return this.#values.size;
   }
 
   /** Returns all key-value pairs in byte order. */
   entries(): readonly (readonly [string, Uint8Array])[] {
     return this.#keys({ prefix: '', limit: Number.MAX_SAFE_INTEGER }).map((key) => [
       key,
-      this.#cells.get(key)?.value ?? new Uint8Array(0),
+      this.#values.get(key)?.value ?? new Uint8Array(0),
     ]);
   }
 }

@@ -1,11 +1,11 @@
 import type { Capability, Operation } from './engine.ts';
 
 /** Reports whether the operation is `read`, `list` or `scan`. */
-export function isReading(operation: Operation): boolean {
-  return operation === 'read' || isListing(operation);
+export function isReadOperation(operation: Operation): boolean {
+  return operation === 'read' || isListOperation(operation);
 }
 
 /** Reports whether the operation lists the names under a path. */
-export function isListing(operation: Operation | Capability): boolean {
+export function isListOperation(operation: Operation | Capability): boolean {
   return operation === 'list' || operation === 'scan';
 }

@@ -1,5 +1,5 @@
 /** Options for an HTTP request to an external system. Redirects are not followed. */
-export interface OutsideRequest {
+export interface OutboundRequest {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'SCAN';
   readonly headers?: { readonly [name: string]: string };
   readonly body?: string | Uint8Array;
@@ -8,5 +8,5 @@ export interface OutsideRequest {
   /** Timeout for the complete response. Defaults to the deadline of the calling request. */
   readonly timeoutMs?: number;
   /** Maximum response size. Defaults to 1 MiB. */
-  readonly answerBytesMax?: number;
+  readonly responseBytesMax?: number;
 }

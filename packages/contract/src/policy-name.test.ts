@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { policyName, policyNameLengthMax } from './policy-name.ts';
+import { parsePolicyName, policyNameLengthMax } from './policy-name.ts';
 
 test.each([
   '',
@@ -18,12 +18,14 @@ test.each([
   'a//b',
   'a"',
 ])('rejects the policy name %j', (name) => {
-  expect(() => policyName('policies', name)).toThrow(/^policies must be ascii letters/);
+  expect(() => parsePolicyName('policies', name)).toThrow(/^policies must be ascii letters/);
 });
 
 test('enforces the maximum name length', () => {
-  expect(policyName('name', 'a'.repeat(policyNameLengthMax))).toHaveLength(policyNameLengthMax);
-  expect(() => policyName('name', 'a'.repeat(policyNameLengthMax + 1))).toThrow('name must be at most 128 characters');
+  expect(parsePolicyName('name', 'a'.repeat(policyNameLengthMax))).toHaveLength(policyNameLengthMax);
+  expect(() => parsePolicyName('name', 'a'.repeat(policyNameLengthMax + 1))).toThrow(
+    'name must be at most 128 characters',
+  );
 });
 
 test.each([
@@ -32,5 +34,5 @@ test.each([
   ['team/App-1.x', 'team/app-1.x'],
   ['_a', '_a'],
 ])('normalizes %s to %s', (name, kept) => {
-  expect(policyName('name', name)).toBe(kept);
+  expect(parsePolicyName('name', name)).toBe(kept);
 });

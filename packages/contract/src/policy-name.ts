@@ -10,7 +10,7 @@ export const policyNameLengthMax = 128;
  * @param field - Request field to name in the error.
  * @throws {LockstepError} `invalid-input` if the name is malformed or too long.
  */
-export function policyName(field: string, name: string): string {
+export function parsePolicyName(field: string, name: string): string {
   if (name.length > policyNameLengthMax)
     throw fieldError(field, `must be at most ${policyNameLengthMax} characters long`);
   if (!/^[a-z0-9_][a-z0-9_.-]*(?:\/[a-z0-9_.-]+)*$/i.test(name)) {

@@ -16,7 +16,7 @@ const alphanumeric = /[a-z0-9]/i;
  */
 export function redact(text: string, secrets: readonly unknown[]): string {
   const folded = foldCase(text);
-  const forms = secrets.flatMap((secret) => (typeof secret === 'string' && secret !== '' ? encodingsOf(secret) : []));
+  const forms = secrets.flatMap((secret) => (typeof secret === 'string' && secret !== '' ? listEncodings(secret) : []));
   const matches = [...new Set(forms.map(foldCase))].flatMap((form) => [...findMatches(folded, form)]);
   let redacted = '';
   let position = 0;
@@ -37,9 +37,9 @@ export function redactError(error: unknown, secrets: readonly unknown[]): unknow
   return error;
 }
 
-function encodingsOf(secret: string): readonly string[] {
+function listEncodings(secret: string): readonly string[] {
   return [
-    ...escapedForms(secret),
+    ...listEscapedForms(secret),
     Buffer.from(secret).toString('base64').replaceAll('=', ''),
     Buffer.from(secret).toString('base64url'),
     toHex(secret),
@@ -47,7 +47,7 @@ function encodingsOf(secret: string): readonly string[] {
 }
 
 /** Returns a secret as written literally and in SQL, JSON and URLs. Includes Go's variants, for plugins. */
-export function escapedForms(secret: string): readonly string[] {
+export function listEscapedForms(secret: string): readonly string[] {
   const escaped = [secret, secret.replaceAll('\\', '\\\\')];
   const sql = escaped.flatMap((text) => ["'", '"', '`'].map((quote) => text.replaceAll(quote, quote + quote)));
   const json = JSON.stringify(secret).slice(1, -1);

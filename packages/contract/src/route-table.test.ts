@@ -1,24 +1,24 @@
 import { describe, expect, it } from 'vitest';
-import { type Operation, routesOf } from './engine.ts';
+import { type Operation, createRouteFactory } from './engine.ts';
 import { RouteTable } from './route-table.ts';
 
-const route = routesOf<never>();
-const row = (operation: Operation, path: string) =>
+const route = createRouteFactory<never>();
+const createRoute = (operation: Operation, path: string) =>
   route({ operation, path, summary: `${operation} ${path}`, fields: {}, handle: () => ({ reply: {} }) });
 
 const table = new RouteTable([
-  row('read', ''),
-  row('list', 'roles'),
-  row('read', 'roles/:name'),
-  row('write', 'roles/:name'),
-  row('read', 'issuer/:issuer/crl'),
-  row('read', 'issuer/default/crl'),
-  row('read', 'data/:path*'),
-  row('list', 'data/:path*'),
-  row('read', 'data/fixed'),
+  createRoute('read', ''),
+  createRoute('list', 'roles'),
+  createRoute('read', 'roles/:name'),
+  createRoute('write', 'roles/:name'),
+  createRoute('read', 'issuer/:issuer/crl'),
+  createRoute('read', 'issuer/default/crl'),
+  createRoute('read', 'data/:path*'),
+  createRoute('list', 'data/:path*'),
+  createRoute('read', 'data/fixed'),
 ]);
 
-function found(operation: Operation, path: string): string {
+function describeMatch(operation: Operation, path: string): string {
   const lookup = table.find(operation, path);
   if (lookup.kind !== 'found') return lookup.kind;
   const parameters = Object.entries(lookup.match.parameters).map(([name, value]) => `${name}=${value}`);
@@ -34,7 +34,7 @@ describe('RouteTable', () => {
     ['read', 'roles', 'other-operations'],
     ['patch', 'data/a', 'other-operations'],
   ] as const)('finds no route for %s %s: %s', (operation, path, kind) => {
-    expect(found(operation, path)).toBe(kind);
+    expect(describeMatch(operation, path)).toBe(kind);
   });
 
   it.each([
@@ -50,16 +50,16 @@ describe('RouteTable', () => {
     ['list', 'data/', 'data/:path* path='],
     ['list', 'data', 'data/:path* path='],
   ] as const)('resolves %s %s to %s', (operation, path, expected) => {
-    expect(found(operation, path)).toBe(expected.trim());
+    expect(describeMatch(operation, path)).toBe(expected.trim());
   });
 
   it('prefers the route with more literal segments, regardless of order', () => {
-    expect(found('read', 'issuer/default/crl')).toBe('issuer/default/crl');
-    expect(found('read', 'data/fixed')).toBe('data/fixed');
+    expect(describeMatch('read', 'issuer/default/crl')).toBe('issuer/default/crl');
+    expect(describeMatch('read', 'data/fixed')).toBe('data/fixed');
   });
 
   it('prefers the earlier of two equally specific routes', () => {
-    const twice = new RouteTable([row('read', ':first/x'), row('read', 'x/:second')]);
+    const twice = new RouteTable([createRoute('read', ':first/x'), createRoute('read', 'x/:second')]);
     const lookup = twice.find('read', 'x/x');
     expect(lookup.kind === 'found' && lookup.match.route.path).toBe(':first/x');
   });

@@ -56,12 +56,12 @@ function match<Fact>(
   compiled: CompiledRoute<Fact>,
   segments: readonly string[],
 ): { [name: string]: string } | undefined {
-  const { segments: wanted, takesRest } = compiled;
-  if (takesRest ? segments.length < wanted.length - 1 : segments.length !== wanted.length) return undefined;
+  const { segments: pattern, takesRest } = compiled;
+  if (takesRest ? segments.length < pattern.length - 1 : segments.length !== pattern.length) return undefined;
   const parameters: { [name: string]: string } = {};
-  for (let i = 0; i < wanted.length; i++) {
-    const want = wanted[i] ?? '';
-    const rest = takesRest && i === wanted.length - 1;
+  for (let i = 0; i < pattern.length; i++) {
+    const want = pattern[i] ?? '';
+    const rest = takesRest && i === pattern.length - 1;
     const got = rest ? segments.slice(i).join('/') : (segments[i] ?? '');
     if (want.startsWith(':')) parameters[rest ? want.slice(1, -1) : want.slice(1)] = got;
     else if (want !== got) return undefined;

@@ -11,7 +11,7 @@ const inTemplate = `${secret}`;
 // oxlint-disable-next-line typescript/no-misused-spread -- spreading must be safe even in code that is not linted.
 const spread = { ...secret };
 
-function printed(value: unknown): string {
+function captureConsoleOutput(value: unknown): string {
   const chunks: string[] = [];
   const sink = new Writable({
     write: (chunk: Buffer, _encoding, done) => {
@@ -38,11 +38,11 @@ describe('Secret redaction', () => {
     ['inspect that ignores custom inspection', inspect(secret, { customInspect: false, showHidden: true })],
     ['inspect through a proxy', inspect(new Proxy(secret, {}), { showProxy: true })],
     ['format', format('%s %o %O %j', secret, secret, secret, secret)],
-    ['the console', printed({ secret, deep: { er: { still: { secret } } } })],
+    ['the console', captureConsoleOutput({ secret, deep: { er: { still: { secret } } } })],
     ['an error cause', inspect(error) + String(error) + String(error.stack)],
     ['property enumeration', JSON.stringify([Object.keys(secret), Object.entries(secret), spread])],
     ['a structured clone', inspect(structuredClone(secret), { showHidden: true })],
-  ])('does not leak through %s', (_way, output) => {
+  ])('does not leak through %s', (_method, output) => {
     const forms = [plaintext, Buffer.from(plaintext).toString('hex'), Buffer.from(plaintext).toString('base64')];
     const bytes = [...Buffer.from(plaintext)];
     for (const form of [...forms, bytes.join(','), bytes.join(', '), inspect(Buffer.from(plaintext)).slice(8, -1)]) {

@@ -1,7 +1,7 @@
 import { timingSafeEqual } from 'node:crypto';
 import { inspect } from 'node:util';
 
-const hidden = '[secret]';
+const placeholder = '[secret]';
 
 /**
  * Sensitive bytes that appear as `[secret]` in strings, JSON and console output. `wipe` zeroes the buffer, but not
@@ -48,14 +48,14 @@ export class Secret {
   }
 
   toString(): string {
-    return hidden;
+    return placeholder;
   }
 
   toJSON(): string {
-    return hidden;
+    return placeholder;
   }
 
   static {
-    Object.defineProperty(Secret.prototype, inspect.custom, { value: () => hidden });
+    Object.defineProperty(Secret.prototype, inspect.custom, { value: () => placeholder });
   }
 }

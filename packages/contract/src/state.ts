@@ -39,13 +39,13 @@ export const emptyValue: Uint8Array = new Uint8Array(0);
  * @example
  * const decodeRole = memoizeParser(roleCodec.decode);
  */
-export function memoise<T extends object>(parse: (bytes: Uint8Array) => T): (bytes: Uint8Array) => T {
-  const remembered = new WeakMap<Uint8Array, T>();
+export function memoizeParser<T extends object>(parse: (bytes: Uint8Array) => T): (bytes: Uint8Array) => T {
+  const cache = new WeakMap<Uint8Array, T>();
   return (bytes) => {
-    const known = remembered.get(bytes);
-    if (known !== undefined) return known;
+    const cached = cache.get(bytes);
+    if (cached !== undefined) return cached;
     const parsed = parse(bytes);
-    remembered.set(bytes, parsed);
+    cache.set(bytes, parsed);
     return parsed;
   };
 }
@@ -54,14 +54,14 @@ export function memoise<T extends object>(parse: (bytes: Uint8Array) => T): (byt
  * Wraps the state for one request and records each key's version at its first read. Expectations then refer to the
  * values that the handler used, even if another request changes them while it awaits.
  */
-export function rememberReads(state: ReadableState): ReadableState {
+export function trackReadVersions(state: ReadableState): ReadableState {
   const versions = new Map<string, number>();
   const version = (key: string): number => {
-    const known = versions.get(key);
-    if (known !== undefined) return known;
-    const now = state.version(key);
-    versions.set(key, now);
-    return now;
+    const cached = versions.get(key);
+    if (cached !== undefined) return cached;
+    const current = state.version(key);
+    versions.set(key, current);
+    return current;
   };
   return {
     get: (key) => {

@@ -1,16 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import { parseFields } from './fields.ts';
-import { changedTerms, noTerms, restoredTerms, termsReply, tokenTermFields, type TokenTerms } from './token-terms.ts';
+import {
+  updateTokenTerms,
+  defaultTokenTerms,
+  restoreTokenTerms,
+  formatTokenTerms,
+  tokenTermFields,
+  type TokenTerms,
+} from './token-terms.ts';
 import { storedTokenTermsCodec } from './token-terms.generated.ts';
 
-const given = (raw: { readonly [name: string]: unknown }) => parseFields(tokenTermFields, raw).values;
+const parseTermFields = (raw: { readonly [name: string]: unknown }) => parseFields(tokenTermFields, raw).values;
 
 describe('token terms', () => {
   it('preserves omitted fields', () => {
-    const first = changedTerms(noTerms, given({ token_ttl: '1h', token_policies: 'web,db' }));
-    const second = changedTerms(first, given({ token_max_ttl: '2h' }));
-    expect(second).toEqual({ ...noTerms, policies: ['web', 'db'], ttlSeconds: 3600, maxTtlSeconds: 7200 });
-    expect(termsReply(second)).toMatchObject({ token_ttl: 3600, token_max_ttl: 7200, token_type: 'default' });
+    const first = updateTokenTerms(defaultTokenTerms, parseTermFields({ token_ttl: '1h', token_policies: 'web,db' }));
+    const second = updateTokenTerms(first, parseTermFields({ token_max_ttl: '2h' }));
+    expect(second).toEqual({ ...defaultTokenTerms, policies: ['web', 'db'], ttlSeconds: 3600, maxTtlSeconds: 7200 });
+    expect(formatTokenTerms(second)).toMatchObject({ token_ttl: 3600, token_max_ttl: 7200, token_type: 'default' });
   });
 
   it.each([
@@ -23,12 +30,18 @@ describe('token terms', () => {
     [{ token_policies: 'ｒｏｏｔ' }, 'token_policies must be ascii letters'],
     [{ token_type: 'recovery' }, 'token_type must be one of'],
   ])('rejects %j', (raw, message) => {
-    expect(() => changedTerms(noTerms, given(raw))).toThrow(message);
+    expect(() => updateTokenTerms(defaultTokenTerms, parseTermFields(raw))).toThrow(message);
   });
 
   it('round-trips through the stored form', () => {
-    const terms: TokenTerms = { ...noTerms, policies: ['a'], boundCidrs: ['10.0.0.0/8'], kind: 'batch', numUses: 0 };
-    expect(restoredTerms(storedTokenTermsCodec.decode(storedTokenTermsCodec.encode(terms)))).toEqual(terms);
-    expect(restoredTerms(undefined)).toEqual(noTerms);
+    const terms: TokenTerms = {
+      ...defaultTokenTerms,
+      policies: ['a'],
+      boundCidrs: ['10.0.0.0/8'],
+      kind: 'batch',
+      numUses: 0,
+    };
+    expect(restoreTokenTerms(storedTokenTermsCodec.decode(storedTokenTermsCodec.encode(terms)))).toEqual(terms);
+    expect(restoreTokenTerms(undefined)).toEqual(defaultTokenTerms);
   });
 });

@@ -10,7 +10,7 @@ import {
 import { requireCidr } from './cidr.ts';
 import { fieldError } from './errors.ts';
 import type { JsonObject } from './json.ts';
-import { policyName } from './policy-name.ts';
+import { parsePolicyName } from './policy-name.ts';
 import type { StoredTokenTerms } from './token-terms.generated.ts';
 
 /** The type of token that a login issues. `default` uses the mount's setting. */
@@ -18,8 +18,8 @@ export type TokenKind = 'default' | 'service' | 'batch' | 'default-service' | 'd
 const kinds: readonly TokenKind[] = ['default', 'service', 'batch', 'default-service', 'default-batch'];
 
 /** Parses a token type. Returns `default` for a missing or unknown value. */
-export function tokenKindOf(spelled: string | undefined): TokenKind {
-  return kinds.find((kind) => kind === spelled) ?? 'default';
+export function parseTokenKind(value: string | undefined): TokenKind {
+  return kinds.find((kind) => kind === value) ?? 'default';
 }
 
 /**
@@ -28,7 +28,7 @@ export function tokenKindOf(spelled: string | undefined): TokenKind {
 export type TokenTerms = Omit<StoredTokenTerms, 'kind'> & { readonly kind: TokenKind };
 
 /** The token settings of a new role. */
-export const noTerms: TokenTerms = {
+export const defaultTokenTerms: TokenTerms = {
   policies: [],
   ttlSeconds: 0,
   maxTtlSeconds: 0,
@@ -57,12 +57,20 @@ export const tokenTermFields: {
   token_policies: listField({ description: 'Policies to attach to issued tokens' }),
   token_ttl: durationField({ description: 'Initial TTL of issued tokens' }),
   token_max_ttl: durationField({ description: 'Maximum token lifetime, including renewals' }),
-  token_explicit_max_ttl: durationField({ description: 'Hard limit on the token lifetime, which also applies to periodic tokens' }),
+  token_explicit_max_ttl: durationField({
+    description: 'Hard limit on the token lifetime, which also applies to periodic tokens',
+  }),
   token_period: durationField({ description: 'Renewal period; a periodic token can be renewed indefinitely' }),
-  token_num_uses: integerField({ description: 'Maximum number of requests per token; 0 is unlimited', max: 2 ** 31 - 1 }),
+  token_num_uses: integerField({
+    description: 'Maximum number of requests per token; 0 is unlimited',
+    max: 2 ** 31 - 1,
+  }),
   token_bound_cidrs: listField({ description: 'CIDR blocks that a token may be used from; empty allows any address' }),
   token_no_default_policy: booleanField({ description: 'Do not attach the `default` policy' }),
-  token_type: textField({ description: 'Token type: service, batch, or default to use the mount\'s setting', oneOf: kinds }),
+  token_type: textField({
+    description: "Token type: service, batch, or default to use the mount's setting",
+    oneOf: kinds,
+  }),
   token_strictly_bind_ip: booleanField({ description: 'Restrict each token to the IP address that logged in' }),
 };
 
@@ -73,18 +81,18 @@ export const tokenTermFields: {
  * @example
  * const terms = updateTokenTerms(role?.terms ?? defaultTokenTerms, fields);
  */
-export function changedTerms(before: TokenTerms, given: FieldValues<typeof tokenTermFields>): TokenTerms {
+export function updateTokenTerms(current: TokenTerms, given: FieldValues<typeof tokenTermFields>): TokenTerms {
   const terms: TokenTerms = {
-    policies: given.token_policies?.map((name) => policyName('token_policies', name)) ?? before.policies,
-    ttlSeconds: given.token_ttl ?? before.ttlSeconds,
-    maxTtlSeconds: given.token_max_ttl ?? before.maxTtlSeconds,
-    explicitMaxTtlSeconds: given.token_explicit_max_ttl ?? before.explicitMaxTtlSeconds,
-    periodSeconds: given.token_period ?? before.periodSeconds,
-    numUses: given.token_num_uses ?? before.numUses,
-    boundCidrs: (given.token_bound_cidrs ?? before.boundCidrs).map((cidr) => requireCidr('token_bound_cidrs', cidr)),
-    noDefaultPolicy: given.token_no_default_policy ?? before.noDefaultPolicy,
-    kind: kinds.find((kind) => kind === given.token_type) ?? before.kind,
-    bindsToAddress: given.token_strictly_bind_ip ?? before.bindsToAddress,
+    policies: given.token_policies?.map((name) => parsePolicyName('token_policies', name)) ?? current.policies,
+    ttlSeconds: given.token_ttl ?? current.ttlSeconds,
+    maxTtlSeconds: given.token_max_ttl ?? current.maxTtlSeconds,
+    explicitMaxTtlSeconds: given.token_explicit_max_ttl ?? current.explicitMaxTtlSeconds,
+    periodSeconds: given.token_period ?? current.periodSeconds,
+    numUses: given.token_num_uses ?? current.numUses,
+    boundCidrs: (given.token_bound_cidrs ?? current.boundCidrs).map((cidr) => requireCidr('token_bound_cidrs', cidr)),
+    noDefaultPolicy: given.token_no_default_policy ?? current.noDefaultPolicy,
+    kind: kinds.find((kind) => kind === given.token_type) ?? current.kind,
+    bindsToAddress: given.token_strictly_bind_ip ?? current.bindsToAddress,
   };
   // Permission to write a role must not allow escalation to root.
   if (terms.policies.includes('root'))
@@ -99,7 +107,7 @@ export function changedTerms(before: TokenTerms, given: FieldValues<typeof token
 }
 
 /** Formats token settings as the `token_*` fields of a role's read response. */
-export function termsReply(terms: TokenTerms): JsonObject {
+export function formatTokenTerms(terms: TokenTerms): JsonObject {
   return {
     token_bound_cidrs: terms.boundCidrs,
     token_explicit_max_ttl: terms.explicitMaxTtlSeconds,
@@ -115,7 +123,7 @@ export function termsReply(terms: TokenTerms): JsonObject {
 }
 
 /** Converts stored token settings to {@link TokenTerms}. Returns the defaults if none are stored. */
-export function restoredTerms(stored: StoredTokenTerms | undefined): TokenTerms {
-  if (stored === undefined) return noTerms;
-  return { ...stored, kind: tokenKindOf(stored.kind) };
+export function restoreTokenTerms(stored: StoredTokenTerms | undefined): TokenTerms {
+  if (stored === undefined) return defaultTokenTerms;
+  return { ...stored, kind: parseTokenKind(stored.kind) };
 }

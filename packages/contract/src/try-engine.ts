@@ -6,8 +6,8 @@ import {
   type Caller,
   type Decision,
   type Engine,
-  type Expect,
-  type Held,
+  type Expectation,
+  type IssuedCredential,
   type LeaseGrant,
   type LoginGrant,
   type MountView,
@@ -18,14 +18,14 @@ import { LockstepError } from './errors.ts';
 import { newestFactVersion } from './fact-version.ts';
 import { noRollback } from './rollback.ts';
 import { parseFields } from './fields.ts';
-import { nobody } from './identity-template.ts';
+import { emptyIdentity } from './identity-template.ts';
 import { LogIndex, MountId, rootNamespace, TimeMs } from './ids.ts';
 import type { JsonObject } from './json.ts';
 import { MemoryState } from './memory-state.ts';
 import { RouteTable } from './route-table.ts';
 import type { Secret } from './secret.ts';
-import { type ReadableState, rememberReads } from './state.ts';
-import { grantTtl } from './ttl.ts';
+import { type ReadableState, trackReadVersions } from './state.ts';
+import { calculateTtl } from './ttl.ts';
 
 export interface TryEngineOptions {
   readonly mountPath?: string;
@@ -52,13 +52,13 @@ export interface TryEngineOptions {
 }
 
 /** A lease that the engine has granted. */
-export interface TriedLease extends Held {
+export interface HarnessLease extends IssuedCredential {
   readonly id: string;
   readonly isRenewable: boolean;
 }
 
 /** An engine that runs on in-memory state with a manual clock. See {@link tryEngine}. */
-export interface TriedEngine {
+export interface EngineHarness {
   readonly state: MemoryState;
   /** Runs a request to completion. Rejects with the LockstepError that a client would receive. */
   readonly request: (operation: Operation, path: string, raw?: { readonly [name: string]: unknown }) => Promise<Reply>;
@@ -71,15 +71,15 @@ export interface TriedEngine {
     raw?: { readonly [name: string]: unknown },
   ) => Promise<Decision<Uint8Array>>;
   /** Builds a `Call` for invoking a handler directly. */
-  readonly call: (changed?: Partial<Call>) => Call;
+  readonly call: (overrides?: Partial<Call>) => Call;
   /** Checks a decision's expectations and applies its facts, without running its effect. */
   readonly record: (
     decision: Decision<Uint8Array>,
   ) => { readonly kind: 'applied'; readonly reply: Reply } | { readonly kind: 'conflict' };
   /** Returns the leases that have not been revoked. */
-  readonly leases: () => readonly TriedLease[];
-  readonly renew: (lease: TriedLease, incrementSeconds?: number) => Promise<LeaseGrant | undefined>;
-  readonly revoke: (lease: TriedLease) => Promise<void>;
+  readonly leases: () => readonly HarnessLease[];
+  readonly renew: (lease: HarnessLease, incrementSeconds?: number) => Promise<LeaseGrant | undefined>;
+  readonly revoke: (lease: HarnessLease) => Promise<void>;
   /** Runs the `due` handler once for each due key, and returns those keys. */
   readonly runDue: () => Promise<readonly string[]>;
   readonly advance: (ms: number) => void;
@@ -91,7 +91,7 @@ export interface TriedEngine {
 }
 
 /** The harness's default caller, which has root privileges. */
-export const trialCaller: Caller = {
+export const harnessCaller: Caller = {
   tokenId: 'trial',
   accessor: 'trial',
   hasRecord: true,
@@ -100,16 +100,16 @@ export const trialCaller: Caller = {
   isRoot: true,
   hasSudo: true,
   entityId: '',
-  identity: nobody,
-  mayUseBelow: () => true,
+  identity: emptyIdentity,
+  hasAccessUnder: () => true,
 };
 
-const trialCluster: Omit<Call['cluster'], 'rollback'> = {
+const harnessCluster: Omit<Call['cluster'], 'rollback'> = {
   address: () => 'https://lockstep.example.com',
   loginMount: (accessor) => ({ path: `auth/${accessor}/`, kind: 'userpass' }),
 };
 
-function mountView(options: TryEngineOptions): MountView {
+function buildMountView(options: TryEngineOptions): MountView {
   return {
     id: MountId('trial'),
     namespace: rootNamespace,
@@ -122,7 +122,7 @@ function mountView(options: TryEngineOptions): MountView {
 }
 
 /** Reports whether `state` satisfies an expectation. */
-export function holds(expect: Expect, state: ReadableState): boolean {
+export function isExpectationMet(expect: Expectation, state: ReadableState): boolean {
   if (expect.kind === 'unchanged') return state.version(expect.key) === expect.version;
   if (expect.kind === 'absent') return state.get(expect.key) === undefined;
   return readCounter(state.get(expect.key)) < expect.limit;
@@ -138,38 +138,38 @@ export function holds(expect: Expect, state: ReadableState): boolean {
  * await notes.runDue();
  * await notes.close();
  */
-export function tryEngine(engine: Engine, options: TryEngineOptions): TriedEngine {
-  const trial = new Trial(engine, options);
+export function tryEngine(engine: Engine, options: TryEngineOptions): EngineHarness {
+  const runner = new EngineRunner(engine, options);
   return {
-    state: trial.state,
-    decide: (operation, path, raw = {}) => trial.decide(operation, path, raw),
-    call: (changed = {}) => ({ ...trial.call(undefined), ...changed }),
-    record: (decision) => trial.record(decision),
-    request: async (operation, path, raw = {}) => await trial.settle(await trial.decide(operation, path, raw)),
+    state: runner.state,
+    decide: (operation, path, raw = {}) => runner.decide(operation, path, raw),
+    call: (overrides = {}) => ({ ...runner.call(undefined), ...overrides }),
+    record: (decision) => runner.record(decision),
+    request: async (operation, path, raw = {}) => await runner.settle(await runner.decide(operation, path, raw)),
     logIn: async (path, raw) => {
-      const decision = await trial.decide('write', path, raw);
-      await trial.settle(decision);
+      const decision = await runner.decide('write', path, raw);
+      await runner.settle(decision);
       if (decision.login === undefined) throw new Error(`${path} did not grant a login`);
       return decision.login;
     },
-    leases: () => [...trial.leases.values()],
-    renew: async (lease, incrementSeconds = 0) => await trial.renew(lease, incrementSeconds),
-    revoke: async (lease) => await trial.revoke(lease),
-    runDue: async () => await trial.runDue(),
-    advance: (ms) => trial.advance(ms),
-    markRollback: () => trial.markRollback(),
-    nowMs: () => trial.nowMs,
-    close: async () => await trial.close(),
+    leases: () => [...runner.leases.values()],
+    renew: async (lease, incrementSeconds = 0) => await runner.renew(lease, incrementSeconds),
+    revoke: async (lease) => await runner.revoke(lease),
+    runDue: async () => await runner.runDue(),
+    advance: (ms) => runner.advance(ms),
+    markRollback: () => runner.markRollback(),
+    nowMs: () => runner.nowMs,
+    close: async () => await runner.close(),
   };
 }
 
-class Trial {
+class EngineRunner {
   readonly state = new MemoryState();
-  readonly leases = new Map<string, TriedLease>();
+  readonly leases = new Map<string, HarnessLease>();
   readonly #engine: Engine;
   readonly #options: TryEngineOptions;
   readonly #routes: RouteTable<Uint8Array>;
-  readonly #kept = new Map<string, { readonly close?: () => void | Promise<void> }>();
+  readonly #resources = new Map<string, { readonly close?: () => void | Promise<void> }>();
   #index = 0;
   #rollback = noRollback;
   nowMs: number;
@@ -195,17 +195,18 @@ class Trial {
     path: string,
     raw: { readonly [name: string]: unknown },
   ): Promise<Decision<Uint8Array>> {
-    const found = this.#routes.find(operation, path);
-    if (found.kind === 'none')
+    const lookup = this.#routes.find(operation, path);
+    if (lookup.kind === 'none')
       throw new LockstepError('not-found', `no handler for route "${path}". route entry not found.`);
-    if (found.kind === 'other-operations') throw new LockstepError('unsupported-operation', 'unsupported operation');
-    const { route, parameters } = found.match;
+    if (lookup.kind === 'other-operations') throw new LockstepError('unsupported-operation', 'unsupported operation');
+    const { route, parameters } = lookup.match;
     const { values } = parseFields(route.fields, raw, parameters);
     return await route.handle(this.call(undefined), values as never);
   }
 
-  record(decision: Decision<Uint8Array>): ReturnType<TriedEngine['record']> {
-    if (!(decision.expects ?? []).every((expect) => holds(expect, this.state.readable))) return { kind: 'conflict' };
+  record(decision: Decision<Uint8Array>): ReturnType<EngineHarness['record']> {
+    if (!(decision.expects ?? []).every((expect) => isExpectationMet(expect, this.state.readable)))
+      return { kind: 'conflict' };
     this.#index += 1;
     const at = { index: LogIndex(this.#index), timeMs: TimeMs(this.nowMs), factVersion: newestFactVersion };
     const results = this.state.transact(this.#index, (writable) =>
@@ -227,7 +228,7 @@ class Trial {
     return await this.settle(await decision.effect(this.call(made)));
   }
 
-  #lease(grant: LeaseGrant): TriedLease {
+  #lease(grant: LeaseGrant): HarnessLease {
     const expiresMs = this.nowMs + this.#ttlMs(grant, 0);
     const lease = {
       id: `trial/${this.#options.random(12).toString('hex')}`,
@@ -242,10 +243,10 @@ class Trial {
 
   #ttlMs({ ttlSeconds, maxTtlSeconds }: LeaseGrant, ageSeconds: number): number {
     const terms = { ttlSeconds, periodSeconds: 0, explicitMaxTtlSeconds: maxTtlSeconds, ageSeconds };
-    return grantTtl(mountView(this.#options), terms).seconds * 1_000;
+    return calculateTtl(buildMountView(this.#options), terms).seconds * 1_000;
   }
 
-  async renew(lease: TriedLease, incrementSeconds: number): Promise<LeaseGrant | undefined> {
+  async renew(lease: HarnessLease, incrementSeconds: number): Promise<LeaseGrant | undefined> {
     if (this.#engine.renew === undefined) throw new Error('the engine has no `renew` handler');
     const decision = await this.#engine.renew(this.call(undefined), { ...lease, incrementSeconds });
     const { lease: grant, ...rest } = decision;
@@ -256,7 +257,7 @@ class Trial {
     return grant;
   }
 
-  async revoke(lease: TriedLease): Promise<void> {
+  async revoke(lease: HarnessLease): Promise<void> {
     if (this.#engine.revoke === undefined) throw new Error('the engine has no `revoke` handler');
     await this.settle(await this.#engine.revoke(this.call(undefined), lease));
     this.leases.delete(lease.id);
@@ -274,29 +275,32 @@ class Trial {
   }
 
   async close(): Promise<void> {
-    for (const kept of this.#kept.values()) await kept.close?.();
-    this.#kept.clear();
+    for (const resource of this.#resources.values()) await resource.close?.();
+    this.#resources.clear();
   }
 
   call(lease: Call['lease']): Call {
     const { random, caller, presentedToken, from, fetch, passwordPolicy, environment } = this.#options;
     return {
-      state: rememberReads(this.state.readable),
+      state: trackReadVersions(this.state.readable),
       now: TimeMs(this.nowMs),
       random,
-      mount: mountView(this.#options),
-      cluster: this.#options.cluster ?? { ...trialCluster, rollback: () => this.#rollback },
-      caller: caller ?? trialCaller,
+      mount: buildMountView(this.#options),
+      cluster: this.#options.cluster ?? { ...harnessCluster, rollback: () => this.#rollback },
+      caller: caller ?? harnessCaller,
       presentedToken,
       factVersion: this.#options.factVersion ?? newestFactVersion,
       supersedes: undefined,
       from: from ?? { address: '127.0.0.1', certificate: undefined },
       body: undefined,
       lease,
-      signal: this.#options.signal?.() ?? AbortSignal.timeout(trialDeadlineMs),
-      fetch: fetch ?? (() => Promise.reject(new LockstepError('unavailable', 'outbound requests are not configured in this harness'))),
-      keep: (name, make) => this.#keep(name, make),
-      passwordPolicy: passwordPolicy ?? refuseAnyPolicy,
+      signal: this.#options.signal?.() ?? AbortSignal.timeout(defaultDeadlineMs),
+      fetch:
+        fetch ??
+        (() =>
+          Promise.reject(new LockstepError('unavailable', 'outbound requests are not configured in this harness'))),
+      keep: (name, make) => this.#getResource(name, make),
+      passwordPolicy: passwordPolicy ?? throwPolicyNotFound,
       environment: environment ?? {},
       databasePlugins: () => this.#options.databasePlugins ?? [],
       offload: async ({ module, exportName, argument }) => {
@@ -306,18 +310,18 @@ class Trial {
     };
   }
 
-  #keep: Call['keep'] = (name, make) => {
-    const known = this.#kept.get(name);
-    if (known !== undefined) return known as ReturnType<typeof make>;
+  #getResource: Call['keep'] = (name, make) => {
+    const cached = this.#resources.get(name);
+    if (cached !== undefined) return cached as ReturnType<typeof make>;
     const made = make();
-    this.#kept.set(name, made);
+    this.#resources.set(name, made);
     return made;
   };
 }
 
-function refuseAnyPolicy(): never {
+function throwPolicyNotFound(): never {
   throw new LockstepError('not-found', 'policy does not exist');
 }
 
 /** The same as a node's default request deadline. */
-const trialDeadlineMs = 30_000;
+const defaultDeadlineMs = 30_000;

@@ -1,8 +1,8 @@
-import { goDuration } from './duration.ts';
+import { formatGoDuration } from './duration.ts';
 import type { MountView } from './engine.ts';
 
 /** A granted TTL, with a warning if the requested value was capped. */
-export interface Ttl {
+export interface EffectiveTtl {
   readonly seconds: number;
   readonly warnings: readonly string[];
 }
@@ -14,7 +14,7 @@ export interface Ttl {
  * @param request - Durations in seconds; 0 means unset. `ageSeconds` is the time since issuance, which counts against
  * the maximums.
  */
-export function grantTtl(
+export function calculateTtl(
   mount: Pick<MountView, 'defaultLeaseTtlSeconds' | 'maxLeaseTtlSeconds'>,
   asked: {
     readonly ttlSeconds: number;
@@ -22,7 +22,7 @@ export function grantTtl(
     readonly explicitMaxTtlSeconds: number;
     readonly ageSeconds: number;
   },
-): Ttl {
+): EffectiveTtl {
   const { periodSeconds, explicitMaxTtlSeconds, ageSeconds } = asked;
   const isPeriodic = periodSeconds > 0;
   const wanted = isPeriodic ? periodSeconds : asked.ttlSeconds > 0 ? asked.ttlSeconds : mount.defaultLeaseTtlSeconds;
@@ -30,13 +30,13 @@ export function grantTtl(
   const mountMax = isPeriodic ? mount.maxLeaseTtlSeconds : mount.maxLeaseTtlSeconds - ageSeconds;
   const explicitMax = explicitMaxTtlSeconds > 0 ? explicitMaxTtlSeconds - ageSeconds : Number.POSITIVE_INFINITY;
   const seconds = Math.max(0, Math.min(wanted, mountMax, explicitMax));
-  const wasAsked = isPeriodic || asked.ttlSeconds > 0;
+  const isExplicit = isPeriodic || asked.ttlSeconds > 0;
   return {
     seconds,
     warnings:
-      seconds < wanted && wasAsked
+      seconds < wanted && isExplicit
         ? [
-            `TTL of "${goDuration(wanted)}" exceeded the effective max_ttl of "${goDuration(seconds)}"; TTL value is capped accordingly`,
+            `TTL of "${formatGoDuration(wanted)}" exceeded the effective max_ttl of "${formatGoDuration(seconds)}"; TTL value is capped accordingly`,
           ]
         : [],
   };

@@ -10,17 +10,19 @@ import type { FieldSpec } from './fields.ts';
  * @example
  * const local = unsupportedField('all mounts are replicated', false);
  */
-export function unsupportedField(what: string, idle: unknown): FieldSpec<undefined> {
-  const spellings = ['', [], {}, idle, `${JSON.stringify(idle)}`, String(idle)].map((one) => JSON.stringify(one));
-  const isIdle = (raw: unknown): boolean => spellings.includes(JSON.stringify(raw));
+export function unsupportedField(reason: string, neutralValue: unknown): FieldSpec<undefined> {
+  const spellings = ['', [], {}, neutralValue, `${JSON.stringify(neutralValue)}`, String(neutralValue)].map((value) =>
+    JSON.stringify(value),
+  );
+  const isNeutral = (raw: unknown): boolean => spellings.includes(JSON.stringify(raw));
   return {
-    type: typeof idle === 'boolean' ? 'boolean' : 'string',
-    description: `must be ${JSON.stringify(idle)}: ${what}`,
+    type: typeof neutralValue === 'boolean' ? 'boolean' : 'string',
+    description: `must be ${JSON.stringify(neutralValue)}: ${reason}`,
     isRequired: false,
     initial: undefined,
     parse: (name, raw) => {
-      if (isIdle(raw)) return undefined;
-      throw fieldError(name, `must be ${JSON.stringify(idle)}: ${what}`);
+      if (isNeutral(raw)) return undefined;
+      throw fieldError(name, `must be ${JSON.stringify(neutralValue)}: ${reason}`);
     },
   };
 }

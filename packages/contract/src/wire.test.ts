@@ -57,7 +57,7 @@ const anyText = fc.string({ unit: 'grapheme', maxLength: 20 });
 const anyBytes = fc.uint8Array({ maxLength: 40 }).map((array): Uint8Array => Buffer.from(array));
 const anyInner = fc.record({ name: anyText, size: anyCount });
 const maybe = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> => fc.option(arbitrary, { nil: undefined });
-const few = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(arbitrary, { maxLength: 5 });
+const shortArray = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(arbitrary, { maxLength: 5 });
 const anyMessage = fc.record({
   count: anyCount,
   isOn: fc.boolean(),
@@ -68,20 +68,20 @@ const anyMessage = fc.record({
   maybeName: maybe(anyText),
   maybeBody: maybe(anyBytes),
   part: maybe(anyInner),
-  names: few(anyText),
-  bodies: few(anyBytes),
-  counts: few(anyCount),
-  parts: few(anyInner),
+  names: shortArray(anyText),
+  bodies: shortArray(anyBytes),
+  counts: shortArray(anyCount),
+  parts: shortArray(anyInner),
   last: anyText,
 });
 
 /** Normalizes a value for comparison: drops undefined fields, and converts Buffers and Uint8Arrays to hex. */
-function comparable(value: unknown): unknown {
+function normalize(value: unknown): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value).toString('hex');
-  if (Array.isArray(value)) return value.map(comparable);
+  if (Array.isArray(value)) return value.map(normalize);
   if (typeof value !== 'object' || value === null) return value;
   const present = Object.entries(value).filter(([, field]) => field !== undefined);
-  return Object.fromEntries(present.map(([name, field]) => [name, comparable(field)]));
+  return Object.fromEntries(present.map(([name, field]) => [name, normalize(field)]));
 }
 
 function read(encoded: Uint8Array): object {
@@ -110,10 +110,10 @@ function withoutZeroes(value: object): { [name: string]: unknown } {
   const isZero = (field: unknown): boolean => field === 0 || field === false || field === '' || isEmptyBytes(field);
   const part = (field: object): object =>
     Object.fromEntries(Object.entries(field).filter(([, inside]) => !isZero(inside)));
-  const kept = Object.entries(value).filter(
+  const retained = Object.entries(value).filter(
     ([name, field]) => field !== undefined && !(name in zeroes && isZero(field)),
   );
-  const slim = kept.map(([name, field]) => {
+  const slim = retained.map(([name, field]) => {
     if (name === 'part') return [name, part(field)];
     return [name, name === 'parts' ? field.map(part) : field];
   });
@@ -128,7 +128,7 @@ describe('message codec', () => {
   it('encodes messages that protobufjs can decode', () => {
     fc.assert(
       fc.property(anyMessage, (value) => {
-        expect(comparable(withZeroes(read(everyKind.encode(value))))).toEqual(comparable(value));
+        expect(normalize(withZeroes(read(everyKind.encode(value))))).toEqual(normalize(value));
       }),
     );
   });
@@ -137,7 +137,7 @@ describe('message codec', () => {
     fc.assert(
       fc.property(anyMessage, (value) => {
         const written = reference.encode(reference.fromObject(withoutZeroes(value))).finish();
-        expect(comparable(everyKind.decode(written))).toEqual(comparable(value));
+        expect(normalize(everyKind.decode(written))).toEqual(normalize(value));
       }),
     );
   });
@@ -146,7 +146,7 @@ describe('message codec', () => {
     fc.assert(
       fc.property(anyMessage, (value) => {
         const written = reference.encode(reference.fromObject(withoutZeroes(value))).finish();
-        expect(comparable(everyKind.encode(value))).toEqual(comparable(written));
+        expect(normalize(everyKind.encode(value))).toEqual(normalize(written));
       }),
     );
   });

@@ -8,17 +8,19 @@ export interface Field<T> {
   readonly isRepeated: boolean;
   readonly initial: () => T;
   /** Writes tag and value; writes nothing for proto3's default. */
-  readonly write: (out: WireWriter, value: T) => void;
+  readonly write: (writer: WireWriter, value: T) => void;
   /** Returns the field's new value (repeated fields append to `before`). */
-  readonly read: (from: WireReader, wireType: number, before: T) => T;
+  readonly read: (reader: WireReader, wireType: number, before: T) => T;
 }
 
 /** A message definition that maps property names to protobuf fields. */
-export type Shape = { readonly [name: string]: Field<never> | Field<unknown> | AnyField };
+export type MessageShape = { readonly [name: string]: Field<never> | Field<unknown> | AnyField };
 // oxlint-disable-next-line typescript/no-explicit-any -- a table's value types are only known per field; `Values` restores them.
 type AnyField = Field<any>;
 /** The decoded type of the message definition `S`. */
-export type Values<S extends Shape> = { readonly [K in keyof S]: S[K] extends Field<infer T> ? T : never };
+export type MessageValues<S extends MessageShape> = {
+  readonly [K in keyof S]: S[K] extends Field<infer T> ? T : never;
+};
 
 /** Converts values to and from bytes. */
 export interface Codec<T> {
@@ -31,49 +33,49 @@ export interface Codec<T> {
 export class WireError extends Error {}
 
 /** Thrown for a fact type that this build does not support. The node must not apply any later entry. */
-export class UnknownFact extends WireError {}
+export class UnknownFactError extends WireError {}
 
 const depthMax = 32;
 
 /** Writes protobuf primitives to a growing buffer. */
 export class WireWriter {
   #buffer = Buffer.allocUnsafe(256);
-  #at = 0;
+  #offset = 0;
 
-  #room(bytes: number): void {
-    if (this.#at + bytes <= this.#buffer.length) return;
-    const larger = Buffer.allocUnsafe(Math.max(this.#buffer.length * 2, this.#at + bytes));
-    this.#buffer.copy(larger, 0, 0, this.#at);
+  #reserve(bytes: number): void {
+    if (this.#offset + bytes <= this.#buffer.length) return;
+    const larger = Buffer.allocUnsafe(Math.max(this.#buffer.length * 2, this.#offset + bytes));
+    this.#buffer.copy(larger, 0, 0, this.#offset);
     this.#buffer = larger;
   }
 
   varint(n: number): void {
     if (!Number.isSafeInteger(n) || n < 0) throw new WireError(`not an unsigned safe integer: ${n}`);
-    this.#room(9);
+    this.#reserve(9);
     let rest = n;
     while (rest > 0x7f) {
-      this.#buffer[this.#at++] = (rest % 0x80) | 0x80;
+      this.#buffer[this.#offset++] = (rest % 0x80) | 0x80;
       rest = Math.floor(rest / 0x80);
     }
-    this.#buffer[this.#at++] = rest;
+    this.#buffer[this.#offset++] = rest;
   }
 
   bytes(value: Uint8Array): void {
     this.varint(value.length);
-    this.#room(value.length);
-    this.#buffer.set(value, this.#at);
-    this.#at += value.length;
+    this.#reserve(value.length);
+    this.#buffer.set(value, this.#offset);
+    this.#offset += value.length;
   }
 
   string(value: string): void {
     const length = Buffer.byteLength(value);
     this.varint(length);
-    this.#room(length);
-    this.#at += this.#buffer.write(value, this.#at, length, 'utf8');
+    this.#reserve(length);
+    this.#offset += this.#buffer.write(value, this.#offset, length, 'utf8');
   }
 
   finish(): Buffer {
-    return Buffer.from(this.#buffer.subarray(0, this.#at));
+    return Buffer.from(this.#buffer.subarray(0, this.#offset));
   }
 }
 
@@ -82,7 +84,7 @@ const strictText = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Reads protobuf primitives. Throws {@link WireError} on malformed input. Returned bytes share the input's memory. */
 export class WireReader {
   readonly #bytes: Uint8Array;
-  #at = 0;
+  #offset = 0;
   readonly depth: number;
 
   constructor(bytes: Uint8Array, depth = 0) {
@@ -92,14 +94,14 @@ export class WireReader {
   }
 
   get isAtEnd(): boolean {
-    return this.#at >= this.#bytes.length;
+    return this.#offset >= this.#bytes.length;
   }
 
   varint(): number {
     let value = 0;
     let scale = 1;
     for (let i = 0; i < 10; i++) {
-      const byte = this.#bytes[this.#at++];
+      const byte = this.#bytes[this.#offset++];
       if (byte === undefined) throw new WireError('message is cut short');
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
@@ -114,7 +116,7 @@ export class WireReader {
   /** Skips a varint of up to 64 bits. An unknown field may exceed the safe integer range. */
   #skipVarint(): void {
     for (let i = 0; i < 10; i++) {
-      const byte = this.#bytes[this.#at++];
+      const byte = this.#bytes[this.#offset++];
       if (byte === undefined) throw new WireError('message is cut short');
       if (byte < 0x80) return;
     }
@@ -123,10 +125,10 @@ export class WireReader {
 
   bytes(): Uint8Array {
     const length = this.varint();
-    const end = this.#at + length;
+    const end = this.#offset + length;
     if (end > this.#bytes.length) throw new WireError('message is cut short');
-    const value = this.#bytes.subarray(this.#at, end);
-    this.#at = end;
+    const value = this.#bytes.subarray(this.#offset, end);
+    this.#offset = end;
     return value;
   }
 
@@ -143,8 +145,8 @@ export class WireReader {
     if (wireType === 0) this.#skipVarint();
     else if (wireType === 2) this.bytes();
     else if (wireType === 1 || wireType === 5) {
-      this.#at += wireType === 1 ? 8 : 4;
-      if (this.#at > this.#bytes.length) throw new WireError('message is cut short');
+      this.#offset += wireType === 1 ? 8 : 4;
+      if (this.#offset > this.#bytes.length) throw new WireError('message is cut short');
     } else throw new WireError(`unknown wire type ${wireType}`);
   }
 }
@@ -153,38 +155,38 @@ interface Scalar<T> {
   readonly wireType: 0 | 2;
   readonly empty: T;
   readonly isEmpty: (value: T) => boolean;
-  readonly write: (out: WireWriter, value: T) => void;
-  readonly read: (from: WireReader) => T;
+  readonly write: (writer: WireWriter, value: T) => void;
+  readonly read: (reader: WireReader) => T;
 }
 
 const uintScalar: Scalar<number> = {
   wireType: 0,
   empty: 0,
   isEmpty: (v) => v === 0,
-  write: (out, v) => out.varint(v),
-  read: (from) => from.varint(),
+  write: (writer, v) => writer.varint(v),
+  read: (reader) => reader.varint(),
 };
 const boolScalar: Scalar<boolean> = {
   wireType: 0,
   empty: false,
   isEmpty: (v) => !v,
-  write: (out, v) => out.varint(v ? 1 : 0),
-  read: (from) => from.varint() !== 0,
+  write: (writer, v) => writer.varint(v ? 1 : 0),
+  read: (reader) => reader.varint() !== 0,
 };
 const textScalar: Scalar<string> = {
   wireType: 2,
   empty: '',
   isEmpty: (v) => v.length === 0,
-  write: (out, v) => out.string(v),
-  read: (from) => from.string(),
+  write: (writer, v) => writer.string(v),
+  read: (reader) => reader.string(),
 };
 const noBytes: Uint8Array = new Uint8Array(0);
 const bytesScalar: Scalar<Uint8Array> = {
   wireType: 2,
   empty: noBytes,
   isEmpty: (v) => v.length === 0,
-  write: (out, v) => out.bytes(v),
-  read: (from) => from.bytes(),
+  write: (writer, v) => writer.bytes(v),
+  read: (reader) => reader.bytes(),
 };
 
 function embedScalar<T>(codec: MessageCodec<T>): Scalar<T> {
@@ -192,103 +194,104 @@ function embedScalar<T>(codec: MessageCodec<T>): Scalar<T> {
     wireType: 2,
     empty: codec.initial,
     isEmpty: () => false,
-    write: (out, v) => out.bytes(codec.encode(v)),
-    read: (from) => codec.read(new WireReader(from.bytes(), from.depth + 1)),
+    write: (writer, v) => writer.bytes(codec.encode(v)),
+    read: (reader) => codec.read(new WireReader(reader.bytes(), reader.depth + 1)),
   };
 }
 
 const tag = (number: number, wireType: number): number => number * 8 + wireType;
 
-function checkType(number: number, wanted: number, wireType: number): void {
-  if (wanted !== wireType) throw new WireError(`field ${number} has wire type ${wireType}, not ${wanted}`);
+function checkType(number: number, expected: number, wireType: number): void {
+  if (expected !== wireType) throw new WireError(`field ${number} has wire type ${wireType}, not ${expected}`);
 }
 
-function single<T>(number: number, scalar: Scalar<T>): Field<T> {
+function createSingularField<T>(number: number, scalar: Scalar<T>): Field<T> {
   return {
     number,
     wireType: scalar.wireType,
     isRepeated: false,
     initial: () => scalar.empty,
-    write: (out, value) => {
+    write: (writer, value) => {
       if (scalar.isEmpty(value)) return;
-      out.varint(tag(number, scalar.wireType));
-      scalar.write(out, value);
+      writer.varint(tag(number, scalar.wireType));
+      scalar.write(writer, value);
     },
-    read: (from, wireType) => {
+    read: (reader, wireType) => {
       checkType(number, scalar.wireType, wireType);
-      return scalar.read(from);
+      return scalar.read(reader);
     },
   };
 }
 
-function optionalOf<T>(number: number, scalar: Scalar<T>): Field<T | undefined> {
+function createOptionalField<T>(number: number, scalar: Scalar<T>): Field<T | undefined> {
   return {
     number,
     wireType: scalar.wireType,
     isRepeated: false,
     initial: () => undefined,
-    write: (out, value) => {
+    write: (writer, value) => {
       if (value === undefined) return;
-      out.varint(tag(number, scalar.wireType));
-      scalar.write(out, value);
+      writer.varint(tag(number, scalar.wireType));
+      scalar.write(writer, value);
     },
-    read: (from, wireType) => {
+    read: (reader, wireType) => {
       checkType(number, scalar.wireType, wireType);
-      return scalar.read(from);
+      return scalar.read(reader);
     },
   };
 }
 
-function repeatedOf<T>(number: number, scalar: Scalar<T>): Field<readonly T[]> {
+function createRepeatedField<T>(number: number, scalar: Scalar<T>): Field<readonly T[]> {
   return {
     number,
     wireType: scalar.wireType,
     isRepeated: true,
     initial: () => [],
     // Never packed: each element has its own tag, which proto3 parsers must accept.
-    write: (out, values) => {
+    write: (writer, values) => {
       for (const value of values) {
-        out.varint(tag(number, scalar.wireType));
-        scalar.write(out, value);
+        writer.varint(tag(number, scalar.wireType));
+        scalar.write(writer, value);
       }
     },
-    read: (from, wireType, before) => {
+    read: (reader, wireType, before) => {
       // Mutating `before` is safe, because `initial` creates a new array for each decode.
       const values = before as T[];
       if (scalar.wireType === 0 && wireType === 2) {
         // Other encoders send repeated numbers in packed form.
-        const packed = new WireReader(from.bytes(), from.depth);
+        const packed = new WireReader(reader.bytes(), reader.depth);
         while (!packed.isAtEnd) values.push(scalar.read(packed));
         return values;
       }
       checkType(number, scalar.wireType, wireType);
-      values.push(scalar.read(from));
+      values.push(scalar.read(reader));
       return values;
     },
   };
 }
 
 /** Declares a uint64, uint32 or enum field. Values must be safe integers. */
-export const uint = (number: number): Field<number> => single(number, uintScalar);
+export const uint = (number: number): Field<number> => createSingularField(number, uintScalar);
 /** Declares a protobuf `bool` field. */
-export const bool = (number: number): Field<boolean> => single(number, boolScalar);
+export const bool = (number: number): Field<boolean> => createSingularField(number, boolScalar);
 /** Declares a protobuf `string` field. Decoding rejects invalid UTF-8. */
-export const text = (number: number): Field<string> => single(number, textScalar);
+export const text = (number: number): Field<string> => createSingularField(number, textScalar);
 /** Declares a protobuf `bytes` field. Decoded values share the input's memory. */
-export const bytes = (number: number): Field<Uint8Array> => single(number, bytesScalar);
+export const bytes = (number: number): Field<Uint8Array> => createSingularField(number, bytesScalar);
 /** Declares a proto3 `optional` integer field, which distinguishes undefined from 0. */
-export const optionalUint = (number: number): Field<number | undefined> => optionalOf(number, uintScalar);
-export const optionalBool = (number: number): Field<boolean | undefined> => optionalOf(number, boolScalar);
-export const optionalText = (number: number): Field<string | undefined> => optionalOf(number, textScalar);
-export const optionalBytes = (number: number): Field<Uint8Array | undefined> => optionalOf(number, bytesScalar);
+export const optionalUint = (number: number): Field<number | undefined> => createOptionalField(number, uintScalar);
+export const optionalBool = (number: number): Field<boolean | undefined> => createOptionalField(number, boolScalar);
+export const optionalText = (number: number): Field<string | undefined> => createOptionalField(number, textScalar);
+export const optionalBytes = (number: number): Field<Uint8Array | undefined> =>
+  createOptionalField(number, bytesScalar);
 /** Declares an embedded message field, which decodes to undefined if absent. */
 export const embed = <T>(number: number, codec: MessageCodec<T>): Field<T | undefined> =>
-  optionalOf(number, embedScalar(codec));
-export const repeatedText = (number: number): Field<readonly string[]> => repeatedOf(number, textScalar);
-export const repeatedBytes = (number: number): Field<readonly Uint8Array[]> => repeatedOf(number, bytesScalar);
-export const repeatedUint = (number: number): Field<readonly number[]> => repeatedOf(number, uintScalar);
+  createOptionalField(number, embedScalar(codec));
+export const repeatedText = (number: number): Field<readonly string[]> => createRepeatedField(number, textScalar);
+export const repeatedBytes = (number: number): Field<readonly Uint8Array[]> => createRepeatedField(number, bytesScalar);
+export const repeatedUint = (number: number): Field<readonly number[]> => createRepeatedField(number, uintScalar);
 export const repeatedEmbed = <T>(number: number, codec: MessageCodec<T>): Field<readonly T[]> =>
-  repeatedOf(number, embedScalar(codec));
+  createRepeatedField(number, embedScalar(codec));
 
 /** A `bytes` field that decodes to a `Secret`. In a proto, mark it with `[debug_redact = true]`. */
 export function secretBytes(number: number): Field<Secret> {
@@ -296,15 +299,15 @@ export function secretBytes(number: number): Field<Secret> {
   return {
     ...plain,
     initial: () => new Secret(Buffer.alloc(0)),
-    write: (out, value) => plain.write(out, value.reveal()),
-    read: (from, wireType, before) => new Secret(Buffer.from(plain.read(from, wireType, before.reveal()))),
+    write: (writer, value) => plain.write(writer, value.reveal()),
+    read: (reader, wireType, before) => new Secret(Buffer.from(plain.read(reader, wireType, before.reveal()))),
   };
 }
 
 /** A codec that can be embedded in another message. `initial` is the message with all defaults. */
 export interface MessageCodec<T> extends Codec<T> {
   readonly initial: T;
-  readonly read: (from: WireReader) => T;
+  readonly read: (reader: WireReader) => T;
 }
 
 /**
@@ -317,7 +320,7 @@ export interface MessageCodec<T> extends Codec<T> {
  * const codec = message({ path: text(1), version: uint(2) });
  * const encoded = codec.encode({ path: 'app/db', version: 3 });
  */
-export function message<S extends Shape>(shape: S): MessageCodec<Values<S>> {
+export function message<S extends MessageShape>(shape: S): MessageCodec<MessageValues<S>> {
   const names = Object.keys(shape);
   const fields: readonly AnyField[] = names.map((name) => shape[name] as AnyField);
   const byNumber = new Map<number, number>();
@@ -325,35 +328,35 @@ export function message<S extends Shape>(shape: S): MessageCodec<Values<S>> {
     if (byNumber.has(field.number)) throw new Error(`two fields have number ${field.number}`);
     byNumber.set(field.number, at);
   });
-  const blank = (): Record<string, unknown> => {
+  const createDefault = (): Record<string, unknown> => {
     const value: Record<string, unknown> = {};
     names.forEach((name, at) => {
       value[name] = fields[at]?.initial();
     });
     return value;
   };
-  const read = (from: WireReader): Values<S> => {
-    const value = blank();
-    while (!from.isAtEnd) {
-      const key = from.varint();
+  const read = (reader: WireReader): MessageValues<S> => {
+    const value = createDefault();
+    while (!reader.isAtEnd) {
+      const key = reader.varint();
       const wireType = key % 8;
       const at = byNumber.get(Math.floor(key / 8));
       const field = at === undefined ? undefined : fields[at];
       const name = at === undefined ? undefined : names[at];
-      if (field === undefined || name === undefined) from.skip(wireType);
-      else value[name] = field.read(from, wireType, value[name]);
+      if (field === undefined || name === undefined) reader.skip(wireType);
+      else value[name] = field.read(reader, wireType, value[name]);
     }
-    return value as Values<S>;
+    return value as MessageValues<S>;
   };
   return {
-    initial: blank() as Values<S>,
+    initial: createDefault() as MessageValues<S>,
     encode: (value) => {
-      const out = new WireWriter();
+      const writer = new WireWriter();
       for (let at = 0; at < fields.length; at++) {
         const name = names[at];
-        if (name !== undefined) fields[at]?.write(out, value[name as keyof S]);
+        if (name !== undefined) fields[at]?.write(writer, value[name as keyof S]);
       }
-      return out.finish();
+      return writer.finish();
     },
     decode: (input) => read(new WireReader(input)),
     read,
@@ -385,19 +388,19 @@ export function facts<const T extends FactTable>(table: T): Codec<FactOf<T>> {
     encode: (fact) => {
       const row = table[fact.type];
       if (row === undefined) throw new WireError(`unknown fact ${fact.type}`);
-      const out = new WireWriter();
-      out.varint(tag(row[0], 2));
-      out.bytes((row[1] as AnyMessage).encode(fact));
-      return out.finish();
+      const writer = new WireWriter();
+      writer.varint(tag(row[0], 2));
+      writer.bytes((row[1] as AnyMessage).encode(fact));
+      return writer.finish();
     },
     decode: (input) => {
-      const from = new WireReader(input);
-      const key = from.varint();
+      const reader = new WireReader(input);
+      const key = reader.varint();
       const name = names.get(Math.floor(key / 8));
       const row = name === undefined ? undefined : table[name];
-      if (row === undefined || key % 8 !== 2) throw new UnknownFact(`unknown fact number ${Math.floor(key / 8)}`);
-      const value = (row[1] as AnyMessage).read(new WireReader(from.bytes(), 1));
-      if (!from.isAtEnd) throw new WireError('bytes follow the fact');
+      if (row === undefined || key % 8 !== 2) throw new UnknownFactError(`unknown fact number ${Math.floor(key / 8)}`);
+      const value = (row[1] as AnyMessage).read(new WireReader(reader.bytes(), 1));
+      if (!reader.isAtEnd) throw new WireError('bytes follow the fact');
       value['type'] = name;
       return value;
     },

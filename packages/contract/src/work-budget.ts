@@ -85,9 +85,9 @@ export async function mapYielding<T, R>(items: Iterable<T>, map: (item: T) => R 
 }
 
 /** Filters `items`, and yields as `mapYielding` does. */
-export async function filterYielding<T>(items: readonly T[], keep: (item: T) => boolean): Promise<readonly T[]> {
-  const kept = await mapYielding(items, keep);
-  return items.filter((_, at) => kept[at] === true);
+export async function filterYielding<T>(items: readonly T[], predicate: (item: T) => boolean): Promise<readonly T[]> {
+  const matches = await mapYielding(items, predicate);
+  return items.filter((_, at) => matches[at] === true);
 }
 
 /** Yields to the event loop if a few milliseconds have passed since `pacer.yieldedAtMs`, a `performance.now()` time. */

@@ -49,10 +49,10 @@ export const compactionEntries = 10_000;
 export const compactionBytes: number = 64 * MiB;
 
 /** Entries retained after compaction, so that a briefly disconnected follower needs no snapshot (etcd: 5,000). */
-export const tailEntriesKept = 5_000;
+export const tailEntriesRetained = 5_000;
 
 /** Maximum size of the entries retained after compaction. */
-export const tailBytesKept: number = 32 * MiB;
+export const tailBytesRetained: number = 32 * MiB;
 
 /** Entries between samples of the cumulative log size. A 10,000-entry log needs fewer than 200 samples. */
 export const sizeCheckpointEntries = 64;
@@ -61,13 +61,13 @@ export const sizeCheckpointEntries = 64;
  * Election timeouts that a sealed voter, or one with an unhealthy disk, waits before campaigning, so that better
  * candidates win first.
  */
-export const unfitTimeoutsMax = 3;
+export const campaignDelayTimeouts = 3;
 
 /**
  * Maximum consecutive suppressed heartbeats. With default timings, a peer still receives two per minimum election
  * timeout.
  */
-export const heartbeatsWithheldMax = 4;
+export const suppressedHeartbeatsMax = 4;
 
 /** Timer delay, in ticks, that indicates a process pause. The node then reads its sockets before it ticks. */
 export const lateTicksMax = 4;
@@ -80,60 +80,60 @@ export const snapshotAttemptsMax = 6;
 /**
  * Interval between the leader's polls of the voters' clocks. Synchronized clocks drift far less than 1 ms in this time.
  */
-export const clockAskMs = 1_000;
+export const clockPollIntervalMs = 1_000;
 
 /** Maximum round-trip time of a clock reading. Its error is up to half the round trip. */
 export const clockRoundTripMsMax = 2_000;
 
 /** Age after which a voter's clock reading is excluded from the median. */
-export const clockReadingMs = 60_000;
+export const clockReadingTtlMs = 60_000;
 
 /** Maximum offset of the leader's clock from the voters' median before it transfers leadership. */
-export const clockOffMsMax = 60_000;
+export const leaderClockSkewMsMax = 60_000;
 
 /** Interval between free-space checks. At 100 MB/s, the error is less than half the lowest threshold. */
 export const freeSpaceCheckMs = 1_000;
 
 /** Factor by which free space must exceed a threshold before the disk level recovers. */
-export const diskLevelRise = 1.1;
+export const diskLevelHysteresisFactor = 1.1;
 
 /** Fraction of `stopBytes` below which only essential writes are stored. Reserves space for LevelDB's compactions. */
-export const exhaustedShare = 0.25;
+export const diskExhaustedRatio = 0.25;
 
 /** Interval between a node's status reports to its peers. */
-export const reportMs = 1_000;
+export const statusReportIntervalMs = 1_000;
 
 /** Age after which a status report is ignored, because its sender is down or partitioned. */
 export const reportStaleMs = 5_000;
 
 /** Interval between leadership transfer attempts by a leader with a full disk. A transfer takes a few round trips. */
-export const handOverEveryMs = 2_000;
+export const leaderTransferRetryMs = 2_000;
 
 /** Election timeouts without a disk stall before a node campaigns normally again. */
-export const stallCalmTimeouts = 5;
+export const stallRecoveryTimeouts = 5;
 
 /** Maximum pending administrative requests, on the sender and on the leader. Operators send only a few at a time. */
-export const asksWaitingMax = 64;
+export const pendingLeaderRequestsMax = 64;
 
 /** Maximum lag of a learner at promotion: one or two seconds of catch-up (hashicorp/raft-autopilot: 250 to 1,000). */
 export const promotionLagEntriesMax = 1_000;
 
 /** Interval between snapshot requests by a node with a corrupt state. Taking a snapshot needs several seconds. */
-export const refetchAskMs = 3_000;
+export const stateRefetchIntervalMs = 3_000;
 
 /** State checkpoints retained per peer. They span several seconds, so that two nodes have an index in common. */
-export const checkpointsKept = 16;
+export const peerCheckpointsRetained = 16;
 
 /**
  * Maximum wait for a peer to confirm this node's removal after the leader's response is lost. Streams reconnect every
  * two seconds.
  */
-export const leavingMs = 5_000;
+export const removalConfirmationTimeoutMs = 5_000;
 
 /**
  * Interval between autopilot evaluations. Matches the status report interval (hashicorp/raft-autopilot: two seconds).
  */
-export const autopilotEveryMs = 1_000;
+export const autopilotIntervalMs = 1_000;
 
 /**
  * Maximum gap between autopilot evaluations. A longer gap indicates a pause and resets the health history. Must be
@@ -142,19 +142,19 @@ export const autopilotEveryMs = 1_000;
 export const autopilotGapMsMax = 10_000;
 
 /** Timeout for approving an autopilot step (a linearizable read and an audit record). Matches the request timeout. */
-export const autopilotBeginMs = 30_000;
+export const autopilotApprovalTimeoutMs = 30_000;
 
 /** Delay after a failed autopilot step, so that it is not retried on every evaluation. */
 export const autopilotRetryMs = 10_000;
 
 /** Minimum interval between forgery log lines per node. Forgeries can arrive thousands of times per second. */
-export const forgeryLogMs = 10_000;
+export const forgeryLogIntervalMs = 10_000;
 
 /**
  * Maximum term increase since startup: one election per millisecond for thirty years. Higher terms are treated as
  * forged.
  */
-export const termLeapMax: number = 2 ** 40;
+export const termIncreaseMax: number = 2 ** 40;
 
 /**
  * Highest accepted term. It is well below `Number.MAX_SAFE_INTEGER`, and reaching it with forged terms takes thousands

@@ -5,14 +5,14 @@ import type { CompactionPolicy } from './state/compaction.ts';
 import type { DiskSpace } from './disk/free-space.ts';
 import type { NodeLoad } from './driver/node-load.ts';
 import type { LogStore, StoredLog } from './log/log-store.ts';
-import type { PeerMemory } from './members/member-reports.ts';
-import type { FoundingMember } from './members/founding.ts';
-import type { Build } from './peers/node-report.ts';
-import type { PeerEvents, Peers } from './peers/peers.ts';
+import type { HighWaterMarkStore } from './members/member-reports.ts';
+import type { BootstrapMember } from './members/founding.ts';
+import type { BuildInfo } from './peers/node-report.ts';
+import type { PeerEvents, PeerTransport } from './peers/peers.ts';
 import type { PullSnapshot } from './peers/snapshot-transfer.ts';
 import type { Consensus, NodeStatus, StateMachine } from './port.ts';
 import type { RaftOptions } from './raft/core.ts';
-import type { LeaseOptions } from './raft/lease.ts';
+import type { LeaderLeaseOptions } from './raft/lease.ts';
 import type { RaftLimits } from './raft/limits.ts';
 import type { Raft } from './raft/raft.ts';
 import type { Clock, Timings } from './clocks/timings.ts';
@@ -25,11 +25,11 @@ export interface NodeOptions {
   readonly store: LogStore;
   readonly stored: StoredLog;
   /** Opens the streams to the other nodes. */
-  readonly peers: (events: PeerEvents) => Peers;
+  readonly peers: (events: PeerEvents) => PeerTransport;
   readonly pullSnapshot: PullSnapshot;
   readonly machine: StateMachine;
   /** Initial voters of a new log, including this node. A stored membership takes precedence. */
-  readonly members: readonly FoundingMember[];
+  readonly members: readonly BootstrapMember[];
   /**
    * Whether this node joins an existing cluster. If so, `members` are only contacts until a snapshot supplies the
    * membership.
@@ -38,7 +38,7 @@ export interface NodeOptions {
   /** Random disk id, generated when the disk was initialized. The leader records it in the membership. */
   readonly incarnation?: number;
   /** Version information that this node reports to its peers. */
-  readonly build?: Build;
+  readonly build?: BuildInfo;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
   /** Called at most once, on an unrecoverable error. The driver has stopped, and the process must exit. */
   readonly onFatal: (error: unknown) => void;
@@ -51,22 +51,22 @@ export interface NodeOptions {
    * Enables clock-based leader leases. Set it on all members or none. Disabled by default; the driver's reads never use
    * leases.
    */
-  readonly lease?: LeaseOptions;
+  readonly lease?: LeaderLeaseOptions;
   /** Returns the free disk space. If omitted, space is unlimited. */
   readonly diskSpace?: () => DiskSpace;
   /** Persistent store for the peers' high-water marks. If omitted, they are lost on restart. */
-  readonly memory?: PeerMemory;
+  readonly memory?: HighWaterMarkStore;
   /** Quarantine reason that an earlier process passed to `onQuarantine`. If set, the node stays out of service. */
   readonly quarantine?: string;
   /**
    * Called when a rollback of the local disk is proven. The caller must persist `reason` and pass it as `quarantine` on
    * every later start.
    */
-  readonly onQuarantine?: (why: string) => void;
+  readonly onQuarantine?: (reason: string) => void;
   /** Enables automatic promotion and removal of members while this node is the leader. */
   readonly autopilot?: AutopilotHost;
   /** Handles `Consensus.callLeaderHost` requests on the leader. Must call `done` once and must not throw. */
-  readonly onHostAsked?: (asked: Uint8Array, done: (answer: Uint8Array) => void) => void;
+  readonly onHostAsked?: (request: Uint8Array, done: (response: Uint8Array) => void) => void;
   /** Schedules a loop iteration after pending I/O. Defaults to `setImmediate`. */
   readonly schedule?: (turn: () => void) => void;
 }

@@ -22,7 +22,7 @@ function read(at: TestNode): { outcome: ReadOutcome | undefined } {
 }
 
 /** Starts a cluster and elects node 1. */
-function led(count = 3, options: ConstructorParameters<typeof TestNodes>[1] = {}): TestNodes {
+function startCluster(count = 3, options: ConstructorParameters<typeof TestNodes>[1] = {}): TestNodes {
   const nodes = new TestNodes(count, options);
   nodes.get(1).node.campaign();
   nodes.time.pass(200);
@@ -47,7 +47,7 @@ test('a read without a leader is refused after its deadline', () => {
 });
 
 test('enforces transactionBytesMax', () => {
-  const nodes = led();
+  const nodes = startCluster();
   const fits = propose(nodes.get(1), new Uint8Array(transactionBytesMax));
   const tooLarge = propose(nodes.get(1), new Uint8Array(transactionBytesMax + 1));
   nodes.time.pass(100);
@@ -63,7 +63,7 @@ test('enforces proposalsWaitingMax', () => {
 });
 
 test('a sealed leader refuses transactions but accepts control entries', () => {
-  const nodes = led();
+  const nodes = startCluster();
   nodes.get(1).machine.isSealed = true;
   const refused = propose(nodes.get(1), 'a');
   let control: ProposeOutcome | undefined;
@@ -77,17 +77,17 @@ test('a sealed leader refuses transactions but accepts control entries', () => {
 });
 
 test('a follower forwards control entries, and waits if there is no leader', () => {
-  const nodes = led();
+  const nodes = startCluster();
   const outcomes: ProposeOutcome[] = [];
-  const give = (): void =>
+  const proposeControl = (): void =>
     nodes.get(2).node.proposeControl(Buffer.from('seal configuration'), (outcome) => outcomes.push(outcome));
-  give();
+  proposeControl();
   nodes.time.pass(100);
   expect(outcomes).toEqual([{ kind: 'appended', index: 2, term: 1, ordinal: 0 }]);
   expect(nodes.nodes.map((node) => node.machine.controls.length)).toEqual([1, 1, 1]);
-  for (const id of [1, 3]) nodes.cutOff.add(nodes.get(id).id);
+  for (const id of [1, 3]) nodes.partitioned.add(nodes.get(id).id);
   nodes.until(() => nodes.get(2).node.status().raft.leader === 0);
-  give();
+  proposeControl();
   nodes.time.pass(defaultTimings.leaderWaitMs - 100);
   expect(outcomes).toHaveLength(1);
   nodes.time.pass(200);
@@ -95,18 +95,18 @@ test('a follower forwards control entries, and waits if there is no leader', () 
 });
 
 test('a control entry has an unknown outcome if the response is lost', () => {
-  const nodes = led();
+  const nodes = startCluster();
   const outcomes: ProposeOutcome[] = [];
   nodes.get(2).node.proposeControl(Buffer.from('a'), (outcome) => outcomes.push(outcome));
   nodes.time.pass(0);
-  nodes.cutOff.add(nodes.get(1).id);
+  nodes.partitioned.add(nodes.get(1).id);
   nodes.network.disconnect(nodes.get(1).id, nodes.get(2).id);
   nodes.time.pass(10);
   expect(outcomes).toEqual([{ kind: 'unknown' }]);
 });
 
 test('batches the transactions of one iteration into an entry and returns their positions', () => {
-  const nodes = led();
+  const nodes = startCluster();
   const [a, b, c] = [propose(nodes.get(1), 'a'), propose(nodes.get(2), 'b'), propose(nodes.get(2), 'c')];
   nodes.time.pass(100);
   expect(a.outcome).toEqual({ kind: 'appended', index: 2, term: 1, ordinal: 0 });
@@ -118,7 +118,7 @@ test('batches the transactions of one iteration into an entry and returns their 
 });
 
 test('a read is confirmed on every node, with an index no lower than what was acknowledged', () => {
-  const nodes = led();
+  const nodes = startCluster();
   const written = propose(nodes.get(3), 'a');
   nodes.time.pass(50);
   const reads = nodes.nodes.map(read);
@@ -132,18 +132,18 @@ test('a read is confirmed on every node, with an index no lower than what was ac
 });
 
 test('a forwarded transaction has an unknown outcome if the response is lost', () => {
-  const nodes = led();
+  const nodes = startCluster();
   const result = propose(nodes.get(2), 'a');
   nodes.time.pass(0);
-  nodes.cutOff.add(nodes.get(1).id);
+  nodes.partitioned.add(nodes.get(1).id);
   nodes.network.disconnect(nodes.get(1).id, nodes.get(2).id);
   nodes.time.pass(10);
   expect(result.outcome).toEqual({ kind: 'unknown' });
 });
 
 test('a transaction that waits for a new leader is appended by it', () => {
-  const nodes = led();
-  nodes.cutOff.add(nodes.get(1).id);
+  const nodes = startCluster();
+  nodes.partitioned.add(nodes.get(1).id);
   while (nodes.get(2).node.status().raft.leader !== 0) nodes.time.pass(10);
   const result = propose(nodes.get(2), 'a');
   nodes.time.pass(4_000);
@@ -152,8 +152,8 @@ test('a transaction that waits for a new leader is appended by it', () => {
 });
 
 test('a forwarded transaction has an unknown outcome after forwardTimeoutMs', () => {
-  const nodes = led(3, { timings: { forwardTimeoutMs: 500 } });
-  nodes.cutOff.add(nodes.get(1).id);
+  const nodes = startCluster(3, { timings: { forwardTimeoutMs: 500 } });
+  nodes.partitioned.add(nodes.get(1).id);
   const result = propose(nodes.get(2), 'a');
   nodes.time.pass(490);
   expect(result.outcome).toBeUndefined();
@@ -162,7 +162,7 @@ test('a forwarded transaction has an unknown outcome after forwardTimeoutMs', ()
 });
 
 test('a sealed node keeps its cursor and applies after resumeApply', () => {
-  const nodes = led();
+  const nodes = startCluster();
   const sealed = nodes.get(3);
   sealed.machine.isSealed = true;
   for (const text of ['a', 'b', 'c']) {
@@ -178,9 +178,9 @@ test('a sealed node keeps its cursor and applies after resumeApply', () => {
 });
 
 test('a follower behind the compacted log installs a snapshot and resumes replication', () => {
-  const nodes = led();
+  const nodes = startCluster();
   const behind = nodes.get(3);
-  nodes.cutOff.add(behind.id);
+  nodes.partitioned.add(behind.id);
   for (let count = 0; count < 10; count++) {
     propose(nodes.get(1), `before ${count}`);
     nodes.time.pass(50);
@@ -189,7 +189,7 @@ test('a follower behind the compacted log installs a snapshot and resumes replic
   nodes.get(1).node.stateSynced(appliedIndex);
   expect(nodes.get(1).node.compactNow()).toBe(appliedIndex);
   nodes.time.pass(100);
-  nodes.cutOff.delete(behind.id);
+  nodes.partitioned.delete(behind.id);
   nodes.time.pass(5_000);
   propose(nodes.get(1), 'after');
   nodes.time.pass(200);
@@ -200,7 +200,7 @@ test('a follower behind the compacted log installs a snapshot and resumes replic
 
 test('a follower far behind a busy leader needs at most two snapshots', () => {
   const compaction = { everyEntries: 50, everyBytes: 1_000_000, tailEntries: 25, tailBytes: 1_000_000 };
-  const nodes = led(3, { compaction });
+  const nodes = startCluster(3, { compaction });
   const [leader, behind] = [nodes.get(1), nodes.get(3)];
   const serve = (entries: number): void => {
     for (let count = 0; count < entries; count++) {
@@ -209,10 +209,10 @@ test('a follower far behind a busy leader needs at most two snapshots', () => {
       for (const { node } of nodes.nodes) node.stateSynced(node.status().appliedIndex);
     }
   };
-  nodes.cutOff.add(behind.id);
+  nodes.partitioned.add(behind.id);
   serve(500);
   expect(leader.node.status().raft.firstIndex).toBeGreaterThan(400);
-  nodes.cutOff.delete(behind.id);
+  nodes.partitioned.delete(behind.id);
   let served = 0;
   while (leader.node.status().appliedIndex - behind.node.status().appliedIndex > 10) {
     serve(10);
@@ -226,7 +226,7 @@ test('a follower far behind a busy leader needs at most two snapshots', () => {
 });
 
 test('compaction never passes what the state machine has synced', () => {
-  const nodes = led();
+  const nodes = startCluster();
   for (const text of ['a', 'b', 'c']) {
     propose(nodes.get(1), text);
     nodes.time.pass(50);
@@ -237,8 +237,8 @@ test('compaction never passes what the state machine has synced', () => {
 });
 
 test('a leader whose disk hangs gives up leadership', () => {
-  const nodes = led();
-  nodes.hanging.add(nodes.get(1).id);
+  const nodes = startCluster();
+  nodes.stalledDisks.add(nodes.get(1).id);
   propose(nodes.get(1), 'a');
   nodes.time.pass(6_000);
   expect(nodes.get(1).node.status().raft.role).not.toBe('leader');
@@ -247,7 +247,7 @@ test('a leader whose disk hangs gives up leadership', () => {
 });
 
 test('a node that was paused ticks once for the gap', () => {
-  const nodes = led();
+  const nodes = startCluster();
   const before = nodes.get(2).node.status();
   expect(before.lateTicks).toBe(0);
   nodes.time.pause(10_000);
@@ -257,7 +257,7 @@ test('a node that was paused ticks once for the gap', () => {
 });
 
 test('closing a node completes all pending requests', async () => {
-  const nodes = led();
+  const nodes = startCluster();
   const forwarded = propose(nodes.get(2), 'a');
   nodes.time.pass(0);
   const waiting = propose(nodes.get(2), 'b');
@@ -270,7 +270,7 @@ test('closing a node completes all pending requests', async () => {
 });
 
 test('sends no messages after a fatal error, including queued ones', () => {
-  const nodes = led();
+  const nodes = startCluster();
   const node = nodes.get(2);
   const framesSent = (): number => nodes.senders.filter((from) => from === node.id).length;
   let before = 0;
@@ -286,12 +286,12 @@ test('sends no messages after a fatal error, including queued ones', () => {
 });
 
 /** Partitions node 3 while the leader writes and compacts its log, then heals the partition. */
-function behindCompacted(): { readonly nodes: TestNodes; readonly behind: TestNode } {
-  const nodes = led();
+function startWithLaggingFollower(): { readonly nodes: TestNodes; readonly behind: TestNode } {
+  const nodes = startCluster();
   const behind = nodes.get(3);
   propose(nodes.get(1), 'everywhere');
   nodes.time.pass(200);
-  nodes.cutOff.add(behind.id);
+  nodes.partitioned.add(behind.id);
   for (let count = 0; count < 5; count++) {
     propose(nodes.get(1), `${count}`);
     nodes.time.pass(50);
@@ -299,12 +299,12 @@ function behindCompacted(): { readonly nodes: TestNodes; readonly behind: TestNo
   nodes.get(1).node.stateSynced(LogIndex(7));
   nodes.get(1).node.compactNow();
   nodes.time.pass(50);
-  nodes.cutOff.delete(behind.id);
+  nodes.partitioned.delete(behind.id);
   return { nodes, behind };
 }
 
 test('a compaction that finishes after a snapshot installation preserves the snapshot', () => {
-  const { nodes, behind } = behindCompacted();
+  const { nodes, behind } = startWithLaggingFollower();
   behind.node.stateSynced(LogIndex(2));
   behind.machine.onInstall = (swap) => {
     expect(behind.node.compactNow()).toBe(2);
@@ -317,30 +317,30 @@ test('a compaction that finishes after a snapshot installation preserves the sna
 });
 
 test('compaction never passes the last log index, even if the state is ahead', () => {
-  const { nodes, behind } = behindCompacted();
+  const { nodes, behind } = startWithLaggingFollower();
   let swapState: (() => void) | undefined;
   behind.machine.onInstall = (swap) => {
     swapState = swap;
   };
   while (swapState === undefined) nodes.time.pass(1);
   // The snapshot cannot be delivered to the Raft core while there is no leader.
-  nodes.cutOff.add(behind.id);
+  nodes.partitioned.add(behind.id);
   while (behind.node.status().raft.leader !== 0) nodes.time.pass(10);
   swapState();
   nodes.time.pass(1);
   behind.node.stateSynced(LogIndex(7));
   expect(behind.node.status().appliedIndex).toBe(7);
   expect(behind.node.compactNow()).toBe(2);
-  nodes.cutOff.delete(behind.id);
+  nodes.partitioned.delete(behind.id);
   nodes.time.pass(3_000);
   expect(behind.errors).toEqual([]);
   expect(behind.node.status().raft.firstIndex).toBe(8);
 });
 
 test('startup completes a snapshot installation interrupted before the log reset', () => {
-  const nodes = led();
+  const nodes = startCluster();
   const behind = nodes.get(3);
-  nodes.cutOff.add(behind.id);
+  nodes.partitioned.add(behind.id);
   for (let count = 0; count < 5; count++) {
     propose(nodes.get(1), `${count}`);
     nodes.time.pass(50);
@@ -348,7 +348,7 @@ test('startup completes a snapshot installation interrupted before the log reset
   nodes.get(1).node.stateSynced(LogIndex(6));
   nodes.get(1).node.compactNow();
   nodes.time.pass(50);
-  nodes.cutOff.delete(behind.id);
+  nodes.partitioned.delete(behind.id);
   while (behind.machine.installed === undefined) nodes.time.pass(1);
   const image = behind.log.durableImage();
   expect(image.snapshot.index).toBe(0);
@@ -369,7 +369,7 @@ test('startup completes a snapshot installation interrupted before the log reset
 });
 
 test('startup fails if the state is ahead of the log', () => {
-  const nodes = led();
+  const nodes = startCluster();
   propose(nodes.get(1), 'a');
   nodes.time.pass(100);
   const { machine, id } = nodes.get(2);

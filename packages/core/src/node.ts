@@ -1,36 +1,36 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { ApplyFeed } from './state/apply-feed.ts';
-import { Compaction, defaultCompaction } from './state/compaction.ts';
-import { coreOf } from './driver/core-of.ts';
-import { DiskCare } from './disk/disk-care.ts';
-import type { Receivers } from './driver/dispatch.ts';
-import { Electability, type Fitness } from './driver/electability.ts';
-import { type Durable, GroupCommit } from './proposals/group-commit.ts';
-import { LeaderRequests } from './proposals/leader-requests.ts';
-import { Leadership } from './driver/leadership.ts';
+import { EntryApplier } from './state/apply-feed.ts';
+import { LogCompactor, defaultCompactionPolicy } from './state/compaction.ts';
+import { createRaftCore } from './driver/core-of.ts';
+import { DiskHealthMonitor } from './disk/disk-care.ts';
+import type { PeerMessageHandlers } from './driver/dispatch.ts';
+import { CampaignPolicy, type CampaignConditions } from './driver/electability.ts';
+import { type DurableWrite, GroupCommit } from './proposals/group-commit.ts';
+import { LeaderRequestService } from './proposals/leader-requests.ts';
+import { LeaderReadiness } from './driver/leadership.ts';
 import { readyRoundsMax } from './limits.ts';
 import { LogTime } from './clocks/log-time.ts';
 import { MemberClocks } from './clocks/member-clocks.ts';
-import { foundingMembership } from './members/founding.ts';
-import { Introductions } from './members/introductions.ts';
-import { OwnMembership } from './members/own-membership.ts';
-import type { PeerEvents, PeerMessage, Peers } from './peers/peers.ts';
-import { countsOf, loadOf } from './driver/node-load.ts';
+import { buildBootstrapMembership } from './members/founding.ts';
+import { RosterAnnouncer } from './members/introductions.ts';
+import { LocalMembership } from './members/own-membership.ts';
+import type { PeerEvents, PeerMessage, PeerTransport } from './peers/peers.ts';
+import { collectDriverCounters, getNodeLoad } from './driver/node-load.ts';
 import type { ConsensusNode, DriverStatus, NodeOptions } from './node-options.ts';
-import { PeerTalk } from './driver/peer-talk.ts';
-import { pullsInLoop } from './snapshot/pulls-in-loop.ts';
-import { firstRequestId, Proposals } from './proposals/proposals.ts';
+import { PeerMessenger } from './driver/peer-talk.ts';
+import { createSnapshotPuller } from './snapshot/pulls-in-loop.ts';
+import { generateFirstRequestId, ProposalQueue } from './proposals/proposals.ts';
 import { decodeMembershipChange } from './raft/membership-codec.ts';
 import type { Raft } from './raft/raft.ts';
 import type { Entry, Message, Ready, SnapshotMeta } from './raft/types.ts';
-import { Reads } from './proposals/reads.ts';
-import { recoverStart } from './driver/recover-start.ts';
-import { RoleWatch } from './driver/role-watch.ts';
-import { SnapshotInstall } from './snapshot/snapshot-install.ts';
+import { ReadIndexQueue } from './proposals/reads.ts';
+import { recoverStartupState } from './driver/recover-start.ts';
+import { RoleTracker } from './driver/role-watch.ts';
+import { SnapshotInstaller } from './snapshot/snapshot-install.ts';
 import { SnapshotOffers } from './snapshot/snapshot-offers.ts';
 import { defaultTimings, type Timings } from './clocks/timings.ts';
-import { StateCare } from './state/state-care.ts';
-import { TurnLoop } from './driver/turn-loop.ts';
+import { StateHealthMonitor } from './state/state-care.ts';
+import { DriverLoop } from './driver/turn-loop.ts';
 
 export type { ConsensusNode, DriverStatus, NodeOptions } from './node-options.ts';
 
@@ -48,9 +48,9 @@ export function startNode(options: NodeOptions): ConsensusNode {
     readIndex: (done) => node.reads.readIndex(done),
     stateSynced: (index) => node.compaction.synced(index),
     status: () => node.status(),
-    load: () => loadOf(node),
+    load: () => getNodeLoad(node),
     quarantine: () => node.quarantine,
-    standing: () => node.membership.standing,
+    membershipStatus: () => node.membership.membershipStatus,
     compactNow: () => node.compaction.compactNow(),
     ...node.leaderRequests.port,
     refetchState: () => node.loop.enter(() => node.state.refetch()),
@@ -63,27 +63,27 @@ export function startNode(options: NodeOptions): ConsensusNode {
 }
 
 class Driver {
-  readonly loop: TurnLoop;
+  readonly loop: DriverLoop;
   readonly core: Raft;
-  readonly feed: ApplyFeed;
-  readonly proposals: Proposals;
-  readonly reads: Reads;
-  readonly compaction: Compaction;
-  readonly leaderRequests: LeaderRequests;
-  readonly state: StateCare;
+  readonly feed: EntryApplier;
+  readonly proposals: ProposalQueue;
+  readonly reads: ReadIndexQueue;
+  readonly compaction: LogCompactor;
+  readonly leaderRequests: LeaderRequestService;
+  readonly state: StateHealthMonitor;
   readonly #options: NodeOptions;
   readonly #timings: Timings;
   readonly #commits: GroupCommit;
-  readonly membership: OwnMembership;
-  readonly #electability: Electability;
+  readonly membership: LocalMembership;
+  readonly #campaignPolicy: CampaignPolicy;
   readonly #clocks: MemberClocks;
   readonly #offers: SnapshotOffers;
-  readonly #install: SnapshotInstall;
-  readonly #peers: Peers;
-  readonly #disk: DiskCare;
-  readonly #talk: PeerTalk;
-  readonly #roles: RoleWatch;
-  readonly #receivers: Receivers;
+  readonly #install: SnapshotInstaller;
+  readonly #peers: PeerTransport;
+  readonly #disk: DiskHealthMonitor;
+  readonly #messenger: PeerMessenger;
+  readonly #roles: RoleTracker;
+  readonly #receivers: PeerMessageHandlers;
   /** A restored snapshot's batch that is not durable yet. */
   #restoring: { readonly sequence: number; readonly index: LogIndex } | undefined;
   #committedEntries = 0;
@@ -93,21 +93,21 @@ class Driver {
     const { id, clock, store, machine } = options;
     this.#options = options;
     this.#timings = { ...defaultTimings, ...options.timings };
-    const start = recoverStart(options.stored, machine, foundingMembership(options));
+    const start = recoverStartupState(options.stored, machine, buildBootstrapMembership(options));
     const { stored, stateApplied: applied, applied: known } = start;
     this.loop = this.#newLoop();
     const enter = (run: () => void): void => this.loop.enter(run);
-    this.#roles = new RoleWatch(options.log);
-    this.#electability = new Electability(() => this.#fitness());
-    this.core = coreOf(options, this.#timings, start, () => this.#electability.isElectable());
-    this.membership = new OwnMembership({ ...options, stored, core: this.core });
-    this.#commits = new GroupCommit(store, (durable) => enter(() => this.#durable(durable)));
+    this.#roles = new RoleTracker(options.log);
+    this.#campaignPolicy = new CampaignPolicy(() => this.#getCampaignConditions());
+    this.core = createRaftCore(options, this.#timings, start, () => this.#campaignPolicy.isElectable());
+    this.membership = new LocalMembership({ ...options, stored, core: this.core });
+    this.#commits = new GroupCommit(store, (durable) => enter(() => this.#handleDurable(durable)));
     if (start.firstWrite !== undefined) this.#commits.add(start.firstWrite, []);
     const onApplied = (entries: readonly Entry[]): void => this.compaction.applied(entries);
-    this.feed = new ApplyFeed({ store, machine, stored, applied, known, enter, onApplied });
-    this.#talk = this.#newPeerTalk();
+    this.feed = new EntryApplier({ store, machine, stored, applied, known, enter, onApplied });
+    this.#messenger = this.#newPeerMessenger();
     this.#clocks = this.#newClocks();
-    this.#disk = this.#newDiskCare();
+    this.#disk = this.#newDiskMonitor();
     const parts = {
       id,
       store,
@@ -119,7 +119,7 @@ class Driver {
       memberships: this.membership.history,
       membership: () => this.membership.current,
       timings: this.#timings,
-      leadership: new Leadership(this.core, {
+      leadership: new LeaderReadiness(this.core, {
         appliedIndex: () => this.feed.applied,
         isTimeKnown: () => this.#clocks.isKnown(),
       }),
@@ -127,31 +127,31 @@ class Driver {
         () => this.#clocks.nowMs(),
         () => machine.lastTimeMs(),
       ),
-      send: (to: NodeId, message: PeerMessage) => this.#talk.outbox.add(to, message),
+      send: (to: NodeId, message: PeerMessage) => this.#messenger.outbox.add(to, message),
       wake: () => this.loop.wake(),
       log: options.log,
       disk: this.#disk,
       onStateReplaced: (index: LogIndex) => this.compaction.stateReplaced(index),
     };
-    this.proposals = new Proposals(parts, firstRequestId(options.random));
-    this.reads = new Reads(parts, firstRequestId(options.random));
-    this.leaderRequests = new LeaderRequests({ ...options, ...parts, proposals: this.proposals });
+    this.proposals = new ProposalQueue(parts, generateFirstRequestId(options.random));
+    this.reads = new ReadIndexQueue(parts, generateFirstRequestId(options.random));
+    this.leaderRequests = new LeaderRequestService({ ...options, ...parts, proposals: this.proposals });
     this.#offers = new SnapshotOffers(parts);
-    this.#install = new SnapshotInstall({ ...parts, pull: pullsInLoop(options, this.loop) });
-    this.compaction = new Compaction({
+    this.#install = new SnapshotInstaller({ ...parts, pull: createSnapshotPuller(options, this.loop) });
+    this.compaction = new LogCompactor({
       ...parts,
-      policy: options.compaction ?? defaultCompaction,
+      policy: options.compaction ?? defaultCompactionPolicy,
       floor: stored.snapshot.index,
       heldAt: () => this.state.heldAt() ?? this.#offers.heldAt(),
       onCompacted: (snapshot) => this.#compacted(snapshot),
     });
-    this.state = new StateCare({ ...parts, install: this.#install, floor: () => this.compaction.floor });
+    this.state = new StateHealthMonitor({ ...parts, install: this.#install, floor: () => this.compaction.floor });
     this.#receivers = this.#newReceivers();
     this.#peers = options.peers(this.#peerEvents());
   }
 
   begin(): void {
-    if (this.quarantine !== undefined) return this.#takeNoPart();
+    if (this.quarantine !== undefined) return this.#stopParticipating();
     this.membership.connect(this.#peers, (index) => this.leaderRequests.calls.removed(index));
     this.feed.advance();
     this.loop.start();
@@ -160,7 +160,7 @@ class Driver {
   async close(): Promise<void> {
     if (!this.loop.isStopped) {
       this.#stop();
-      this.#talk.flush('all');
+      this.#messenger.flush('all');
     }
     await this.#peers.close();
     await this.#options.store.close();
@@ -172,12 +172,12 @@ class Driver {
   }
 
   get quarantine(): string | undefined {
-    return this.#disk.quarantine.why;
+    return this.#disk.quarantine.reason;
   }
 
   /** Whether the node is barred from voting and acknowledging, by its membership status or a disk rollback. */
-  get #isSilenced(): boolean {
-    return this.membership.isSilenced || this.#disk.quarantine.isSilenced;
+  get #isFenced(): boolean {
+    return this.membership.isFenced || this.#disk.quarantine.isFenced;
   }
 
   status(): DriverStatus {
@@ -186,24 +186,24 @@ class Driver {
       raft: this.core.status(),
       id,
       members: this.membership.current.roster?.members ?? [],
-      standing: this.membership.standing,
+      membershipStatus: this.membership.membershipStatus,
       membership: this.membership.current,
       log: store.stats(),
       electionsStarted: this.#roles.electionsStarted,
       committedEntries: this.#committedEntries,
-      messagesDropped: this.#messagesDropped + this.#talk.inbox.dropped,
-      forgeries: this.#talk.forgeries.count,
+      messagesDropped: this.#messagesDropped + this.#messenger.inbox.dropped,
+      forgeries: this.#messenger.forgeries.count,
       snapshotsTaken: this.#offers.takenCount,
       snapshotsInstalled: this.#install.installedCount,
       ...this.#disk.status(),
-      ...countsOf(this),
+      ...collectDriverCounters(this),
       clockOffMs: this.#clocks.offMs,
       clusterHealth: this.leaderRequests.clusterHealth,
     };
   }
 
-  #newLoop(): TurnLoop {
-    return new TurnLoop({
+  #newLoop(): DriverLoop {
+    return new DriverLoop({
       clock: this.#options.clock,
       tickMs: this.#timings.tickMs,
       schedule: this.#options.schedule ?? ((turn) => void setImmediate(turn)),
@@ -218,19 +218,21 @@ class Driver {
   #peerEvents(): PeerEvents {
     return {
       onMessages: (from, messages) => {
-        this.leaderRequests.heard(from);
-        this.#talk.arrived(from, messages);
+        this.leaderRequests.recordContact(from);
+        this.#messenger.receive(from, messages);
       },
       onDisconnected: (from) => this.loop.enter(() => this.#disconnected(from)),
-      onIncarnation: (node, incarnation) => this.loop.enter(() => this.leaderRequests.shown(node, incarnation)),
+      onIncarnation: (node, incarnation) =>
+        this.loop.enter(() => this.leaderRequests.observeIncarnation(node, incarnation)),
       onRefused: (by, refusal, proof) => this.loop.enter(() => this.membership.fencing.receive(by, refusal, proof)),
       proveRefusal: (to, refusal) => this.membership.fencing.prove(to, refusal),
-      greeting: (to) => (this.quarantine === undefined ? [...this.#disk.greeting(), ...this.#talk.greeting(to)] : []),
+      greeting: (to) =>
+        this.quarantine === undefined ? [...this.#disk.greeting(), ...this.#messenger.greeting(to)] : [],
     };
   }
 
-  #newPeerTalk(): PeerTalk {
-    return new PeerTalk({
+  #newPeerMessenger(): PeerMessenger {
+    return new PeerMessenger({
       ...this.#options,
       core: () => this.core,
       members: () => this.membership.current.roster?.members ?? [],
@@ -241,18 +243,18 @@ class Driver {
     });
   }
 
-  #newReceivers(): Receivers {
+  #newReceivers(): PeerMessageHandlers {
     const { proposals, reads, state, leaderRequests, membership } = this;
     const raft = (from: NodeId, message: Message): void => this.#receiveRaft(from, message);
-    const asked = (from: NodeId): void => this.#handOverIfSealed(from);
-    const introductions = new Introductions({
+    const onPeerRequest = (from: NodeId): void => this.#transferIfSealed(from);
+    const introductions = new RosterAnnouncer({
       id: this.#options.id,
       membership: () => membership.current,
-      send: (to, message) => this.#talk.outbox.add(to, message),
+      send: (to, message) => this.#messenger.outbox.add(to, message),
     });
     const parts = { proposals, reads, state, leaderRequests, membership, introductions };
-    const hasShownKeys = (from: NodeId): boolean => this.#talk.hasShownKeys(from);
-    return { raft, asked, hasShownKeys, ...parts, clocks: this.#clocks, disk: this.#disk };
+    const hasProvenKeys = (from: NodeId): boolean => this.#messenger.hasProvenKeys(from);
+    return { raft, onPeerRequest, hasProvenKeys, ...parts, clocks: this.#clocks, disk: this.#disk };
   }
 
   #newClocks(): MemberClocks {
@@ -262,21 +264,21 @@ class Driver {
       core: this.core,
       clock,
       membership: () => this.membership.current,
-      send: (to, message) => this.#talk.outbox.add(to, message),
-      handOver: (to) => this.transferLeader(to),
+      send: (to, message) => this.#messenger.outbox.add(to, message),
+      transferLeader: (to) => this.transferLeader(to),
       log,
     });
   }
 
-  #newDiskCare(): DiskCare {
-    return new DiskCare({
+  #newDiskMonitor(): DiskHealthMonitor {
+    return new DiskHealthMonitor({
       node: this.#options,
       core: this.core,
       timings: this.#timings,
       memberships: this.membership.history,
-      send: (to, message) => this.#talk.outbox.add(to, message),
-      weigh: (accuser) => this.#talk.weigh(accuser),
-      takeNoPart: () => this.#takeNoPart(),
+      send: (to, message) => this.#messenger.outbox.add(to, message),
+      verifyClaim: (claimant) => this.#messenger.verifyClaim(claimant),
+      stopParticipating: () => this.#stopParticipating(),
     });
   }
 
@@ -286,9 +288,9 @@ class Driver {
    */
   #turn(isTick: boolean): void {
     this.membership.fencing.verifyPending();
-    this.#talk.inbox.empty();
+    this.#messenger.inbox.empty();
     this.#install.deliver();
-    this.#clocks.maybeAsk();
+    this.#clocks.maybePoll();
     this.reads.drain();
     this.leaderRequests.calls.drain();
     if (isTick) this.#tick();
@@ -298,7 +300,7 @@ class Driver {
     this.proposals.drain();
     rounds += this.#drainReady();
     this.#commits.start(isTick);
-    this.#talk.flush(isTick ? 'all' : 'news');
+    this.#messenger.flush(isTick ? 'all' : 'news');
     // Run again only if progress may have unblocked pending work. Otherwise wait for the next input or tick.
     const isWaiting = this.proposals.waitingCount > 0 || this.reads.hasWaiting || this.leaderRequests.calls.hasWaiting;
     if (rounds > 0 && (isWaiting || this.core.hasReady())) this.loop.wake();
@@ -306,7 +308,7 @@ class Driver {
 
   #tick(): void {
     this.#disk.tick();
-    if (!this.#isSilenced) this.core.tick();
+    if (!this.#isFenced) this.core.tick();
     this.leaderRequests.expire();
     this.proposals.expire();
     this.reads.expire();
@@ -317,26 +319,26 @@ class Driver {
 
   #drainReady(): number {
     let rounds = 0;
-    for (; rounds < readyRoundsMax && this.core.hasReady(); rounds++) this.#do(this.core.ready());
+    for (; rounds < readyRoundsMax && this.core.hasReady(); rounds++) this.#handleReady(this.core.ready());
     return rounds;
   }
 
-  #do(ready: Ready): void {
-    this.#roles.note(ready);
-    if (ready.leader !== 0) this.#electability.leaderSeen();
+  #handleReady(ready: Ready): void {
+    this.#roles.observe(ready);
+    if (ready.leader !== 0) this.#campaignPolicy.leaderSeen();
     this.#disk.writing(ready.persist);
-    this.#postAll(ready.messages);
-    this.#postAll(this.#commits.add(ready.persist, ready.messagesAfterPersist));
+    this.#sendAll(ready.messages);
+    this.#sendAll(this.#commits.add(ready.persist, ready.messagesAfterPersist));
     if (ready.persist?.snapshot !== undefined) this.#logReset(ready.persist.sequence, ready.persist.snapshot);
-    this.#committed(ready.committed);
+    this.#handleCommitted(ready.committed);
     for (const read of ready.reads) this.reads.confirmed(read);
     for (const id of ready.readsDropped) this.reads.dropped(id);
     for (const { id, ...range } of ready.fetches)
       this.#options.store.read(range, (entries) => this.loop.enter(() => this.core.entriesFetched(id, entries)));
-    for (const { to, minIndex } of ready.snapshotsWanted) this.#offers.wanted(to, minIndex);
+    for (const { to, minIndex } of ready.snapshotsWanted) this.#offers.request(to, minIndex);
   }
 
-  #committed(entries: readonly Entry[]): void {
+  #handleCommitted(entries: readonly Entry[]): void {
     const last = entries.at(-1);
     if (last === undefined) return;
     const unsaved: LogIndex[] = [];
@@ -356,12 +358,14 @@ class Driver {
     const membership = this.core.applyMembership(decodeMembershipChange(entry.data), index);
     this.leaderRequests.applied(entry, membership);
     // Flush first, so that a removed node receives its final messages before it is disconnected.
-    this.#talk.flush('all');
+    this.#messenger.flush('all');
     this.membership.changed(index, membership);
-    this.#options.store.saveMembership(membership, index, () => this.loop.enter(() => this.#saved(index)));
+    this.#options.store.saveMembership(membership, index, () =>
+      this.loop.enter(() => this.#handleMembershipSaved(index)),
+    );
   }
 
-  #saved(index: LogIndex): void {
+  #handleMembershipSaved(index: LogIndex): void {
     this.feed.saved(index);
     this.leaderRequests.saved(index);
   }
@@ -374,7 +378,7 @@ class Driver {
     this.membership.reset(snapshot.index, snapshot.membership);
   }
 
-  #durable({ sequence, messages }: Durable): void {
+  #handleDurable({ sequence, messages }: DurableWrite): void {
     // Sequence 0 is the startup recovery write, which the core did not request.
     if (sequence > 0) this.core.persisted(sequence);
     this.#disk.written(sequence);
@@ -382,39 +386,39 @@ class Driver {
       this.core.appliedTo(this.#restoring.index);
       this.#restoring = undefined;
     }
-    this.#postAll(messages);
+    this.#sendAll(messages);
   }
 
   #compacted(snapshot: SnapshotMeta): void {
     this.core.compacted(snapshot);
     this.feed.compacted(snapshot.index);
-    this.membership.history.forgetBefore(snapshot.index);
+    this.membership.history.pruneBefore(snapshot.index);
   }
 
   #receiveRaft(from: NodeId, message: Message): void {
-    if (this.#isSilenced || !this.#disk.admits(from, message)) {
+    if (this.#isFenced || !this.#disk.admits(from, message)) {
       this.#messagesDropped++;
       return;
     }
-    this.#talk.outbox.heard(from, message);
-    if (message.type === 'snapshot') this.#install.offered(message);
+    this.#messenger.outbox.recordReceived(from, message);
+    if (message.type === 'snapshot') this.#install.handleOffer(message);
     else this.core.step(message);
-    if (message.type === 'heartbeat-reply') this.#offers.answeredBy(from);
+    if (message.type === 'heartbeat-reply') this.#offers.handleHeartbeatReply(from);
   }
 
-  #takeNoPart(): void {
-    this.#talk.outbox.clear();
+  #stopParticipating(): void {
+    this.#messenger.outbox.clear();
     this.#stop();
     void this.#peers.close();
   }
 
   /** Transfers leadership from a sealed leader to a peer that forwarded a client request and is therefore unsealed. */
-  #handOverIfSealed(to: NodeId): void {
+  #transferIfSealed(to: NodeId): void {
     if (this.core.role === 'leader' && this.#options.machine.encoder() === undefined) this.core.transferLeader(to);
   }
 
   #disconnected(from: NodeId): void {
-    this.#talk.disconnected(from);
+    this.#messenger.disconnected(from);
     this.core.reportUnreachable(from);
     this.#offers.disconnected(from);
     this.leaderRequests.calls.disconnected(from);
@@ -422,23 +426,23 @@ class Driver {
     this.reads.disconnected(from);
   }
 
-  #postAll(messages: readonly Message[]): void {
+  #sendAll(messages: readonly Message[]): void {
     for (const message of messages) {
       // Suppress heartbeats and appends during a disk stall, so that followers elect a new leader.
       if (this.#disk.isStalled && (message.type === 'heartbeat' || message.type === 'append')) continue;
       if (message.to === this.#options.id) this.core.step(message);
-      else this.#talk.outbox.add(message.to, { kind: 'raft', message });
+      else this.#messenger.outbox.add(message.to, { kind: 'raft', message });
     }
   }
 
-  #fitness(): Fitness {
+  #getCampaignConditions(): CampaignConditions {
     return {
       isSealed: this.#options.machine.encoder() === undefined,
       isLogEmpty: this.core.lastIndex === 0,
       isDiskStalled: this.#disk.isStalled,
-      isDiskFit: this.#disk.isFit,
-      isInstalling: this.#install.isUnderWay || this.state.isRefetching,
-      isMember: this.membership.standing === 'member',
+      isDiskHealthy: this.#disk.isHealthy,
+      isInstalling: this.#install.isInstalling || this.state.isRefetching,
+      isMember: this.membership.membershipStatus === 'member',
     };
   }
 

@@ -1,11 +1,11 @@
 import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import type { MembersCondition } from './autopilot/condition.ts';
+import type { AutopilotReport } from './autopilot/condition.ts';
 import type { LogStoreStats } from './log/log-store.ts';
-import type { OwnReport } from './members/member-reports.ts';
+import type { MemberStatusReport } from './members/member-reports.ts';
 import type { MembersView } from './members/members-view.ts';
-import type { WantedChange } from './members/plan-change.ts';
-import type { Standing } from './members/standing.ts';
-import type { AskRefusal } from './peers/leader-asks.ts';
+import type { RequestedMembershipChange } from './members/plan-change.ts';
+import type { MembershipStatus } from './members/standing.ts';
+import type { LeaderRefusalReason } from './peers/leader-asks.ts';
 import type { StateCheckpoint } from './peers/node-report.ts';
 import type { RefusedReason } from './peers/peers.ts';
 import type { EntryType, Member, Membership, RaftStatus, SnapshotMeta } from './raft/types.ts';
@@ -45,7 +45,7 @@ export interface Consensus {
    */
   readonly quarantine: () => string | undefined;
   /** Returns this node's status in the cluster. Only a `member` may become leader. */
-  readonly standing: () => Standing;
+  readonly membershipStatus: () => MembershipStatus;
   /**
    * Changes the membership, from any node. Calls `done` once with the new membership index, `refused` (no effect) or
    * `unknown` (the response was lost; read the membership to find out).
@@ -57,7 +57,7 @@ export interface Consensus {
    * Transfers leadership to `to`, or to the most up-to-date voter. Calls `done` once, when the transfer completes or
    * fails.
    */
-  readonly handOver: (to: NodeId | undefined, done: (outcome: HandOverOutcome) => void) => void;
+  readonly requestLeaderTransfer: (to: NodeId | undefined, done: (outcome: LeaderTransferOutcome) => void) => void;
   /** Fetches the leader's view of the members, which is the input to `planMembershipChange`. */
   readonly members: (done: (outcome: MembersOutcome) => void) => void;
   /** Fetches the leader's autopilot state. Refused if the leader has no autopilot or cannot read its configuration. */
@@ -66,7 +66,7 @@ export interface Consensus {
    * Sends an opaque request to the leader's host, encrypted in transit. The leader may be this node. Calls `done` once
    * with the response, `refused` (not delivered) or `unknown` (the response was lost).
    */
-  readonly askLeadersHost: (asked: Uint8Array, done: (outcome: HostOutcome) => void) => void;
+  readonly callLeaderHost: (request: Uint8Array, done: (outcome: HostRequestOutcome) => void) => void;
   /**
    * Compacts the log up to the durable state, retaining no tail, so lagging followers will need a snapshot. Intended
    * for operators and tests.
@@ -90,7 +90,7 @@ export type ReadOutcome =
  * A request to change the membership. One step applies directly; several use a joint configuration that is left
  * automatically. Only a caught-up learner can become a voter. A departing leader transfers leadership first.
  */
-export interface MembershipRequest extends WantedChange {
+export interface MembershipRequest extends RequestedMembershipChange {
   /** Expected membership index (compare-and-set). A mismatch is refused with `membership-moved`. */
   readonly ifMembershipIndex?: LogIndex;
   /** Minimum number of remaining voters. A violation is refused with `voters-min`. Defaults to 1. */
@@ -99,26 +99,26 @@ export interface MembershipRequest extends WantedChange {
 
 export type MembershipOutcome =
   | { readonly kind: 'changed'; readonly index: LogIndex }
-  | { readonly kind: 'refused'; readonly reason: AskRefusal; readonly text: string }
+  | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string }
   | { readonly kind: 'unknown' };
 
-export type HandOverOutcome =
+export type LeaderTransferOutcome =
   | { readonly kind: 'handed-over'; readonly to: NodeId }
-  | { readonly kind: 'refused'; readonly reason: AskRefusal; readonly text: string }
+  | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string }
   | { readonly kind: 'unknown' };
 
 export type MembersOutcome =
   | { readonly kind: 'members'; readonly view: MembersView }
-  | { readonly kind: 'refused'; readonly reason: AskRefusal; readonly text: string };
+  | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string };
 
-export type HostOutcome =
+export type HostRequestOutcome =
   | { readonly kind: 'host'; readonly data: Uint8Array }
-  | { readonly kind: 'refused'; readonly reason: AskRefusal; readonly text: string }
+  | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string }
   | { readonly kind: 'unknown' };
 
 export type AutopilotOutcome =
-  | { readonly kind: 'autopilot'; readonly view: MembersView; readonly condition: MembersCondition }
-  | { readonly kind: 'refused'; readonly reason: AskRefusal; readonly text: string };
+  | { readonly kind: 'autopilot'; readonly view: MembersView; readonly condition: AutopilotReport }
+  | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string };
 
 export interface CommittedEntry {
   readonly index: LogIndex;
@@ -130,7 +130,7 @@ export interface CommittedEntry {
 /** Encrypts an entry's transactions and binds them to its index and term. Only an unsealed leader uses it. */
 export interface EntryEncoder {
   readonly encode: (
-    place: { readonly index: LogIndex; readonly term: Term },
+    position: { readonly index: LogIndex; readonly term: Term },
     timeMs: number,
     transactions: readonly Uint8Array[],
   ) => Uint8Array;
@@ -140,11 +140,11 @@ export interface EntryEncoder {
  * Encrypts and authenticates peer messages with the cluster keys. TLS alone is insufficient, because the TLS key is
  * stored on disk.
  */
-export interface MemberSealer {
+export interface PeerMessageSealer {
   /** For that place only: `open` is given the same again. With the `first` key version, a member that has missed key rotations can open it. */
-  readonly seal: (place: Uint8Array, words: Uint8Array, keyVersion?: 'first') => Uint8Array;
+  readonly seal: (position: Uint8Array, plaintext: Uint8Array, keyVersion?: 'first') => Uint8Array;
   /** Decrypts a message, or returns undefined if authentication fails for this `position`. */
-  readonly open: (place: Uint8Array, sealed: Uint8Array) => Uint8Array | undefined;
+  readonly open: (position: Uint8Array, sealed: Uint8Array) => Uint8Array | undefined;
   /** Computes a MAC that is the same on every unsealed member, including one that has missed key rotations. */
   readonly mac: (message: Uint8Array) => Uint8Array;
 }
@@ -157,16 +157,16 @@ export interface StateMachine {
    * Returns the cipher for peer messages, or undefined while sealed. A sealed node cannot send or serve requests that
    * need the cluster keys.
    */
-  readonly memberSealer: () => MemberSealer | undefined;
+  readonly memberSealer: () => PeerMessageSealer | undefined;
   /**
    * Returns whether a `transactions` entry was encrypted with the cluster keys for its index and term. Called only
    * while unsealed.
    */
-  readonly isGenuine: (entry: CommittedEntry) => boolean;
+  readonly isAuthentic: (entry: CommittedEntry) => boolean;
   /**
    * Returns whether a control entry bootstraps a cluster that has no keys yet. Any member may propose such an entry.
    */
-  readonly isFounding: (control: Uint8Array) => boolean;
+  readonly isBootstrapEntry: (control: Uint8Array) => boolean;
   /** Returns the last applied log time, so that a new leader never issues an earlier timestamp. */
   readonly lastTimeMs: () => number;
   /**
@@ -213,7 +213,7 @@ export interface StateMachine {
    * Returns whether the state was corrupt at startup. A corrupt state applies no entries until `installSnapshot`
    * replaces it.
    */
-  readonly isDamaged?: () => boolean;
+  readonly isCorrupt?: () => boolean;
   /** Returns the cluster version that every member must support, or 0 if it is unknown. */
   readonly neededVersion?: () => number;
   /** Returns the state digest at a recent index, for comparison between nodes. Called for each status report. */
@@ -224,18 +224,22 @@ export interface StateMachine {
    * Called when a peer's digest differs at the same index. If `isOutvoted`, a majority agrees with the peer, and the
    * local state must be replaced (`Consensus.refetchState`). Otherwise either state may be wrong.
    */
-  readonly differs?: (found: { readonly index: number; readonly node: NodeId; readonly isOutvoted: boolean }) => void;
+  readonly onDigestMismatch?: (mismatch: {
+    readonly index: number;
+    readonly node: NodeId;
+    readonly isOutvoted: boolean;
+  }) => void;
 }
 
 export interface NodeStatus {
   readonly raft: RaftStatus;
   /** Recent status reports of all members, including this node. */
-  readonly reports: ReadonlyMap<NodeId, OwnReport>;
+  readonly reports: ReadonlyMap<NodeId, MemberStatusReport>;
   readonly id: NodeId;
   /** Member records of the locally applied membership. */
   readonly members: readonly Member[];
   readonly membership: Membership;
-  readonly standing: Standing;
+  readonly membershipStatus: MembershipStatus;
   readonly log: LogStoreStats;
   readonly proposalsWaiting: number;
   readonly electionsStarted: number;

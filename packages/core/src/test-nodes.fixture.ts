@@ -6,7 +6,7 @@ import type { ConsensusNode, NodeOptions } from './node-options.ts';
 import { type MemoryEndpoint, MemoryNetwork } from './peers/memory-peers.fixture.ts';
 import type { DiskLevel, StateCheckpoint } from './peers/node-report.ts';
 import type { SnapshotSource } from './peers/snapshot-transfer.ts';
-import type { CommittedEntry, EntryEncoder, MemberSealer, StateMachine } from './port.ts';
+import type { CommittedEntry, EntryEncoder, PeerMessageSealer, StateMachine } from './port.ts';
 import type { SnapshotMeta } from './raft/types.ts';
 
 /** Manually advanced clock that schedules all asynchronous work of a test cluster. */
@@ -44,15 +44,15 @@ export class VirtualTime {
 }
 
 /** State machine that records applied entries as text: `time:transaction,transaction`. */
-export class TestMachine implements StateMachine {
+export class TestStateMachine implements StateMachine {
   isSealed = false;
   /** If true, entries are refused until a snapshot is installed. */
-  isStateDamaged = false;
+  isStateCorrupt = false;
   /** If true, the cluster has no keys yet and accepts the bootstrap entry. */
-  mayFound = false;
+  canBootstrap = false;
   /** Text appended to the digest to simulate a diverged state. */
-  oddity = '';
-  readonly found: { readonly index: number; readonly node: NodeId; readonly isOutvoted: boolean }[] = [];
+  digestSuffix = '';
+  readonly mismatches: { readonly index: number; readonly node: NodeId; readonly isOutvoted: boolean }[] = [];
   readonly #digests = new Map<number, Uint8Array>();
   applied: CommittedEntry[] = [];
   controls: CommittedEntry[] = [];
@@ -71,42 +71,42 @@ export class TestMachine implements StateMachine {
   }
 
   get texts(): readonly string[] {
-    return this.applied.filter((entry) => entry.type === 'transactions').map((entry) => textOf(entry.data));
+    return this.applied.filter((entry) => entry.type === 'transactions').map((entry) => decodeText(entry.data));
   }
 
   encoder(): EntryEncoder | undefined {
     if (this.isSealed) return undefined;
     return {
-      encode: (_place, timeMs, transactions) => Buffer.from(`${timeMs}:${transactions.map(textOf).join(',')}`),
+      encode: (_place, timeMs, transactions) => Buffer.from(`${timeMs}:${transactions.map(decodeText).join(',')}`),
     };
   }
 
   /** Returns a fake cipher that prefixes the plaintext with its associated data. */
-  memberSealer(): MemberSealer | undefined {
+  memberSealer(): PeerMessageSealer | undefined {
     if (this.isSealed) return undefined;
     return {
       mac: (message) => message,
-      seal: (place, words) => Buffer.concat([place, words]),
-      open: (place, sealed) =>
-        Buffer.compare(sealed.subarray(0, place.length), place) === 0 ? sealed.slice(place.length) : undefined,
+      seal: (position, plaintext) => Buffer.concat([position, plaintext]),
+      open: (position, sealed) =>
+        Buffer.compare(sealed.subarray(0, position.length), position) === 0 ? sealed.slice(position.length) : undefined,
     };
   }
 
-  isGenuine(entry: CommittedEntry): boolean {
-    return /^\d+:/.test(textOf(entry.data));
+  isAuthentic(entry: CommittedEntry): boolean {
+    return /^\d+:/.test(decodeText(entry.data));
   }
 
-  isFounding(control: Uint8Array): boolean {
-    return this.mayFound && textOf(control) === 'bootstrap';
+  isBootstrapEntry(control: Uint8Array): boolean {
+    return this.canBootstrap && decodeText(control) === 'bootstrap';
   }
 
   lastTimeMs(): number {
     const last = this.applied.findLast((entry) => entry.type === 'transactions');
-    return last === undefined ? 0 : Number(textOf(last.data).split(':')[0]);
+    return last === undefined ? 0 : Number(decodeText(last.data).split(':')[0]);
   }
 
   apply(entries: readonly CommittedEntry[]): boolean {
-    if (this.isSealed || this.isStateDamaged) return false;
+    if (this.isSealed || this.isStateCorrupt) return false;
     for (const entry of entries) {
       this.applied.push(entry);
       this.#digests.set(entry.index, this.#digest());
@@ -115,25 +115,25 @@ export class TestMachine implements StateMachine {
     return true;
   }
 
-  isDamaged(): boolean {
-    return this.isStateDamaged;
+  isCorrupt(): boolean {
+    return this.isStateCorrupt;
   }
 
   checkpoint(): StateCheckpoint | undefined {
     const digest = this.digestAt(this.#lastIndex);
-    return this.isStateDamaged || digest === undefined ? undefined : { index: this.#lastIndex, digest };
+    return this.isStateCorrupt || digest === undefined ? undefined : { index: this.#lastIndex, digest };
   }
 
   digestAt(index: number): Uint8Array | undefined {
     return this.#digests.get(index);
   }
 
-  differs(found: { readonly index: number; readonly node: NodeId; readonly isOutvoted: boolean }): void {
-    this.found.push(found);
+  onDigestMismatch(found: { readonly index: number; readonly node: NodeId; readonly isOutvoted: boolean }): void {
+    this.mismatches.push(found);
   }
 
   #digest(): Uint8Array {
-    return Buffer.from(`${this.texts.length} ${this.texts.at(-1) ?? ''}${this.oddity}`).subarray(0, 60);
+    return Buffer.from(`${this.texts.length} ${this.texts.at(-1) ?? ''}${this.digestSuffix}`).subarray(0, 60);
   }
 
   control(entry: CommittedEntry): void {
@@ -147,7 +147,7 @@ export class TestMachine implements StateMachine {
   takeSnapshot(done: (snapshot: { readonly id: string; readonly index: LogIndex } | undefined) => void): void {
     const id = `${this.#node}-${this.#lastIndex}`;
     const entries = [...this.applied];
-    const rows = entries.map(({ index, term, type, data }) => ({ index, term, type, text: textOf(data) }));
+    const rows = entries.map(({ index, term, type, data }) => ({ index, term, type, text: decodeText(data) }));
     const index = this.#lastIndex;
     this.onTake(() => {
       this.#snapshots.set(id, { bytes: Buffer.from(JSON.stringify(rows)), entries });
@@ -180,14 +180,14 @@ export class TestMachine implements StateMachine {
   }
 
   installSnapshot(meta: SnapshotMeta, done: (ok: boolean) => void): void {
-    const text = textOf(this.#received.get(meta.id) ?? new Uint8Array(0));
+    const text = decodeText(this.#received.get(meta.id) ?? new Uint8Array(0));
     const rows = JSON.parse(text) as (CommittedEntry & { text: string })[];
     this.onInstall(() => {
       this.applied = rows.map(({ text: data, ...entry }) => ({ ...entry, data: Buffer.from(data) }));
       this.#lastIndex = meta.index;
       this.installed = meta;
-      this.isStateDamaged = false;
-      this.oddity = '';
+      this.isStateCorrupt = false;
+      this.digestSuffix = '';
       this.#digests.clear();
       this.#digests.set(meta.index, this.#digest());
       done(true);
@@ -199,25 +199,25 @@ export class TestMachine implements StateMachine {
   }
 }
 
-const roomy: DiskSpace = { level: 'ok', freeBytes: 9_000, warnBytes: 2_000, stopBytes: 1_000 };
+const ampleSpace: DiskSpace = { level: 'ok', freeBytes: 9_000, warnBytes: 2_000, stopBytes: 1_000 };
 
 /** Returns a disk space measurement at the given level. */
-export function spaceOf(level: DiskLevel): DiskSpace {
-  return { ...roomy, level, freeBytes: { ok: 9_000, low: 1_500, full: 900, exhausted: 100 }[level] };
+export function buildDiskSpace(level: DiskLevel): DiskSpace {
+  return { ...ampleSpace, level, freeBytes: { ok: 9_000, low: 1_500, full: 900, exhausted: 100 }[level] };
 }
 
 /** Timeout of `until`, in virtual time. */
 const untilMsMax = 60_000;
 
 /** Node options, plus the log image and state machine to restart from. */
-export type TestStart = Partial<Omit<NodeOptions, 'machine'>> & {
+export type TestNodeOptions = Partial<Omit<NodeOptions, 'machine'>> & {
   readonly image?: MemoryLogImage;
-  readonly machine?: TestMachine;
+  readonly machine?: TestStateMachine;
 };
 
 export interface TestNode {
   readonly id: NodeId;
-  readonly machine: TestMachine;
+  readonly machine: TestStateMachine;
   readonly log: MemoryLog;
   readonly node: ConsensusNode;
   readonly events: string[];
@@ -230,39 +230,40 @@ export class TestNodes {
   readonly network: MemoryNetwork;
   readonly nodes: TestNode[] = [];
   /** Nodes whose incoming and outgoing frames are dropped. */
-  readonly cutOff: Set<NodeId> = new Set();
+  readonly partitioned: Set<NodeId> = new Set();
   /** Sender of each frame, in order. */
   readonly senders: NodeId[] = [];
   /** Nodes whose disk operations never complete. */
-  readonly hanging: Set<NodeId> = new Set();
+  readonly stalledDisks: Set<NodeId> = new Set();
   /** Disk latency per node, in milliseconds. Defaults to 1. */
-  readonly slowness: Map<number, () => number> = new Map();
+  readonly diskLatencies: Map<number, () => number> = new Map();
   /** Free disk space per node. Defaults to level `ok`. */
-  readonly spaces: Map<number, DiskSpace> = new Map();
-  #drawn = 0;
+  readonly diskSpaces: Map<number, DiskSpace> = new Map();
+  #randomCounter = 0;
   /** Wall clock offset per node. */
   readonly aheadMs: Map<NodeId, number> = new Map();
   readonly crashed: Set<NodeId> = new Set();
-  readonly #options: TestStart;
+  readonly #options: TestNodeOptions;
 
-  constructor(count: number, options: TestStart = {}) {
+  constructor(count: number, options: TestNodeOptions = {}) {
     this.#options = options;
     this.network = new MemoryNetwork((delivery) => {
       this.senders.push(delivery.from);
       this.time.after(1, () => {
-        if (!this.cutOff.has(delivery.from) && !this.cutOff.has(delivery.to)) delivery.arrive();
+        if (!this.partitioned.has(delivery.from) && !this.partitioned.has(delivery.to)) delivery.arrive();
       });
     });
     const ids = Array.from({ length: count }, (_, position) => NodeId(position + 1));
     for (const id of ids) this.start(id, ids);
   }
 
-  start(id: NodeId, members: readonly NodeId[], before: TestStart = {}): TestNode {
+  start(id: NodeId, members: readonly NodeId[], before: TestNodeOptions = {}): TestNode {
     const { time } = this;
-    const { image, machine = new TestMachine(id), ...given } = { ...this.#options, ...before };
+    const { image, machine = new TestStateMachine(id), ...overrides } = { ...this.#options, ...before };
     const noMembers = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
     const log = new MemoryLog(image ?? emptyMemoryLogImage(noMembers), {
-      schedule: (work) => void time.after(this.slowness.get(id)?.() ?? 1, () => this.hanging.has(id) || work()),
+      schedule: (work) =>
+        void time.after(this.diskLatencies.get(id)?.() ?? 1, () => this.stalledDisks.has(id) || work()),
       now: () => time.nowMs,
     });
     const events: string[] = [];
@@ -277,15 +278,15 @@ export class TestNodes {
       },
       // Small ranges give each node a distinct election timeout. Large ranges are for ids, which must differ across
       // restarts.
-      random: (below) => (below > 1_000_000 ? ++this.#drawn : (id * 3) % below),
-      diskSpace: () => this.spaces.get(id) ?? roomy,
-      onQuarantine: (why) => events.push(`must be kept: ${why}`),
+      random: (below) => (below > 1_000_000 ? ++this.#randomCounter : (id * 3) % below),
+      diskSpace: () => this.diskSpaces.get(id) ?? ampleSpace,
+      onQuarantine: (reason) => events.push(`must be kept: ${reason}`),
       store: log,
       stored: log.stored(),
       peers: (handlers) => {
         const read: SnapshotSource['read'] = (snapshot, offset, bytesMax, done) =>
           machine.readSnapshot({ id: snapshot, offset, bytesMax }, done);
-        endpoint = this.network.join(id, handlers, { read }, given.incarnation);
+        endpoint = this.network.join(id, handlers, { read }, overrides.incarnation);
         return endpoint.peers;
       },
       pullSnapshot: (from, snapshot, offset, handlers) => {
@@ -296,9 +297,9 @@ export class TestNodes {
       members: members.map((member) => ({ node: member, address: `${member}:1` })),
       log: (event) => events.push(event),
       onFatal: (error) => errors.push(error),
-      onHostAsked: (asked, done) => done(Buffer.from(`${id} received ${textOf(asked)}`)),
+      onHostAsked: (request, done) => done(Buffer.from(`${id} received ${decodeText(request)}`)),
       schedule: (turn) => void time.after(0, turn),
-      ...given,
+      ...overrides,
     });
     this.crashed.delete(id);
     const started = { id, machine, log, node, events, errors };
@@ -307,13 +308,13 @@ export class TestNodes {
   }
 
   /** Starts a node that joins the existing cluster. */
-  join(id: NodeId, given: TestStart = {}): TestNode {
+  join(id: NodeId, overrides: TestNodeOptions = {}): TestNode {
     const contacts = this.nodes.filter((node) => node !== undefined).map((node) => node.id);
-    return this.start(id, contacts, { isJoining: true, ...given });
+    return this.start(id, contacts, { isJoining: true, ...overrides });
   }
 
   /** Simulates a crash and returns the node's durable state. */
-  crash(id: number): { readonly image: MemoryLogImage; readonly machine: TestMachine } {
+  crash(id: number): { readonly image: MemoryLogImage; readonly machine: TestStateMachine } {
     const { log, machine, node } = this.get(id);
     const image = log.durableImage();
     this.network.leave(NodeId(id));
@@ -324,8 +325,8 @@ export class TestNodes {
   }
 
   /** Advances time until the condition holds. */
-  until(claim: () => boolean, stepMs: number = 10): void {
-    for (const endMs = this.time.nowMs + untilMsMax; !claim(); this.time.pass(stepMs)) {
+  until(condition: () => boolean, stepMs: number = 10): void {
+    for (const endMs = this.time.nowMs + untilMsMax; !condition(); this.time.pass(stepMs)) {
       if (this.time.nowMs >= endMs) throw new Error(`condition not met within ${untilMsMax} ms`);
     }
   }
@@ -353,6 +354,6 @@ export class TestNodes {
   }
 }
 
-export function textOf(bytes: Uint8Array): string {
+export function decodeText(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString();
 }

@@ -16,7 +16,7 @@ export interface ConformanceSubject {
   /** Whether the implementation ignores all statements but the first, as Vault's Redis plugin does. */
   readonly readsOneStatement?: boolean;
   /** Generates a unique username that the server accepts. */
-  readonly drawUsername: () => string;
+  readonly generateUsername: () => string;
 }
 
 /** One conformance check, usable with any test framework. */
@@ -47,14 +47,14 @@ const deadlineMs = 60_000;
  * for (const { name, run } of checks) test(name, run);
  * ```
  */
-export function conformanceChecks(subject: () => ConformanceSubject): readonly ConformanceCheck[] {
+export function createConformanceChecks(subject: () => ConformanceSubject): readonly ConformanceCheck[] {
   return Object.entries(checks).map(([name, check]) => ({
     name,
     run: async () => {
-      const of = subject();
-      const database = of.kind.open(of.details);
+      const target = subject();
+      const database = target.kind.open(target.details);
       try {
-        await check(new Trial(of, database));
+        await check(new CheckContext(target, database));
       } finally {
         await database.close();
       }
@@ -62,7 +62,7 @@ export function conformanceChecks(subject: () => ConformanceSubject): readonly C
   }));
 }
 
-class Trial {
+class CheckContext {
   readonly subject: ConformanceSubject;
   readonly database: Database;
 
@@ -77,7 +77,7 @@ class Trial {
 
   /** Creates the account and returns it with its actual username, which some plugins choose themselves. */
   async create(account: Account, statements = this.subject.creationStatements): Promise<Account> {
-    const named = await this.database.createUser(
+    const actualUsername = await this.database.createUser(
       {
         username: account.username,
         credential: { type: 'password', password: account.password },
@@ -87,7 +87,7 @@ class Trial {
       },
       this.signal,
     );
-    return typeof named === 'string' ? { ...account, username: named } : account;
+    return typeof actualUsername === 'string' ? { ...account, username: actualUsername } : account;
   }
 
   async drop({ username }: Pick<Account, 'username'>): Promise<void> {
@@ -98,8 +98,8 @@ class Trial {
     return await this.database.canLogIn({ username: account.username, password }, this.signal);
   }
 
-  account(password: string): Account {
-    const username = this.subject.drawUsername();
+  generateAccount(password: string): Account {
+    const username = this.subject.generateUsername();
     return { username, password: Secret.fromText(password), expiresMs: farFutureMs };
   }
 }
@@ -113,11 +113,11 @@ interface Account {
 /** A fixed expiry in the year 2100, so that the checks need no clock. */
 const farFutureMs = 4_102_444_800_000;
 
-function require(claim: boolean, otherwise: string): void {
-  if (!claim) throw new Error(otherwise);
+function assertThat(condition: boolean, message: string): void {
+  if (!condition) throw new Error(message);
 }
 
-async function errorOf(work: Promise<unknown>): Promise<LockstepError> {
+async function expectRejection(work: Promise<unknown>): Promise<LockstepError> {
   try {
     await work;
   } catch (error) {
@@ -127,46 +127,49 @@ async function errorOf(work: Promise<unknown>): Promise<LockstepError> {
   throw new Error('expected the call to fail');
 }
 
-const checks: { readonly [claim: string]: (trial: Trial) => Promise<void> } = {
+const checks: { readonly [condition: string]: (context: CheckContext) => Promise<void> } = {
   'the administrator can log in': async ({ database, signal }) => database.verify(signal),
 
   'a wrong administrator password is reported without being revealed': async ({ subject, signal }) => {
     const wrong = subject.kind.open({ ...subject.details, password: Secret.fromText('not-the-password') });
     try {
-      const error = await errorOf(wrong.verify(signal));
-      require(error instanceof LoginRefused, `expected LoginRefused, got: ${error.message}`);
-      require(!error.message.includes('not-the-password'), 'the error message contains the password');
+      const error = await expectRejection(wrong.verify(signal));
+      assertThat(error instanceof LoginRefused, `expected LoginRefused, got: ${error.message}`);
+      assertThat(!error.message.includes('not-the-password'), 'the error message contains the password');
     } finally {
       await wrong.close();
     }
   },
 
-  'an account can log in only with its password and only until it is dropped': async (trial) => {
-    const account = await trial.create(trial.account('Right-password-1'));
-    require(await trial.canLogIn(account), 'the created account cannot log in');
-    require(!(await trial.canLogIn(account, Secret.fromText('Wrong-password-1'))), 'a wrong password was accepted');
-    await trial.drop(account);
-    require(!(await trial.canLogIn(account)), 'the dropped account can still log in');
+  'an account can log in only with its password and only until it is dropped': async (context) => {
+    const account = await context.create(context.generateAccount('Right-password-1'));
+    assertThat(await context.canLogIn(account), 'the created account cannot log in');
+    assertThat(
+      !(await context.canLogIn(account, Secret.fromText('Wrong-password-1'))),
+      'a wrong password was accepted',
+    );
+    await context.drop(account);
+    assertThat(!(await context.canLogIn(account)), 'the dropped account can still log in');
   },
 
-  'listUsers includes an account until it is dropped': async (trial) => {
-    const { listUsers } = trial.database;
+  'listUsers includes an account until it is dropped': async (context) => {
+    const { listUsers } = context.database;
     if (listUsers === undefined) return;
-    const account = trial.account('Right-password-1');
+    const account = context.generateAccount('Right-password-1');
     const username = `${account.username}${'x'.repeat(20)}`;
-    const list = async (): Promise<readonly string[]> => await listUsers.call(trial.database, trial.signal);
-    await trial.create({ ...account, username });
-    require((await list()).includes(username), 'the created account is not listed');
-    await trial.drop({ username });
-    require(!(await list()).includes(username), 'the dropped account is still listed');
+    const list = async (): Promise<readonly string[]> => await listUsers.call(context.database, context.signal);
+    await context.create({ ...account, username });
+    assertThat((await list()).includes(username), 'the created account is not listed');
+    await context.drop({ username });
+    assertThat(!(await list()).includes(username), 'the dropped account is still listed');
   },
 
-  'dropping a nonexistent account succeeds': async (trial) => {
-    await trial.drop({ username: trial.subject.drawUsername() });
+  'dropping a nonexistent account succeeds': async (context) => {
+    await context.drop({ username: context.subject.generateUsername() });
   },
 
-  'a password change replaces the old password and is idempotent': async (trial) => {
-    const account = await trial.create(trial.account('First-password-1'));
+  'a password change replaces the old password and is idempotent': async (context) => {
+    const account = await context.create(context.generateAccount('First-password-1'));
     const password = Secret.fromText('Second-password-2');
     for (const _ of [1, 2]) {
       const changed = {
@@ -174,45 +177,48 @@ const checks: { readonly [claim: string]: (trial: Trial) => Promise<void> } = {
         credential: { type: 'password', password },
         statements: [],
       } as const;
-      await trial.database.changeUser(changed, trial.signal);
-      require(await trial.canLogIn(account, password), 'the new password does not work');
-      require(!(await trial.canLogIn(account)), 'the old password still works');
+      await context.database.changeUser(changed, context.signal);
+      assertThat(await context.canLogIn(account, password), 'the new password does not work');
+      assertThat(!(await context.canLogIn(account)), 'the old password still works');
     }
-    await trial.drop(account);
+    await context.drop(account);
   },
 
-  'a renewed account can still log in': async (trial) => {
-    const account = await trial.create(trial.account('Right-password-1'));
+  'a renewed account can still log in': async (context) => {
+    const account = await context.create(context.generateAccount('Right-password-1'));
     const { username, expiresMs } = account;
-    await trial.database.extendUser({ username, expiresMs: expiresMs + 1_000, statements: [] }, trial.signal);
-    require(await trial.canLogIn(account), 'the renewed account cannot log in');
-    await trial.drop(account);
+    await context.database.extendUser({ username, expiresMs: expiresMs + 1_000, statements: [] }, context.signal);
+    assertThat(await context.canLogIn(account), 'the renewed account cannot log in');
+    await context.drop(account);
   },
 
-  'a failed statement leaves no account and does not reveal the password': async (trial) => {
-    const account = trial.account('Unlucky-password-1');
-    const { creationStatements, brokenStatements, readsOneStatement = false } = trial.subject;
+  'a failed statement leaves no account and does not reveal the password': async (context) => {
+    const account = context.generateAccount('Unlucky-password-1');
+    const { creationStatements, brokenStatements, readsOneStatement = false } = context.subject;
     const statements = readsOneStatement ? brokenStatements : [...creationStatements, ...brokenStatements];
-    const error = await errorOf(trial.create(account, statements));
-    require(!error.message.includes('Unlucky'), `the error message contains the password: ${error.message}`);
-    require(!(await trial.canLogIn(account)), 'a partially created account was left behind');
+    const error = await expectRejection(context.create(account, statements));
+    assertThat(!error.message.includes('Unlucky'), `the error message contains the password: ${error.message}`);
+    assertThat(!(await context.canLogIn(account)), 'a partially created account was left behind');
   },
 
-  'a password may contain any printable character': async (trial) => {
-    const account = await trial.create(trial.account(` !"#$%&'()*+,-./0:;<=>?@A[\\]^_\`a{|}~`));
-    require(await trial.canLogIn(account), 'the account cannot log in with the given password');
-    await trial.drop(account);
+  'a password may contain any printable character': async (context) => {
+    const account = await context.create(context.generateAccount(` !"#$%&'()*+,-./0:;<=>?@A[\\]^_\`a{|}~`));
+    assertThat(await context.canLogIn(account), 'the account cannot log in with the given password');
+    await context.drop(account);
   },
 
-  'twenty accounts can be created concurrently': async (trial) => {
-    const drawn = Array.from({ length: 20 }, () => trial.account('Right-password-1'));
-    const accounts = await Promise.all(drawn.map((account) => trial.create(account)));
-    require((await Promise.all(accounts.map((account) => trial.canLogIn(account)))).every(Boolean), 'at least one account cannot log in');
-    await Promise.all(accounts.map((account) => trial.drop(account)));
+  'twenty accounts can be created concurrently': async (context) => {
+    const drawn = Array.from({ length: 20 }, () => context.generateAccount('Right-password-1'));
+    const accounts = await Promise.all(drawn.map((account) => context.create(account)));
+    assertThat(
+      (await Promise.all(accounts.map((account) => context.canLogIn(account)))).every(Boolean),
+      'at least one account cannot log in',
+    );
+    await Promise.all(accounts.map((account) => context.drop(account)));
   },
 
   'an aborted call fails with unavailable': async ({ database }) => {
-    const error = await errorOf(database.verify(AbortSignal.abort()));
-    require(error.code === 'unavailable', `the code must be unavailable, not ${error.code}`);
+    const error = await expectRejection(database.verify(AbortSignal.abort()));
+    assertThat(error.code === 'unavailable', `the code must be unavailable, not ${error.code}`);
   },
 };

@@ -14,7 +14,7 @@ export type Credential =
 export type CredentialType = Credential['type'];
 
 /** Parameters of {@link Database.createUser}. */
-export interface NewUser {
+export interface CreateUserParams {
   readonly username: string;
   readonly credential: Credential;
   /**
@@ -29,7 +29,7 @@ export interface NewUser {
 }
 
 /** Parameters of {@link Database.changeUser}. */
-export interface ChangedUser {
+export interface ChangeUserParams {
   readonly username: string;
   readonly credential: Credential;
   /** Custom rotation statements. If empty, the implementation uses its default. */
@@ -40,7 +40,7 @@ export interface ChangedUser {
  * Parameters of {@link Database.extendUser}. `expiresMs` is the new expiry in milliseconds since the Unix epoch, and
  * `statements` are the role's `renew_statements`.
  */
-export interface ExtendedUser {
+export interface ExtendUserParams {
   readonly username: string;
   readonly expiresMs: number;
   readonly statements: readonly string[];
@@ -50,7 +50,7 @@ export interface ExtendedUser {
  * Parameters of {@link Database.dropUser}. `statements` are the role's `revocation_statements`; if empty, the default
  * behavior applies.
  */
-export interface DroppedUser {
+export interface DropUserParams {
   readonly username: string;
   readonly statements: readonly string[];
 }
@@ -83,12 +83,12 @@ export interface Database {
    *
    * @returns The actual username, if the plugin chose a different one.
    */
-  readonly createUser: (user: NewUser, signal: AbortSignal) => Promise<string | void>;
+  readonly createUser: (user: CreateUserParams, signal: AbortSignal) => Promise<string | void>;
   /** Sets an account's password or public key. Must be idempotent. */
-  readonly changeUser: (user: ChangedUser, signal: AbortSignal) => Promise<void>;
-  readonly extendUser: (user: ExtendedUser, signal: AbortSignal) => Promise<void>;
+  readonly changeUser: (user: ChangeUserParams, signal: AbortSignal) => Promise<void>;
+  readonly extendUser: (user: ExtendUserParams, signal: AbortSignal) => Promise<void>;
   /** Drops an account. Succeeds if it does not exist. */
-  readonly dropUser: (user: DroppedUser, signal: AbortSignal) => Promise<void>;
+  readonly dropUser: (user: DropUserParams, signal: AbortSignal) => Promise<void>;
   /**
    * Lists at least all usernames that contain 20 consecutive letters or digits. Without this method, orphaned accounts
    * (those without a lease) are not cleaned up.
@@ -113,7 +113,7 @@ export interface ConnectionDetails {
 }
 
 /** Receives each statement sent to the database, with secrets masked. Used by `lockstep database try`. */
-export type Told = (statement: string) => void;
+export type StatementLogger = (statement: string) => void;
 
 /** A database type, such as PostgreSQL or Redis: its capabilities and a factory for connections. */
 export interface DatabaseKind {
@@ -129,5 +129,5 @@ export interface DatabaseKind {
    * @param logStatement - Receives each statement sent to the database.
    * @throws {LockstepError} `invalid-input`, naming the field, if the details are invalid.
    */
-  readonly open: (details: ConnectionDetails, told?: Told) => Database;
+  readonly open: (details: ConnectionDetails, told?: StatementLogger) => Database;
 }

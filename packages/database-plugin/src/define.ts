@@ -13,7 +13,7 @@ export interface PluginConnection {
    * Adds a statement to the output of `lockstep database try`. Passwords are masked automatically; mask derived
    * secrets, such as hashes, yourself.
    */
-  readonly tell: (statement: string) => void;
+  readonly logStatement: (statement: string) => void;
 }
 
 /** An account's username and plaintext password. */

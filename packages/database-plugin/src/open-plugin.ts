@@ -1,12 +1,12 @@
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from './database.ts';
-import { openScript } from './process/script-kind.ts';
+import { openScriptPlugin } from './process/script-kind.ts';
 import type { PluginOutput } from './process/plugin-process.ts';
-import { openProgram } from './vault/program-kind.ts';
+import { openVaultPlugin } from './vault/program-kind.ts';
 
 /** A database type implemented by a plugin. The owner must call `close` to stop the plugin's processes. */
-export interface PluginKind extends DatabaseKind {
+export interface PluginDatabaseKind extends DatabaseKind {
   readonly close: () => Promise<void>;
 }
 
@@ -27,11 +27,11 @@ export interface PluginKind extends DatabaseKind {
  * }
  * ```
  */
-export function openPlugin(file: PluginFile, output: PluginOutput = 'ignore'): PluginKind {
+export function openPlugin(file: PluginFile, output: PluginOutput = 'ignore'): PluginDatabaseKind {
   if (file.path === '')
     throw new LockstepError(
       'failed-precondition',
       `the plugin "${file.name}" is in the catalog, but this node has no plugin_directory in its configuration`,
     );
-  return /\.[cm]?[jt]s$/.test(file.path) ? openScript(file, output) : openProgram(file);
+  return /\.[cm]?[jt]s$/.test(file.path) ? openScriptPlugin(file, output) : openVaultPlugin(file);
 }

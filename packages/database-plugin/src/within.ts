@@ -2,12 +2,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 
 /** Waits for `work`, or rejects with `unavailable` when `signal` aborts. */
-export async function within<T>(signal: AbortSignal, name: string, work: Promise<T>): Promise<T> {
+export async function awaitPluginCall<T>(signal: AbortSignal, name: string, work: Promise<T>): Promise<T> {
   return await untilAborted(work, signal).catch((error: unknown) => {
-    throw signal.aborted ? unavailable(name, 'did not answer in time') : error;
+    throw signal.aborted ? pluginUnavailableError(name, 'did not answer in time') : error;
   });
 }
 
-export function unavailable(name: string, why: string): LockstepError {
+export function pluginUnavailableError(name: string, why: string): LockstepError {
   return new LockstepError('unavailable', `the plugin "${name}" ${why}`);
 }

@@ -21,7 +21,7 @@ export interface AdminCall {
   readonly agent?: HttpClient;
 }
 
-export interface AdminAnswer {
+export interface AdminResponse {
   readonly status: number;
   /** Raw response body. */
   readonly text: string;
@@ -30,14 +30,14 @@ export interface AdminAnswer {
 }
 
 /** Default request timeout. A local node that takes longer is still starting or has hung. */
-const answerWithinMs = 10_000;
+const defaultTimeoutMs = 10_000;
 const responseBytesMax = 256 * 1024 * 1024;
 
 /**
  * Sends a request to a node and returns the response, whatever its status. Rejects on a connection error or timeout.
  */
-export async function adminCall(call: AdminCall): Promise<AdminAnswer> {
-  const { withinMs = answerWithinMs } = call;
+export async function adminCall(call: AdminCall): Promise<AdminResponse> {
+  const { withinMs = defaultTimeoutMs } = call;
   const url = new URL(`/v1/${call.path}`, call.address);
   const headers = { ...call.headers, ...(call.token === undefined ? {} : { 'X-Vault-Token': call.token }) };
   const request = {
@@ -54,10 +54,10 @@ export async function adminCall(call: AdminCall): Promise<AdminAnswer> {
   });
   const text = response.body.toString();
   const isJson = String(response.headers['content-type']).startsWith('application/json');
-  return { status: response.status, text, body: isJson ? parsed(text) : {} };
+  return { status: response.status, text, body: isJson ? parseJsonObject(text) : {} };
 }
 
-function parsed(text: string): { readonly [name: string]: unknown } {
+function parseJsonObject(text: string): { readonly [name: string]: unknown } {
   const body: unknown = text === '' ? {} : JSON.parse(text);
   return isObject(body) ? body : {};
 }

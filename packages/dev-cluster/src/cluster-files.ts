@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { createStaticKey } from '@lockstep/seal/static/static-seal';
 import { pickPorts } from './free-ports.ts';
-import { type Authority, createAuthority } from './node-certificates.ts';
+import { type DevCa, createDevCa } from './node-certificates.ts';
 
 export interface DevNodeFiles {
   readonly id: number;
@@ -27,7 +27,7 @@ export interface ClusterFiles {
   readonly nodes: readonly DevNodeFiles[];
 }
 
-export interface ClusterChoice {
+export interface DevClusterConfig {
   readonly directory: string;
   readonly nodes: number;
   readonly basePort: number;
@@ -38,43 +38,43 @@ const summaryFile = 'cluster.json';
 const host = '127.0.0.1';
 
 /** Loads the cluster in a directory, or creates one with a CA, keys, ports and a configuration for each node. */
-export async function openClusterFiles(choice: ClusterChoice): Promise<ClusterFiles> {
-  const summary = join(choice.directory, summaryFile);
-  if (existsSync(summary)) return readSummary(summary, choice);
-  mkdirSync(choice.directory, { recursive: true, mode: 0o700 });
-  const files = await makeFiles(choice);
+export async function openClusterFiles(settings: DevClusterConfig): Promise<ClusterFiles> {
+  const summary = join(settings.directory, summaryFile);
+  if (existsSync(summary)) return readSummary(summary, settings);
+  mkdirSync(settings.directory, { recursive: true, mode: 0o700 });
+  const files = await createFiles(settings);
   // Write the summary last and atomically, because its presence marks the directory as complete.
   writeFileSync(`${summary}.new`, JSON.stringify(files, null, 2), { mode: 0o600, flush: true });
   renameSync(`${summary}.new`, summary);
   return files;
 }
 
-function readSummary(file: string, choice: ClusterChoice): ClusterFiles {
+function readSummary(file: string, settings: DevClusterConfig): ClusterFiles {
   const files: ClusterFiles = JSON.parse(readFileSync(file, 'utf8'));
-  if (files.nodes.length !== choice.nodes) {
+  if (files.nodes.length !== settings.nodes) {
     throw new LockstepError(
       'failed-precondition',
-      `${choice.directory} contains a cluster of ${files.nodes.length} nodes, but ${choice.nodes} were requested; choose another --dir, or --nodes ${files.nodes.length}`,
+      `${settings.directory} contains a cluster of ${files.nodes.length} nodes, but ${settings.nodes} were requested; choose another --dir, or --nodes ${files.nodes.length}`,
     );
   }
   return files;
 }
 
-async function makeFiles(choice: ClusterChoice): Promise<ClusterFiles> {
-  const { directory } = choice;
-  const ports = await pickPorts(choice.nodes, choice.basePort);
-  const authority = await createAuthority({ nowMs: Date.now() });
+async function createFiles(settings: DevClusterConfig): Promise<ClusterFiles> {
+  const { directory } = settings;
+  const ports = await pickPorts(settings.nodes, settings.basePort);
+  const ca = await createDevCa({ nowMs: Date.now() });
   const metricsToken = randomBytes(24).toString('base64url');
   createStaticKey({ path: join(directory, 'seal.key'), random: randomBytes });
-  write(join(directory, 'ca.pem'), authority.certificatePem);
+  write(join(directory, 'ca.pem'), ca.certificatePem);
   write(join(directory, 'metrics-token'), metricsToken);
-  const nodes = ports.map((port, at): DevNodeFiles => {
-    const name = `node-${at + 1}`;
+  const nodes = ports.map((port, index): DevNodeFiles => {
+    const name = `node-${index + 1}`;
     const folder = join(directory, name);
     return {
       id: randomInt(1, 2 ** 47),
       name,
-      http: `${choice.plainHttp ? 'http' : 'https'}://${host}:${port.http}`,
+      http: `${settings.plainHttp ? 'http' : 'https'}://${host}:${port.http}`,
       grpc: `${host}:${port.grpc}`,
       peer: `${host}:${port.peer}`,
       configFile: join(folder, 'config.json'),
@@ -91,26 +91,26 @@ async function makeFiles(choice: ClusterChoice): Promise<ClusterFiles> {
     metricsToken,
     nodes,
   };
-  await writeConfigs(cluster, authority, choice);
+  await writeConfigs(cluster, ca, settings);
   return cluster;
 }
 
-async function writeConfigs(cluster: ClusterFiles, authority: Authority, choice: ClusterChoice): Promise<void> {
+async function writeConfigs(cluster: ClusterFiles, ca: DevCa, settings: DevClusterConfig): Promise<void> {
   const members: object[] = [];
   for (const node of cluster.nodes) {
     const folder = join(cluster.directory, node.name);
     mkdirSync(folder, { mode: 0o700 });
-    const peer = await authority.issue({ name: node.name, host });
-    const door = await authority.issue({ name: node.name, host });
+    const peer = await ca.issue({ name: node.name, host });
+    const listener = await ca.issue({ name: node.name, host });
     write(join(folder, 'peer.pem'), peer.certificatePem);
     write(join(folder, 'peer.key'), peer.privateKeyPem);
-    write(join(folder, 'door.pem'), door.certificatePem);
-    write(join(folder, 'door.key'), door.privateKeyPem);
+    write(join(folder, 'door.pem'), listener.certificatePem);
+    write(join(folder, 'door.key'), listener.privateKeyPem);
     members.push({
       id: node.id,
       name: node.name,
       peer_address: node.peer,
-      pin: pinOf(peer.certificatePem),
+      pin: computePublicKeyPin(peer.certificatePem),
       api_address: node.http,
       grpc_address: node.grpc,
     });
@@ -122,8 +122,8 @@ async function writeConfigs(cluster: ClusterFiles, authority: Authority, choice:
       cluster_id: cluster.clusterId,
       node: { id: node.id, name: node.name },
       data_dir: 'data',
-      http: choice.plainHttp ? { address: httpAddress, tls_disable: true } : { address: httpAddress, ...tls },
-      grpc: choice.plainHttp ? { address: node.grpc, tls_disable: true } : { address: node.grpc, ...tls },
+      http: settings.plainHttp ? { address: httpAddress, tls_disable: true } : { address: httpAddress, ...tls },
+      grpc: settings.plainHttp ? { address: node.grpc, tls_disable: true } : { address: node.grpc, ...tls },
       peer: { address: node.peer, cert_file: 'peer.pem', key_file: 'peer.key' },
       members,
       seal: { type: 'static', key_file: '../seal.key' },
@@ -135,7 +135,7 @@ async function writeConfigs(cluster: ClusterFiles, authority: Authority, choice:
   }
 }
 
-function pinOf(certificatePem: string): string {
+function computePublicKeyPin(certificatePem: string): string {
   return createHash('sha256')
     .update(createPublicKey(certificatePem).export({ type: 'spki', format: 'der' }))
     .digest('hex');

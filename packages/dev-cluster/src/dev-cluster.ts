@@ -1,13 +1,13 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type AdminAnswer, adminCall } from './admin-call.ts';
-import { type ClusterChoice, type ClusterFiles, type DevNodeFiles, openClusterFiles } from './cluster-files.ts';
+import { type AdminResponse, adminCall } from './admin-call.ts';
+import { type DevClusterConfig, type ClusterFiles, type DevNodeFiles, openClusterFiles } from './cluster-files.ts';
 import { lockFolder } from './folder-lock.ts';
 import { NodeProcess } from './node-process.ts';
 
 /** Startup timeout. Three nodes start in seconds on two idle cores, but can take minutes under load. */
-const readyWithinMs = 180_000;
-const askEveryMs = 50;
+const startTimeoutMs = 180_000;
+const pollIntervalMs = 50;
 /** Number of trailing log characters to report when a node exits. Enough for a stack trace. */
 const logTailMax = 2_000;
 
@@ -23,11 +23,11 @@ export class DevCluster {
   readonly nodeArguments: readonly string[];
   readonly #report: (line: string) => void;
   /** Releases the lock on the cluster directory. */
-  readonly #release: () => void;
+  readonly #releaseLock: () => void;
   readonly #init: { readonly [name: string]: unknown };
   #rootToken = '';
   /** Response body of `sys/init`. Empty if the cluster was already initialized. */
-  initialised: AdminAnswer['body'] = {};
+  initResponse: AdminResponse['body'] = {};
 
   private constructor(
     files: ClusterFiles,
@@ -39,7 +39,7 @@ export class DevCluster {
     },
   ) {
     this.files = files;
-    this.#release = options.release;
+    this.#releaseLock = options.release;
     this.#report = options.report;
     this.nodeArguments = options.nodeArguments ?? [];
     this.#init = options.init ?? {};
@@ -48,7 +48,7 @@ export class DevCluster {
 
   /** Starts the processes, initializes a new cluster, and resolves when every node is unsealed and there is a leader. */
   static async start(
-    choice: ClusterChoice,
+    config: DevClusterConfig,
     options: {
       readonly report: (line: string) => void;
       readonly nodeArguments?: readonly string[];
@@ -58,8 +58,8 @@ export class DevCluster {
       readonly init?: { readonly [name: string]: unknown };
     },
   ): Promise<DevCluster> {
-    const release = lockFolder(choice.directory);
-    const files = await openClusterFiles(choice).catch((error: unknown) => {
+    const release = lockFolder(config.directory);
+    const files = await openClusterFiles(config).catch((error: unknown) => {
       release();
       throw error;
     });
@@ -84,7 +84,7 @@ export class DevCluster {
     method: string,
     path: string,
     body?: { readonly [name: string]: unknown },
-  ): Promise<AdminAnswer> {
+  ): Promise<AdminResponse> {
     return await adminCall({
       address: node.http,
       caFile: this.files.caFile,
@@ -99,62 +99,62 @@ export class DevCluster {
   async leader(): Promise<DevNode | undefined> {
     for (const node of this.nodes) {
       if (!node.process.isRunning) continue;
-      const answer = await this.call(node, 'GET', 'sys/leader').catch(() => undefined);
-      if (answer?.body['is_self'] === true) return node;
+      const response = await this.call(node, 'GET', 'sys/leader').catch(() => undefined);
+      if (response?.body['is_self'] === true) return node;
     }
     return undefined;
   }
 
   async waitForLeader(): Promise<DevNode> {
-    return await until('a leader', async () => await this.leader());
+    return await pollUntil('a leader', async () => await this.leader());
   }
 
   /** Waits until the node is unsealed and serving requests. */
   async waitUntilReady(node: DevNode): Promise<void> {
-    await until(`${node.name} to be ready`, async () => {
-      if (!node.process.isRunning) throw stopped(node);
-      const answer = await this.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
-      return answer?.status === 200 ? true : undefined;
+    await pollUntil(`${node.name} to be ready`, async () => {
+      if (!node.process.isRunning) throw nodeStoppedError(node);
+      const response = await this.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
+      return response?.status === 200 ? true : undefined;
     });
   }
 
   async stop(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.process.stop()));
-    this.#release();
+    this.#releaseLock();
   }
 
   async #setUp(): Promise<void> {
     this.#report(`starting ${this.nodes.length} nodes in ${this.files.directory}`);
-    for (const node of this.nodes) await this.waitUntilAnswers(node);
+    for (const node of this.nodes) await this.waitUntilResponding(node);
     const leader = await this.waitForLeader();
     this.#report(`${leader.name} is the leader`);
     if (existsSync(this.files.rootTokenFile)) this.#rootToken = readFileSync(this.files.rootTokenFile, 'utf8').trim();
-    else await this.#initialise(leader);
+    else await this.#initialize(leader);
     await Promise.all(this.nodes.map((node) => this.waitUntilReady(node)));
     this.#report('all nodes are unsealed');
     await this.#enableSecrets();
   }
 
   /** Waits until the node responds to requests, even if it is sealed. */
-  async waitUntilAnswers(node: DevNode): Promise<void> {
-    await until(`${node.name} to respond`, async () => {
-      if (!node.process.isRunning) throw stopped(node);
-      const answer = await this.call(node, 'GET', 'sys/seal-status').catch(() => undefined);
-      return answer?.status === 200 ? true : undefined;
+  async waitUntilResponding(node: DevNode): Promise<void> {
+    await pollUntil(`${node.name} to respond`, async () => {
+      if (!node.process.isRunning) throw nodeStoppedError(node);
+      const response = await this.call(node, 'GET', 'sys/seal-status').catch(() => undefined);
+      return response?.status === 200 ? true : undefined;
     });
   }
 
-  async #initialise(leader: DevNode): Promise<void> {
-    const answer = await this.call(leader, 'PUT', 'sys/init', this.#init);
-    const token = answer.body['root_token'];
-    if (answer.status !== 200 || typeof token !== 'string')
+  async #initialize(leader: DevNode): Promise<void> {
+    const response = await this.call(leader, 'PUT', 'sys/init', this.#init);
+    const token = response.body['root_token'];
+    if (response.status !== 200 || typeof token !== 'string')
       throw new LockstepError(
         'unavailable',
-        `init failed with ${answer.status}: ${JSON.stringify(answer.body['errors'])}`,
+        `init failed with ${response.status}: ${JSON.stringify(response.body['errors'])}`,
       );
     writeFileSync(this.files.rootTokenFile, `${token}\n`, { mode: 0o600, flush: true });
     this.#rootToken = token;
-    this.initialised = answer.body;
+    this.initResponse = response.body;
   }
 
   /** Mounts KV version 2 at `secret/`, like Vault's dev server. */
@@ -172,18 +172,18 @@ export class DevCluster {
 }
 
 /** Builds an error that includes the end of the node's log, because cleanup may delete the file. */
-function stopped({ name, logFile }: DevNode): LockstepError {
+function nodeStoppedError({ name, logFile }: DevNode): LockstepError {
   const lastLines = readFileSync(logFile, 'utf8').slice(-logTailMax).trim();
   return new LockstepError('unavailable', `${name} stopped; its log ends with:\n${lastLines}`);
 }
 
 /** Polls until a value is returned. Throws `deadline-exceeded` after `startTimeoutMs`. */
-async function until<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
-  const deadline = performance.now() + readyWithinMs;
+async function pollUntil<T>(description: string, poll: () => Promise<T | undefined>): Promise<T> {
+  const deadline = performance.now() + startTimeoutMs;
   while (performance.now() < deadline) {
-    const answer = await ask();
-    if (answer !== undefined) return answer;
-    await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+    const response = await poll();
+    if (response !== undefined) return response;
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
   }
-  throw new LockstepError('deadline-exceeded', `waited ${readyWithinMs / 1000} s for ${what}`);
+  throw new LockstepError('deadline-exceeded', `waited ${startTimeoutMs / 1000} s for ${description}`);
 }

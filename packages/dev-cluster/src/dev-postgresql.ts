@@ -11,7 +11,7 @@ import { runtimeArguments } from './runtime-options.ts';
 
 /** Script that runs PostgreSQL. It exists only in a source checkout, not in production installs. */
 const program = join(fileURLToPath(new URL('../../../scripts/', import.meta.url)), 'postgresql.ts');
-const startWithinMs = 60_000;
+const startTimeoutMs = 60_000;
 
 export interface DevPostgresql {
   readonly port: number;
@@ -28,20 +28,23 @@ export async function startDevPostgresql(basePort: number): Promise<DevPostgresq
   const child = spawn(process.execPath, [...runtimeArguments, program, String(ports?.http)], {
     stdio: ['pipe', 'pipe', 'ignore'],
   });
-  const said = await firstLine(child);
-  const { port, username, password, error } = said;
+  const startup = await readFirstJsonLine(child);
+  const { port, username, password, error } = startup;
   if (typeof port === 'number' && typeof username === 'string' && typeof password === 'string')
     return { port, login: { username, password }, pid: child.pid, stop: () => stop(child) };
   await stop(child);
   return { missing: typeof error === 'string' ? error : 'it did not start' };
 }
 
-async function firstLine(child: ChildProcess): Promise<{ readonly [name: string]: unknown }> {
+async function readFirstJsonLine(child: ChildProcess): Promise<{ readonly [name: string]: unknown }> {
   if (child.stdout === null) return {};
   const lines = createInterface(child.stdout);
-  const late = AbortSignal.timeout(startWithinMs);
+  const timeout = AbortSignal.timeout(startTimeoutMs);
   try {
-    const [line] = await Promise.race([once(lines, 'line', { signal: late }), once(lines, 'close', { signal: late })]);
+    const [line] = await Promise.race([
+      once(lines, 'line', { signal: timeout }),
+      once(lines, 'close', { signal: timeout }),
+    ]);
     const parsed: unknown = JSON.parse(String(line));
     return isObject(parsed) ? parsed : {};
   } catch {
@@ -51,23 +54,23 @@ async function firstLine(child: ChildProcess): Promise<{ readonly [name: string]
 
 async function stop(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
-  const gone = once(child, 'exit');
+  const exited = once(child, 'exit');
   child.stdin?.end();
-  await gone;
+  await exited;
 }
 
 /** Mounts `database/` with a role `app` whose users can read and write the tables in the `public` schema. */
 export async function enableDatabase(cluster: DevCluster, database: DevPostgresql): Promise<void> {
   const node = await cluster.waitForLeader();
   const mounts = await cluster.call(node, 'GET', 'sys/mounts');
-  if (!('database/' in mounts.body)) await written(cluster, node, 'sys/mounts/database', { type: 'database' });
-  await written(cluster, node, 'database/config/postgresql', {
+  if (!('database/' in mounts.body)) await postOrThrow(cluster, node, 'sys/mounts/database', { type: 'database' });
+  await postOrThrow(cluster, node, 'database/config/postgresql', {
     plugin_name: 'postgresql-database-plugin',
     connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${database.port}/postgres`,
     ...database.login,
     allowed_roles: 'app',
   });
-  await written(cluster, node, 'database/roles/app', {
+  await postOrThrow(cluster, node, 'database/roles/app', {
     db_name: 'postgresql',
     creation_statements: [
       `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`,
@@ -78,12 +81,12 @@ export async function enableDatabase(cluster: DevCluster, database: DevPostgresq
   });
 }
 
-async function written(
+async function postOrThrow(
   cluster: DevCluster,
   node: DevNode,
   path: string,
   body: { readonly [name: string]: unknown },
 ): Promise<void> {
-  const answer = await cluster.call(node, 'POST', path, body);
-  if (answer.status >= 300) throw new Error(`${path} failed with ${answer.status}: ${answer.text}`);
+  const response = await cluster.call(node, 'POST', path, body);
+  if (response.status >= 300) throw new Error(`${path} failed with ${response.status}: ${response.text}`);
 }

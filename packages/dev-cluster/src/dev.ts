@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { DevCluster, type DevNode } from './dev-cluster.ts';
 import { type DevPostgresql, enableDatabase, startDevPostgresql } from './dev-postgresql.ts';
-import { exitHurried, onStopSignals } from '@lockstep/server/node/stop-signals';
+import { exitCodeInterrupted, onStopSignals } from '@lockstep/server/node/stop-signals';
 
 export interface DevOptions {
   readonly nodes: number;
@@ -17,11 +17,11 @@ export interface DevOptions {
   /** File that receives the cluster's addresses and tokens as JSON. */
   readonly jsonFile: string | undefined;
   /** Hook that runs after all nodes are unsealed and before the startup banner is printed. */
-  readonly setUp?: (cluster: DevAccess) => Promise<void>;
+  readonly setUp?: (cluster: DevClusterConnection) => Promise<void>;
 }
 
 /** Address and credentials for connecting to a development cluster. */
-export interface DevAccess {
+export interface DevClusterConnection {
   readonly address: string;
   readonly caFile: string;
   readonly token: string;
@@ -31,20 +31,20 @@ export interface DevAccess {
 export async function runDev(options: DevOptions): Promise<void> {
   const directory = resolve(options.directory ?? mkdtempSync(join(tmpdir(), 'lockstep-dev-')));
   let isStopping = false;
-  const clear = (): void => {
+  const cleanUp = (): void => {
     // Retry, because nodes may still be writing during a forced shutdown.
     if (options.directory === undefined) rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   };
-  const stopAsked = new Promise<void>((resolved) => {
+  const stopRequested = new Promise<void>((resolved) => {
     onStopSignals({
       stop: () => {
         isStopping = true;
         resolved();
       },
       // The nodes exit with this process because their stdin closes.
-      hurry: () => {
-        clear();
-        process.exit(exitHurried);
+      forceStop: () => {
+        cleanUp();
+        process.exit(exitCodeInterrupted);
       },
     });
   });
@@ -56,7 +56,7 @@ export async function runDev(options: DevOptions): Promise<void> {
       { directory, nodes: options.nodes, basePort: options.basePort, plainHttp: options.plainHttp },
       { report },
     );
-    const postgresql = await configured(cluster, { starting, report });
+    const postgresql = await configurePostgresql(cluster, { starting, report });
     for (const node of cluster.nodes) {
       node.process.onUnexpectedExit(
         (code, signal) =>
@@ -67,37 +67,40 @@ export async function runDev(options: DevOptions): Promise<void> {
     const [{ http: address }] = cluster.nodes as readonly [DevNode];
     await options.setUp?.({ address, caFile: cluster.files.caFile, token: cluster.rootToken });
     if (options.jsonFile !== undefined)
-      writeFileSync(options.jsonFile, `${JSON.stringify(summary(cluster), null, 2)}\n`, { mode: 0o600 });
-    process.stdout.write(greeting(cluster, postgresql));
-    await stopAsked;
+      writeFileSync(options.jsonFile, `${JSON.stringify(buildSummary(cluster), null, 2)}\n`, { mode: 0o600 });
+    process.stdout.write(formatBanner(cluster, postgresql));
+    await stopRequested;
     process.stderr.write('lockstep dev: stopping\n');
     await cluster.stop();
   } finally {
     const postgresql = await starting;
     if (postgresql !== undefined && 'port' in postgresql) await postgresql.stop();
-    clear();
+    cleanUp();
   }
 }
 
 /**
  * Configures `database/` if PostgreSQL started. Otherwise only reports the reason, because the database is optional.
  */
-async function configured(
+async function configurePostgresql(
   cluster: DevCluster,
-  of: { readonly starting: ReturnType<typeof startDevPostgresql> | undefined; readonly report: (line: string) => void },
+  options: {
+    readonly starting: ReturnType<typeof startDevPostgresql> | undefined;
+    readonly report: (line: string) => void;
+  },
 ): Promise<DevPostgresql | undefined> {
-  const postgresql = await of.starting;
+  const postgresql = await options.starting;
   if (postgresql === undefined) return undefined;
   if ('port' in postgresql) {
     await enableDatabase(cluster, postgresql);
     return postgresql;
   }
-  of.report(`no PostgreSQL to try database/ with: ${postgresql.missing}`);
+  options.report(`no PostgreSQL to try database/ with: ${postgresql.missing}`);
   return undefined;
 }
 
 /** Builds the contents of the `--json` file. */
-function summary(cluster: DevCluster): object {
+function buildSummary(cluster: DevCluster): object {
   const nodes = cluster.nodes.map((node) => ({
     id: node.name,
     http: node.http,
@@ -113,7 +116,7 @@ function summary(cluster: DevCluster): object {
   };
 }
 
-function greeting(cluster: DevCluster, postgresql: DevPostgresql | undefined): string {
+function formatBanner(cluster: DevCluster, postgresql: DevPostgresql | undefined): string {
   const rows = cluster.nodes.map(
     (node) => `  ${node.name}  HTTP ${node.http}  gRPC ${node.grpc}  pid ${node.process.pid ?? '-'}`,
   );
@@ -129,11 +132,11 @@ ${rows.join('\n')}
 
 For \`bao\`, \`vault\` and \`scripts/lockstep\` in another terminal:
 
-  export ${settingsFor(cluster)}
+  export ${formatClientEnv(cluster)}
 
 Try, in this checkout:
 
-${commandsToCopy(cluster, postgresql !== undefined)
+${buildExampleCommands(cluster, postgresql !== undefined)
   .map((command) => `  ${command}\n`)
   .join('\n')}
 Ctrl-C stops it all.
@@ -141,18 +144,18 @@ Ctrl-C stops it all.
 }
 
 /** Formats the client environment variables as POSIX shell assignments. */
-function settingsFor({ nodes: [first], files, rootToken }: DevCluster, address = first?.http ?? ''): string {
-  const authority = first?.http.startsWith('http:') === true ? '' : `VAULT_CACERT=${shellWord(files.caFile)} `;
-  return `VAULT_ADDR=${address} ${authority}VAULT_TOKEN=${rootToken}`;
+function formatClientEnv({ nodes: [first], files, rootToken }: DevCluster, address = first?.http ?? ''): string {
+  const caSetting = first?.http.startsWith('http:') === true ? '' : `VAULT_CACERT=${shellQuote(files.caFile)} `;
+  return `VAULT_ADDR=${address} ${caSetting}VAULT_TOKEN=${rootToken}`;
 }
 
-function commandsToCopy(cluster: DevCluster, hasDatabase: boolean): readonly string[] {
+function buildExampleCommands(cluster: DevCluster, hasDatabase: boolean): readonly string[] {
   const { nodes, files, rootToken } = cluster;
   const [first] = nodes;
   if (first === undefined) return [];
   const isPlain = first.http.startsWith('http:');
-  const caFile = shellWord(files.caFile);
-  const settings = (address: string): string => settingsFor(cluster, address);
+  const caFile = shellQuote(files.caFile);
+  const settings = (address: string): string => formatClientEnv(cluster, address);
   return [
     `curl ${isPlain ? '' : `--cacert ${caFile} `}-H "X-Vault-Token: ${rootToken}" -d '{"data":{"hello":"world"}}' ${first.http}/v1/secret/data/greeting`,
     `${settings(first.http)} scripts/lockstep kv get secret/greeting`,
@@ -162,6 +165,6 @@ function commandsToCopy(cluster: DevCluster, hasDatabase: boolean): readonly str
 }
 
 /** Quotes text as a single shell word (POSIX.1-2017, Shell Command Language, section 2.2.2). */
-function shellWord(text: string): string {
+function shellQuote(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

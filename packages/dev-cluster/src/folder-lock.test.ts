@@ -26,7 +26,7 @@ test.each([
   ['an exited process', () => String(spawnSync(process.execPath, ['--version']).pid)],
   ['nobody', () => ''],
   ['a process group', () => '0'],
-])('ignores a stale lock held by %s', (_who, pid) => {
+])('ignores a stale lock held by %s', (_name, pid) => {
   lockFolder(directory)();
   writeFileSync(join(directory, 'dev.lock'), pid());
   lockFolder(directory)();

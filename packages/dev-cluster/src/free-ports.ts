@@ -12,11 +12,11 @@ let offset = randomInt(basePorts.width - basePorts.ofOneCluster);
  * Returns the next base port. Each test worker has its own range, because a port looks free while its node starts or
  * restarts.
  */
-export function anyBasePort(): number {
-  const { least, ranges, width, ofOneCluster } = basePorts;
+export function nextBasePort(): number {
+  const { least: min, ranges, width, ofOneCluster: perCluster } = basePorts;
   const range = Number(process.env['VITEST_POOL_ID'] ?? randomInt(ranges)) % ranges;
-  offset = (offset + ofOneCluster) % (width - ofOneCluster);
-  return least + range * width + offset;
+  offset = (offset + perCluster) % (width - perCluster);
+  return min + range * width + offset;
 }
 
 /**
@@ -30,16 +30,20 @@ export async function pickPorts(
   const picked: { http: number; peer: number; grpc: number }[] = [];
   for (let node = 0; node < count; node++) {
     const base = basePort + node * 10;
-    picked.push({ http: await usable(base), peer: await usable(base + 1), grpc: await usable(base + 2) });
+    picked.push({
+      http: await findFreePort(base),
+      peer: await findFreePort(base + 1),
+      grpc: await findFreePort(base + 2),
+    });
   }
   return picked;
 }
 
-async function usable(port: number): Promise<number> {
-  return (await canListen(port)) ?? (await canListen(0)) ?? port;
+async function findFreePort(port: number): Promise<number> {
+  return (await tryListen(port)) ?? (await tryListen(0)) ?? port;
 }
 
-function canListen(port: number): Promise<number | undefined> {
+function tryListen(port: number): Promise<number | undefined> {
   if (port > 65_535) return Promise.resolve(undefined);
   return new Promise((resolve) => {
     const server = createServer();

@@ -12,19 +12,19 @@ export interface NodeCertificate {
 /**
  * The CA of a development cluster. Its key is never persisted, so it cannot issue certificates for nodes added later.
  */
-export interface Authority {
+export interface DevCa {
   readonly certificatePem: string;
   readonly issue: (node: { readonly name: string; readonly host: string }) => Promise<NodeCertificate>;
 }
 
 /** CA lifetime, long enough for a cluster to start after a year offline. */
-const authorityTtl = '87600h';
+const caTtl = '87600h';
 const nodeTtl = '43800h';
 
 /** Creates a CA by running the PKI engine on an in-memory state. */
-export async function createAuthority(options: { readonly nowMs: number }): Promise<Authority> {
+export async function createDevCa(options: { readonly nowMs: number }): Promise<DevCa> {
   const engine = tryEngine(pki, { random: randomBytes, startMs: options.nowMs, maxLeaseTtlSeconds: 10 * 366 * 86_400 });
-  const ask = async (
+  const request = async (
     operation: Operation,
     path: string,
     fields: { readonly [name: string]: unknown },
@@ -36,9 +36,9 @@ export async function createAuthority(options: { readonly nowMs: number }): Prom
       return value.endsWith('\n') ? value : `${value}\n`;
     };
   };
-  const root = await ask('write', 'root/generate/internal', {
+  const root = await request('write', 'root/generate/internal', {
     common_name: 'Lockstep development CA',
-    ttl: authorityTtl,
+    ttl: caTtl,
   });
   const role = {
     allow_any_name: true,
@@ -48,12 +48,12 @@ export async function createAuthority(options: { readonly nowMs: number }): Prom
     max_ttl: nodeTtl,
     no_store: true,
   };
-  await ask('write', 'roles/node', role);
+  await request('write', 'roles/node', role);
   return {
     certificatePem: root('certificate'),
     issue: async ({ name, host }) => {
       const names = { common_name: name, alt_names: 'localhost', ip_sans: host, private_key_format: 'pkcs8' };
-      const issued = await ask('write', 'issue/node', names);
+      const issued = await request('write', 'issue/node', names);
       return { certificatePem: issued('certificate'), privateKeyPem: issued('private_key') };
     },
   };

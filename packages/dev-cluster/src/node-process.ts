@@ -6,7 +6,7 @@ import { runtimeArguments, runtimeEnvironment } from './runtime-options.ts';
 
 const program = fileURLToPath(import.meta.resolve('@lockstep/server/main'));
 /** Grace period between SIGTERM and SIGKILL. */
-const stopWithinMs = stopMsMax + 2_000;
+const stopTimeoutMs = stopMsMax + 2_000;
 
 /** Runs one node as a child process and writes its output to a log file. */
 export class NodeProcess {
@@ -62,12 +62,12 @@ export class NodeProcess {
 
   /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
-    await this.#end('SIGKILL');
+    await this.#terminate('SIGKILL');
   }
 
   /** Sends SIGTERM and waits for the process to exit. Sends SIGKILL after the grace period. */
   async stop(): Promise<void> {
-    await this.#end('SIGTERM');
+    await this.#terminate('SIGTERM');
   }
 
   pause(): void {
@@ -78,14 +78,14 @@ export class NodeProcess {
     this.#child?.kill('SIGCONT');
   }
 
-  async #end(signal: NodeJS.Signals): Promise<void> {
+  async #terminate(signal: NodeJS.Signals): Promise<void> {
     const child = this.#child;
     if (child === undefined) return;
     this.#child = undefined;
-    const gone = new Promise<void>((resolve) => child.once('exit', () => resolve()));
+    const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
     child.kill(signal);
-    const timer = setTimeout(() => child.kill('SIGKILL'), stopWithinMs);
-    await gone;
+    const timer = setTimeout(() => child.kill('SIGKILL'), stopTimeoutMs);
+    await exited;
     clearTimeout(timer);
   }
 }

@@ -8,44 +8,52 @@ import {
   type StaticRole,
   staticRoleCodec,
 } from './facts.generated.ts';
-import { givenName } from './credentials/given-name.ts';
-import { connectionKey, extraSweepKey, markKey, roleKey, staticRoleKey, sweepPrefix, userKey } from './keys.ts';
-import { sweepEveryMs, unfinishedRetryMs } from './limits.ts';
+import { resolveUsername } from './credentials/given-name.ts';
+import {
+  connectionKey,
+  extraSweepKey,
+  ownershipMarkKey,
+  roleKey,
+  staticRoleKey,
+  sweepPrefix,
+  userKey,
+} from './keys.ts';
+import { sweepIntervalMs, rotationRetryDelayMs } from './limits.ts';
 
 export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): undefined {
   switch (fact.type) {
     case 'connectionWritten':
-      state.wake(sweepPrefix + fact.name, at.timeMs + sweepEveryMs);
+      state.wake(sweepPrefix + fact.name, at.timeMs + sweepIntervalMs);
       return putConnection(state, fact, at);
     case 'connectionDeleted':
       state.wake(sweepPrefix + fact.name, undefined);
-      return forget(state, connectionKey(fact.name));
+      return deleteRecord(state, connectionKey(fact.name));
     case 'connectionReset':
-      return changeConnection(state, at, fact.name, (before) => ({ ...before, resets: before.resets + 1 }));
+      return updateConnection(state, at, fact.name, (before) => ({ ...before, resets: before.resets + 1 }));
     case 'rootPasswordGenerated':
-      return changeConnection(state, at, fact.connection, (before) => ({ ...before, nextPassword: fact.password }));
+      return updateConnection(state, at, fact.connection, (before) => ({ ...before, nextPassword: fact.password }));
     case 'rootPasswordChanged':
-      return changeConnection(state, at, fact.connection, (before) => rootChanged(before, fact));
+      return updateConnection(state, at, fact.connection, (before) => applyRootPasswordChange(before, fact));
     case 'rootRotationPostponed':
-      return changeConnection(state, at, fact.connection, (before) => ({ ...before, rotateAtMs: fact.rotateAtMs }));
+      return updateConnection(state, at, fact.connection, (before) => ({ ...before, rotateAtMs: fact.rotateAtMs }));
     case 'roleWritten':
       state.put(roleKey(fact.name), roleCodec.encode(fact));
       return undefined;
     case 'roleDeleted':
-      return forget(state, roleKey(fact.name));
+      return deleteRecord(state, roleKey(fact.name));
     case 'staticRoleWritten':
       return putStaticRole(state, fact, at);
     case 'staticRoleDeleted':
-      return forget(state, staticRoleKey(fact.name));
+      return deleteRecord(state, staticRoleKey(fact.name));
     case 'staticCredentialGenerated':
-      return changeStaticRole(state, at, fact.role, (before) => ({ ...before, next: fact.credential }));
+      return updateStaticRole(state, at, fact.role, (before) => ({ ...before, next: fact.credential }));
     case 'staticCredentialChanged':
-      return changeStaticRole(state, at, fact.role, (before) => credentialChanged(before, fact, at));
+      return updateStaticRole(state, at, fact.role, (before) => applyCredentialChange(before, fact, at));
     case 'staticRotationPostponed':
-      return changeStaticRole(state, at, fact.role, (before) => ({ ...before, rotateAtMs: fact.rotateAtMs }));
+      return updateStaticRole(state, at, fact.role, (before) => ({ ...before, rotateAtMs: fact.rotateAtMs }));
     case 'markerKeyGenerated':
       // Never replace the key: usernames marked with the old one would no longer be recognized.
-      if (state.get(markKey) === undefined) state.put(markKey, fact.key);
+      if (state.get(ownershipMarkKey) === undefined) state.put(ownershipMarkKey, fact.key);
       return undefined;
     case 'userLeased':
       state.put(userKey(fact.username), emptyValue);
@@ -57,13 +65,13 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
       state.put(userKey(fact.actualUsername), emptyValue);
       return undefined;
     case 'userDropped':
-      state.delete(userKey(givenName(state, fact.username)));
+      state.delete(userKey(resolveUsername(state, fact.username)));
       state.delete(userKey(fact.username));
       if (fact.sweepAtMs > 0) state.wake(extraSweepKey(fact.connection, fact.sweepAtMs), fact.sweepAtMs);
       return undefined;
     case 'sweepStarted':
       if (state.get(connectionKey(fact.connection)) !== undefined)
-        state.wake(sweepPrefix + fact.connection, at.timeMs + sweepEveryMs);
+        state.wake(sweepPrefix + fact.connection, at.timeMs + sweepIntervalMs);
       return undefined;
     case 'orphansFound':
       // This fact changes no state. An effect drops the orphaned accounts.
@@ -73,7 +81,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
   }
 }
 
-function forget(state: WritableState, key: string): undefined {
+function deleteRecord(state: WritableState, key: string): undefined {
   state.delete(key);
   state.wake(key, undefined);
 }
@@ -82,7 +90,7 @@ function putConnection(state: WritableState, changed: Connection, at: AppliedAt)
   const key = connectionKey(changed.name);
   state.put(key, connectionCodec.encode(changed));
   const { nextPassword, isRotationDisabled, rotateAtMs } = changed;
-  wakeFor(state, key, {
+  scheduleRotation(state, key, {
     isUnfinished: nextPassword !== undefined,
     rotateAtMs: isRotationDisabled ? 0 : rotateAtMs,
     at,
@@ -92,22 +100,22 @@ function putConnection(state: WritableState, changed: Connection, at: AppliedAt)
 function putStaticRole(state: WritableState, changed: StaticRole, at: AppliedAt): undefined {
   const key = staticRoleKey(changed.name);
   state.put(key, staticRoleCodec.encode(changed));
-  wakeFor(state, key, { isUnfinished: changed.next !== undefined, rotateAtMs: changed.rotateAtMs, at });
+  scheduleRotation(state, key, { isUnfinished: changed.next !== undefined, rotateAtMs: changed.rotateAtMs, at });
 }
 
 /** Schedules the next rotation, or an early retry of an unfinished one in case its request has failed. */
-function wakeFor(
+function scheduleRotation(
   state: WritableState,
   key: string,
   of: { readonly isUnfinished: boolean; readonly rotateAtMs: number; readonly at: AppliedAt },
 ): void {
-  const dueMs = of.isUnfinished ? of.at.timeMs + unfinishedRetryMs : of.rotateAtMs;
+  const dueMs = of.isUnfinished ? of.at.timeMs + rotationRetryDelayMs : of.rotateAtMs;
   state.wake(key, dueMs === 0 ? undefined : dueMs);
 }
 
 // A rotation can finish after its connection or role was deleted, so these updates ignore missing records.
 
-function changeConnection(
+function updateConnection(
   state: WritableState,
   at: AppliedAt,
   name: string,
@@ -117,7 +125,7 @@ function changeConnection(
   if (stored !== undefined) putConnection(state, change(connectionCodec.decode(stored)), at);
 }
 
-function changeStaticRole(
+function updateStaticRole(
   state: WritableState,
   at: AppliedAt,
   name: string,
@@ -131,18 +139,21 @@ function changeStaticRole(
  * Makes the pending root password current. Ignores a rotation that was already completed or superseded by a new
  * configuration.
  */
-function rootChanged(before: Connection, fact: DatabaseFact & { readonly type: 'rootPasswordChanged' }): Connection {
+function applyRootPasswordChange(
+  before: Connection,
+  fact: DatabaseFact & { readonly type: 'rootPasswordChanged' },
+): Connection {
   const { nextPassword } = before;
-  if (nextPassword === undefined || !isSame(nextPassword, fact.password)) return before;
+  if (nextPassword === undefined || !bytesEqual(nextPassword, fact.password)) return before;
   return { ...before, password: fact.password, nextPassword: undefined, rotateAtMs: fact.rotateAtMs };
 }
 
-function isSame(one: Uint8Array, other: Uint8Array): boolean {
+function bytesEqual(one: Uint8Array, other: Uint8Array): boolean {
   return one.length === other.length && one.every((byte, index) => byte === other[index]);
 }
 
 /** Makes the pending credential current. Ignores a duplicate, because two nodes may finish the same rotation. */
-function credentialChanged(
+function applyCredentialChange(
   before: StaticRole,
   fact: DatabaseFact & { readonly type: 'staticCredentialChanged' },
   at: AppliedAt,

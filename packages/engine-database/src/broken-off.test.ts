@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { database } from './engine.ts';
-import { type RealPostgresql, startPostgresql } from './test-servers/postgresql.fixture.ts';
+import { type PostgresqlTestServer, startPostgresql } from './test-servers/postgresql.fixture.ts';
 
 // Simulates a request, node or connection failure at each step. Afterwards, only accounts with active leases may exist.
 
-let server: RealPostgresql;
-let engine: TriedEngine;
+let server: PostgresqlTestServer;
+let engine: EngineHarness;
 beforeAll(async () => {
   server = await startPostgresql();
 }, 60_000);
@@ -30,7 +30,7 @@ beforeEach(async () => {
   });
 });
 
-const accounts = async (): Promise<readonly unknown[]> =>
+const listAccounts = async (): Promise<readonly unknown[]> =>
   (await server.query(`SELECT rolname FROM pg_roles WHERE rolname LIKE 'v-trial-%'`)).map(({ rolname }) => rolname);
 const aborted = { signal: AbortSignal.abort() };
 const lease = { id: 'trial/x', expiresMs: 4_102_444_800_000 as never };
@@ -61,54 +61,60 @@ const steps: readonly (readonly [string, () => Promise<unknown>])[] = [
 ];
 
 test.each(steps)('a request interrupted %s leaves no account after lease revocation', async (_, run) => {
-  const granted: Uint8Array[] = [];
+  const payloads: Uint8Array[] = [];
   const decide = engine.decide;
   engine = {
     ...engine,
     decide: async (...asked) => {
       const decision = await decide(...asked);
-      if (decision.lease !== undefined) granted.push(decision.lease.payload);
+      if (decision.lease !== undefined) payloads.push(decision.lease.payload);
       return decision;
     },
   };
   await run();
-  const [payload = expect.unreachable()] = granted;
-  const held = { id: 'trial/x', payload, isRenewable: true, issuedMs: engine.call().now, expiresMs: engine.nowMs() };
+  const [payload = expect.unreachable()] = payloads;
+  const activeLease = {
+    id: 'trial/x',
+    payload,
+    isRenewable: true,
+    issuedMs: engine.call().now,
+    expiresMs: engine.nowMs(),
+  };
   // Revoke twice, as if the leader crashed before recording the first revocation.
-  await database.revoke?.(engine.call(), held);
-  await engine.revoke(held);
-  expect(await accounts()).toEqual([]);
+  await database.revoke?.(engine.call(), activeLease);
+  await engine.revoke(activeLease);
+  expect(await listAccounts()).toEqual([]);
 });
 
 test('a revocation that does not reach the database can be retried', async () => {
   await engine.request('read', 'creds/app');
-  const [held = expect.unreachable()] = engine.leases();
-  await expect(database.revoke?.(engine.call(aborted), held)).rejects.toMatchObject({ code: 'unavailable' });
-  expect(await accounts()).toHaveLength(1);
-  await engine.revoke(held);
-  expect(await accounts()).toEqual([]);
+  const [activeLease = expect.unreachable()] = engine.leases();
+  await expect(database.revoke?.(engine.call(aborted), activeLease)).rejects.toMatchObject({ code: 'unavailable' });
+  expect(await listAccounts()).toHaveLength(1);
+  await engine.revoke(activeLease);
+  expect(await listAccounts()).toEqual([]);
 });
 
 test('an interrupted renewal leaves the account intact', async () => {
   await engine.request('read', 'creds/app');
-  const [held = expect.unreachable()] = engine.leases();
-  const asked = { ...held, incrementSeconds: 60 };
+  const [activeLease = expect.unreachable()] = engine.leases();
+  const asked = { ...activeLease, incrementSeconds: 60 };
   await expect(database.renew?.(engine.call(aborted), asked)).rejects.toMatchObject({ code: 'unavailable' });
-  expect(await accounts()).toHaveLength(1);
-  await engine.revoke(held);
+  expect(await listAccounts()).toHaveLength(1);
+  await engine.revoke(activeLease);
 });
 
 test.each([
   ['before the database is updated', false],
   ['after the database was updated', true],
-])('a rotation interrupted %s completes with the same password', async (_, isTold) => {
-  const name = isTold ? 'applied' : 'unapplied';
+])('a rotation interrupted %s completes with the same password', async (_, isApplied) => {
+  const name = isApplied ? 'applied' : 'unapplied';
   await server.query(`CREATE ROLE ${name} LOGIN PASSWORD 'old'`);
   await server.query(`GRANT ${name} TO lockstep WITH ADMIN OPTION`);
   await engine.request('write', 'static-roles/fixed', { db_name: 'pg', username: name, rotation_period: 3600 });
-  const begun = await engine.decide('write', 'rotate-role/fixed');
-  engine.record(begun);
-  if (isTold) await begun.effect?.(engine.call());
+  const decision = await engine.decide('write', 'rotate-role/fixed');
+  engine.record(decision);
+  if (isApplied) await decision.effect?.(engine.call());
   const before = (await engine.request('read', 'static-creds/fixed')).data;
   engine.advance(10_000);
   expect(await engine.runDue()).toContain('static-role/fixed');

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Call, Kept } from '@lockstep/contract/engine';
+import type { Call, MountResource } from '@lockstep/contract/engine';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from '@lockstep/database-plugin/database';
-import { openPlugin, type PluginKind } from '@lockstep/database-plugin/open-plugin';
-import { checkPinned } from '@lockstep/database-plugin/pinned-file';
+import { openPlugin, type PluginDatabaseKind } from '@lockstep/database-plugin/open-plugin';
+import { verifyPluginFile } from '@lockstep/database-plugin/pinned-file';
 import { legacyMysql, mysql } from './mysql/mysql.ts';
 import { postgresql } from './postgresql/postgresql.ts';
 import { redis } from './redis/redis.ts';
@@ -13,17 +13,17 @@ import { redis } from './redis/redis.ts';
 const databaseKinds: readonly DatabaseKind[] = [postgresql, mysql, legacyMysql, redis];
 
 /** Values of `plugin_name` that select a built-in database type. */
-export const builtInNames: readonly string[] = databaseKinds.flatMap(({ names }) => names).toSorted();
+export const builtInPluginNames: readonly string[] = databaseKinds.flatMap(({ names }) => names).toSorted();
 
 /** Throws `failed-precondition` unless this node has a plugin file that matches the pinned hash. */
 export async function checkPlugin(file: PluginFile): Promise<void> {
-  await checkPinned(file);
+  await verifyPluginFile(file);
 }
 
 /** The part of a `Call` needed to look up database plugins. */
-export type Catalog = Pick<Call, 'keep' | 'databasePlugins'>;
+export type PluginCatalog = Pick<Call, 'keep' | 'databasePlugins'>;
 
-export interface KindName {
+export interface PluginReference {
   readonly pluginName: string;
   readonly pluginVersion: string;
 }
@@ -32,9 +32,9 @@ export interface KindName {
  * Returns the database type for a plugin name and version, or throws `invalid-input`. A registered plugin overrides a
  * built-in type of the same name. Its process starts on first use.
  */
-export function requireKind(call: Catalog, { pluginName, pluginVersion }: KindName): DatabaseKind {
+export function requireDatabaseKind(call: PluginCatalog, { pluginName, pluginVersion }: PluginReference): DatabaseKind {
   const plugins = call.databasePlugins();
-  const plugin = call.keep('plugins', () => new OpenPlugins()).find(plugins, { pluginName, pluginVersion });
+  const plugin = call.keep('plugins', () => new PluginCache()).find(plugins, { pluginName, pluginVersion });
   if (plugin !== undefined) return plugin;
   const found = databaseKinds.find(({ names }) => names.includes(pluginName));
   if (found !== undefined && pluginVersion === '') return found;
@@ -50,7 +50,7 @@ export function requireKind(call: Catalog, { pluginName, pluginVersion }: KindNa
  * Returns the version for a connection that specifies none: the unversioned plugin if there is one, otherwise the
  * newest.
  */
-export function versionFor(call: Catalog, pluginName: string): string {
+export function getDefaultPluginVersion(call: PluginCatalog, pluginName: string): string {
   const versions = call
     .databasePlugins()
     .filter(({ name }) => name === pluginName)
@@ -61,18 +61,18 @@ export function versionFor(call: Catalog, pluginName: string): string {
 
 /** Compares versions numerically. `v1.2.3-beta` sorts before `v1.2.3`. */
 function compareVersions(one: string, other: string): number {
-  const [[numbers = '', ...early], [others = '', ...otherEarly]] = [one.split('-'), other.split('-')];
-  const isEarly = Number(otherEarly.length > 0) - Number(early.length > 0);
+  const [[numbers = '', ...prerelease], [others = '', ...otherPrerelease]] = [one.split('-'), other.split('-')];
+  const prereleaseOrder = Number(otherPrerelease.length > 0) - Number(prerelease.length > 0);
   return (
     numbers.localeCompare(others, 'en', { numeric: true }) ||
-    isEarly ||
+    prereleaseOrder ||
     one.localeCompare(other, 'en', { numeric: true })
   );
 }
 
 /** The plugins that this node has opened for a mount. Re-registering or reloading a plugin replaces its instance. */
-class OpenPlugins implements Kept {
-  readonly #open = new Map<string, { readonly of: PluginFile; readonly kind: PluginKind }>();
+class PluginCache implements MountResource {
+  readonly #open = new Map<string, { readonly source: PluginFile; readonly kind: PluginDatabaseKind }>();
   #list: readonly PluginFile[] = [];
   #closing: Promise<unknown> = Promise.resolve();
 
@@ -80,21 +80,21 @@ class OpenPlugins implements Kept {
    * Returns the requested plugin, opening it if needed. Closes cached plugins that are no longer in `plugins`, the full
    * catalog.
    */
-  find(plugins: readonly PluginFile[], { pluginName, pluginVersion }: KindName): PluginKind | undefined {
-    if (plugins !== this.#list) this.#endOthers(plugins);
+  find(plugins: readonly PluginFile[], { pluginName, pluginVersion }: PluginReference): PluginDatabaseKind | undefined {
+    if (plugins !== this.#list) this.#closeStale(plugins);
     this.#list = plugins;
     const file = plugins.find(({ name, version = '' }) => name === pluginName && version === pluginVersion);
     if (file === undefined) return undefined;
-    const key = keyOf(file);
+    const key = pluginKey(file);
     const kind = this.#open.get(key)?.kind ?? openPlugin(file);
-    this.#open.set(key, { of: file, kind });
+    this.#open.set(key, { source: file, kind });
     return kind;
   }
 
-  #endOthers(plugins: readonly PluginFile[]): void {
-    const wanted = new Map(plugins.map((file) => [keyOf(file), file]));
-    for (const [key, { of, kind }] of this.#open) {
-      if (isDeepStrictEqual(wanted.get(key), of)) continue;
+  #closeStale(plugins: readonly PluginFile[]): void {
+    const registered = new Map(plugins.map((file) => [pluginKey(file), file]));
+    for (const [key, { source, kind }] of this.#open) {
+      if (isDeepStrictEqual(registered.get(key), source)) continue;
       this.#open.delete(key);
       this.#closing = Promise.allSettled([this.#closing, kind.close()]);
     }
@@ -105,6 +105,6 @@ class OpenPlugins implements Kept {
   }
 }
 
-function keyOf({ name, version = '' }: PluginFile): string {
+function pluginKey({ name, version = '' }: PluginFile): string {
   return `${name} ${version}`;
 }

@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '@lockstep/contract/engine';
-import { type TriedEngine, type TryEngineOptions, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, type TryEngineOptions, tryEngine } from '@lockstep/contract/try-engine';
 import pg from 'pg';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { database } from './engine.ts';
-import { type RealPostgresql, startPostgresql } from './test-servers/postgresql.fixture.ts';
+import { type PostgresqlTestServer, startPostgresql } from './test-servers/postgresql.fixture.ts';
 
-let server: RealPostgresql;
-const engines: TriedEngine[] = [];
+let server: PostgresqlTestServer;
+const engines: EngineHarness[] = [];
 beforeAll(async () => {
   server = await startPostgresql();
 }, 60_000);
@@ -21,7 +21,7 @@ afterAll(async () => {
 const createStatement = `CREATE ROLE "{{name}}" WITH LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`;
 
 /** Creates an engine with the connection `pg` and the role `app`. */
-async function configured(options: Partial<TryEngineOptions> = {}): Promise<TriedEngine> {
+async function setUpEngine(options: Partial<TryEngineOptions> = {}): Promise<EngineHarness> {
   const engine = tryEngine(database, { random: randomBytes, mountPath: 'database/', startMs: Date.now(), ...options });
   engines.push(engine);
   await engine.request('write', 'config/pg', {
@@ -63,29 +63,30 @@ async function logIn({ username, password }: Login): Promise<string> {
   }
 }
 
-function loginOf({ data }: Reply): Login {
+function extractLogin({ data }: Reply): Login {
   const { username, password } = data ?? {};
-  if (typeof username !== 'string' || typeof password !== 'string') throw new Error('the response contains no credentials');
+  if (typeof username !== 'string' || typeof password !== 'string')
+    throw new Error('the response contains no credentials');
   return { username, password };
 }
-const issue = async (engine: TriedEngine): Promise<Login> => loginOf(await engine.request('read', 'creds/app'));
-const expiryOf = async (username: string): Promise<number> => {
+const issue = async (engine: EngineHarness): Promise<Login> => extractLogin(await engine.request('read', 'creds/app'));
+const readExpiry = async (username: string): Promise<number> => {
   const [row] = await server.query('SELECT rolvaliduntil AS at FROM pg_roles WHERE rolname = $1', [username]);
   return row?.['at'] instanceof Date ? row['at'].getTime() : Number.NaN;
 };
 
 test('creates a working account, extends it on renewal and drops it on revocation', async () => {
-  const engine = await configured();
+  const engine = await setUpEngine();
   const login = await issue(engine);
   expect(login.username).toMatch(/^v-trial-app-[A-Za-z0-9]{20}-\d{10}$/);
   expect(await logIn(login)).toBe(login.username);
 
   const [lease] = engine.leases();
-  expect(await expiryOf(login.username)).toBeGreaterThanOrEqual(lease!.expiresMs);
+  expect(await readExpiry(login.username)).toBeGreaterThanOrEqual(lease!.expiresMs);
   await engine.renew(lease!, 7200);
   const [renewed] = engine.leases();
   expect(renewed!.expiresMs).toBe(engine.nowMs() + 7_200_000);
-  expect(await expiryOf(login.username)).toBeGreaterThanOrEqual(renewed!.expiresMs);
+  expect(await readExpiry(login.username)).toBeGreaterThanOrEqual(renewed!.expiresMs);
 
   await engine.revoke(renewed!);
   expect(await logIn(login)).toMatch(/password authentication failed/);
@@ -95,7 +96,7 @@ test('creates a working account, extends it on renewal and drops it on revocatio
 });
 
 test('drops an account that has privileges and terminates its sessions', async () => {
-  const engine = await configured();
+  const engine = await setUpEngine();
   await server.query('CREATE TABLE IF NOT EXISTS books (title text)');
   await server.query('GRANT ALL ON books TO lockstep WITH GRANT OPTION');
   await engine.request('write', 'roles/app', {
@@ -120,7 +121,7 @@ test('drops an account that has privileges and terminates its sessions', async (
 });
 
 test('disables an account that owns objects instead of dropping them, and explains the fix', async () => {
-  const engine = await configured();
+  const engine = await setUpEngine();
   await server.query('GRANT CREATE ON SCHEMA public TO PUBLIC');
   const { username, password } = await issue(engine);
   const client = new pg.Client({
@@ -143,7 +144,7 @@ test('disables an account that owns objects instead of dropping them, and explai
 
 test('rotates the root password without revealing it', async () => {
   await server.query(`CREATE ROLE second_admin LOGIN CREATEROLE PASSWORD 'first'`);
-  const engine = await configured();
+  const engine = await setUpEngine();
   await engine.request('write', 'config/pg', { username: 'second_admin', password: 'first' });
   await engine.request('write', 'rotate-root/pg');
   expect(await logIn({ username: 'second_admin', password: 'first' })).toMatch(/password authentication failed/);
@@ -153,12 +154,12 @@ test('rotates the root password without revealing it', async () => {
   await engine.revoke(engine.leases()[0]!);
 });
 
-test('rotates a static role\'s password every period', async () => {
+test("rotates a static role's password every period", async () => {
   await server.query(`CREATE ROLE legacy LOGIN PASSWORD 'old'`);
   await server.query('GRANT legacy TO lockstep WITH ADMIN OPTION');
-  const engine = await configured();
+  const engine = await setUpEngine();
   await engine.request('write', 'static-roles/static1', { db_name: 'pg', username: 'legacy', rotation_period: '1h' });
-  const read = async (): Promise<Login> => loginOf(await engine.request('read', 'static-creds/static1'));
+  const read = async (): Promise<Login> => extractLogin(await engine.request('read', 'static-creds/static1'));
   const first = await read();
   expect(await logIn(first)).toBe('legacy');
   expect((await engine.request('read', 'static-creds/static1')).data).toMatchObject({
@@ -181,10 +182,10 @@ test('alternates between two accounts, so that a password survives one rotation'
     await server.query(`CREATE ROLE ${name} LOGIN PASSWORD 'old'`);
     await server.query(`GRANT ${name} TO lockstep WITH ADMIN OPTION`);
   }
-  const engine = await configured();
+  const engine = await setUpEngine();
   const role = { db_name: 'pg', username: 'app_a', second_username: 'app_b', rotation_schedule: '0 * * * *' };
   await engine.request('write', 'static-roles/static2', role);
-  const read = async (): Promise<Login> => loginOf(await engine.request('read', 'static-creds/static2'));
+  const read = async (): Promise<Login> => extractLogin(await engine.request('read', 'static-creds/static2'));
   const first = await read();
   engine.advance(3_600_000);
   await engine.runDue();
@@ -200,7 +201,7 @@ test('alternates between two accounts, so that a password survives one rotation'
 
 test('rotates the root password automatically after its period', async () => {
   await server.query(`CREATE ROLE third_admin LOGIN CREATEROLE PASSWORD 'first'`);
-  const engine = await configured();
+  const engine = await setUpEngine();
   const connection = { username: 'third_admin', password: 'first', rotation_period: '1h' };
   await engine.request('write', 'config/pg', connection);
   engine.advance(1_800_000);
@@ -216,12 +217,12 @@ test('rotates the root password automatically after its period', async () => {
 
 test('keeps issuing credentials during an interrupted root rotation, then completes it', async () => {
   await server.query(`CREATE ROLE fourth_admin LOGIN CREATEROLE PASSWORD 'first'`);
-  const engine = await configured();
+  const engine = await setUpEngine();
   await engine.request('write', 'config/pg', { username: 'fourth_admin', password: 'first' });
-  const begun = await engine.decide('write', 'rotate-root/pg');
-  engine.record(begun);
+  const decision = await engine.decide('write', 'rotate-root/pg');
+  engine.record(decision);
   // Simulate a crash after the database is updated but before the result is recorded.
-  await begun.effect?.(engine.call());
+  await decision.effect?.(engine.call());
   expect(await logIn({ username: 'fourth_admin', password: 'first' })).toMatch(/password authentication failed/);
   expect(await logIn(await issue(engine))).toMatch(/^v-trial-app/);
   engine.advance(10_000);
@@ -231,12 +232,12 @@ test('keeps issuing credentials during an interrupted root rotation, then comple
 });
 
 test('drops orphaned accounts and no others', async () => {
-  const engine = await configured();
-  const kept = await issue(engine);
+  const engine = await setUpEngine();
+  const leased = await issue(engine);
   // Simulate a create call that reaches the database after its lease has ended.
   const late = await engine.decide('read', 'creds/app');
   const made = late.effect?.(engine.call({ lease: { id: 'gone', expiresMs: engine.call().now } }));
-  const orphan = loginOf(((await made) ?? expect.unreachable()).reply as Reply);
+  const orphan = extractLogin(((await made) ?? expect.unreachable()).reply as Reply);
   await server.query(`CREATE ROLE "v-token-app-aaaaaaaaaaaaaaaaaaaa-1797523900"`);
   // A second connection to the same server must not treat leased accounts as orphans.
   const other = { plugin_name: 'postgresql-database-plugin', connection_url: server.connectionUrl, ...server.admin };
@@ -244,13 +245,13 @@ test('drops orphaned accounts and no others', async () => {
   engine.advance(600_000);
   expect([...(await engine.runDue())].sort()).toEqual(['sweep/other', 'sweep/pg']);
   const names = await server.query(`SELECT rolname FROM pg_roles WHERE rolname LIKE 'v-%' ORDER BY rolname`);
-  expect(names.map(({ rolname }) => rolname)).toEqual(['v-token-app-aaaaaaaaaaaaaaaaaaaa-1797523900', kept.username]);
+  expect(names.map(({ rolname }) => rolname)).toEqual(['v-token-app-aaaaaaaaaaaaaaaaaaaa-1797523900', leased.username]);
   expect(await logIn(orphan)).toMatch(/password authentication failed/);
   await engine.revoke(engine.leases()[0]!);
 });
 
 test('rejects a static role for a nonexistent account and does not store it', async () => {
-  const engine = await configured();
+  const engine = await setUpEngine();
   const asked = engine.request('write', 'static-roles/static2', {
     db_name: 'pg',
     username: 'noone',
@@ -260,16 +261,16 @@ test('rejects a static role for a nonexistent account and does not store it', as
   await expect(engine.request('read', 'static-roles/static2')).rejects.toMatchObject({ code: 'not-found' });
 });
 
-test('testing a role reports each step\'s statements and leaves no account', async () => {
-  const engine = await configured();
-  const tried = await engine.request('write', 'try/pg/app');
-  expect(tried.data).toMatchObject({
+test("testing a role reports each step's statements and leaves no account", async () => {
+  const engine = await setUpEngine();
+  const result = await engine.request('write', 'try/pg/app');
+  expect(result.data).toMatchObject({
     fits: true,
     steps: [{ step: 'create', error: '' }, {}, {}, {}, { step: 'be refused' }],
   });
-  const told = JSON.stringify(tried.data);
-  expect(told).toContain('CREATE ROLE');
-  expect(told).toContain(`PASSWORD '[secret]'`);
+  const output = JSON.stringify(result.data);
+  expect(output).toContain('CREATE ROLE');
+  expect(output).toContain(`PASSWORD '[secret]'`);
   expect(await server.query(`SELECT 1 FROM pg_roles WHERE rolname LIKE 'v-trial-app-%'`)).toEqual([]);
 
   await server.query(`CREATE ROLE powerless LOGIN PASSWORD 'x'`);
@@ -281,8 +282,8 @@ test('testing a role reports each step\'s statements and leaves no account', asy
   });
 });
 
-test('resets session settings changed by a role\'s statements', async () => {
-  const engine = await configured();
+test("resets session settings changed by a role's statements", async () => {
+  const engine = await setUpEngine();
   const readOnly = 'SET default_transaction_read_only = on';
   await engine.request('write', 'roles/app', { creation_statements: [createStatement, readOnly] });
   await issue(engine);
@@ -290,14 +291,14 @@ test('resets session settings changed by a role\'s statements', async () => {
 });
 
 test('rejects a static role for the administrator account', async () => {
-  const engine = await configured();
+  const engine = await setUpEngine();
   const { username } = server.admin;
-  const taken = engine.request('write', 'static-roles/static', { db_name: 'pg', username, rotation_period: 3600 });
-  await expect(taken).rejects.toThrow('"lockstep" is the administrator of "pg"');
+  const attempt = engine.request('write', 'static-roles/static', { db_name: 'pg', username, rotation_period: 3600 });
+  await expect(attempt).rejects.toThrow('"lockstep" is the administrator of "pg"');
 });
 
 test('keeps passwords out of server logs and errors', async () => {
-  const engine = await configured();
+  const engine = await setUpEngine();
   const login = await issue(engine);
   await engine.request('write', 'roles/app', { creation_statements: [createStatement, `NONSENSE '{{password}}'`] });
   const error = await issue(engine).catch((thrown: unknown) => String(thrown));

@@ -1,26 +1,33 @@
 // START HERE: the database secrets engine. It creates accounts on demand and drops them when their leases end. The
 // routes for connections, roles and static roles are in their own folders.
-import { type Call, type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import {
+  type Call,
+  type Decision,
+  defineEngine,
+  type Engine,
+  type Route,
+  createRouteFactory,
+} from '@lockstep/contract/engine';
 import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
 import type { ReadableState } from '@lockstep/contract/state';
 import { apply } from './apply.ts';
 import { connectionRoutes } from './connections/connection-routes.ts';
-import { rotateRootDue } from './connections/rotate-root.ts';
+import { rotateRootPasswordIfDue } from './connections/rotate-root.ts';
 import { issueCredential } from './credentials/issue-credential.ts';
 import { dropUser, renewUser } from './credentials/leased-users.ts';
-import { sweepOrphans } from './credentials/sweep-orphans.ts';
+import { sweepOrphanedAccounts } from './credentials/sweep-orphans.ts';
 import { tryRole } from './credentials/try-role.ts';
 import { type DatabaseFact, databaseFacts, leasedUserCodec } from './facts.generated.ts';
-import { connectionOfSweep, connectionPrefix, staticRolePrefix, sweepPrefix } from './keys.ts';
+import { parseSweepConnectionName, connectionPrefix, staticRolePrefix, sweepPrefix } from './keys.ts';
 import { nameField } from './names.ts';
 import { roleRoutes } from './roles/role-routes.ts';
 import { findStaticRole } from './roles/find-role.ts';
-import { rotateDue } from './static-roles/rotate.ts';
+import { rotateStaticRoleIfDue } from './static-roles/rotate.ts';
 import { staticRoleRoutes } from './static-roles/static-role-routes.ts';
 
-const route = routesOf<DatabaseFact>();
+const route = createRouteFactory<DatabaseFact>();
 
-const issue: Route<DatabaseFact> = route({
+const issueRoute: Route<DatabaseFact> = route({
   operation: 'read',
   path: 'creds/:name',
   summary: 'Generate leased database credentials',
@@ -29,7 +36,7 @@ const issue: Route<DatabaseFact> = route({
 });
 
 /** Route for testing a role. A Lockstep extension with no Vault equivalent. */
-const trial: Route<DatabaseFact> = route({
+const tryRoute: Route<DatabaseFact> = route({
   operation: 'write',
   path: 'try/:name/:role',
   summary: 'Test a role: create, log in, renew and drop an account, reporting each step',
@@ -38,10 +45,10 @@ const trial: Route<DatabaseFact> = route({
 });
 
 /** Runs scheduled work: due rotations, unfinished rotations and orphan sweeps. */
-async function whenDue(call: Call, key: string): Promise<Decision<DatabaseFact>> {
-  if (key.startsWith(staticRolePrefix)) return rotateDue(call, key.slice(staticRolePrefix.length));
-  if (key.startsWith(sweepPrefix)) return sweepOrphans(call, connectionOfSweep(key));
-  return rotateRootDue(call, key.slice(connectionPrefix.length));
+async function runScheduledJob(call: Call, key: string): Promise<Decision<DatabaseFact>> {
+  if (key.startsWith(staticRolePrefix)) return rotateStaticRoleIfDue(call, key.slice(staticRolePrefix.length));
+  if (key.startsWith(sweepPrefix)) return sweepOrphanedAccounts(call, parseSweepConnectionName(key));
+  return rotateRootPasswordIfDue(call, key.slice(connectionPrefix.length));
 }
 
 function findConnectionName(job: ScheduledJob, state: ReadableState): string | undefined {
@@ -49,17 +56,17 @@ function findConnectionName(job: ScheduledJob, state: ReadableState): string | u
   const { key } = job;
   if (key.startsWith(staticRolePrefix))
     return findStaticRole(state, key.slice(staticRolePrefix.length))?.role.connection;
-  return key.startsWith(sweepPrefix) ? connectionOfSweep(key) : key.slice(connectionPrefix.length);
+  return key.startsWith(sweepPrefix) ? parseSweepConnectionName(key) : key.slice(connectionPrefix.length);
 }
 
 export const database: Engine = defineEngine<DatabaseFact>({
   kind: 'database',
   description: 'dynamic database credentials',
   facts: databaseFacts,
-  routes: [...connectionRoutes, ...roleRoutes, issue, trial, ...staticRoleRoutes],
+  routes: [...connectionRoutes, ...roleRoutes, issueRoute, tryRoute, ...staticRoleRoutes],
   apply,
   renew: renewUser,
   revoke: dropUser,
-  due: whenDue,
+  due: runScheduledJob,
   externalSystem: findConnectionName,
 });

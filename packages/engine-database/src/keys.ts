@@ -10,12 +10,12 @@ export function extraSweepKey(connection: string, atMs: number): string {
   return `${sweepPrefix}${connection}/${atMs}`;
 }
 
-export function connectionOfSweep(key: string): string {
+export function parseSweepConnectionName(key: string): string {
   return key.split('/')[1] ?? '';
 }
 
 /** State key of the HMAC secret for ownership marks in usernames. */
-export const markKey = 'mark';
+export const ownershipMarkKey = 'mark';
 
 /**
  * Returns the state key of a leased username. It omits the connection, because several connections may share a server.

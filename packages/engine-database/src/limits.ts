@@ -29,7 +29,7 @@ export const statementTimeoutMs = 30_000;
 /** Timeout for connecting to a database. A healthy server needs far less. */
 export const connectTimeoutMs = 10_000;
 /** Maximum size of a database response. Fits 100,000 usernames, yet a node can buffer several at once. */
-export const answerBytesMax: number = 8 * 1024 * 1024;
+export const responseBytesMax: number = 8 * 1024 * 1024;
 /** Default for `max_open_connections`, per node and database, as in Vault. */
 export const openConnectionsDefault = 4;
 /** Upper bound of `max_open_connections`. */
@@ -39,7 +39,7 @@ export const idleConnectionMs = 60_000;
 /** Maximum requests waiting for a connection, per node and database. Further requests are rejected immediately. */
 export const waitingForConnectionMax = 1_000;
 /** Delay before the leader resumes an unfinished rotation. Repeating a rotation is harmless. */
-export const unfinishedRetryMs = 10_000;
+export const rotationRetryDelayMs = 10_000;
 /** Minimum rotation period, as in Vault. With less, passwords would change faster than clients can fetch them. */
 export const rotationPeriodSecondsMin = 5;
 /** Maximum nesting depth of parentheses in a template. */
@@ -49,26 +49,26 @@ export const rotationWindowSecondsMin = 3_600;
 /** Size of the HMAC key for ownership marks in usernames. Equals the HMAC-SHA256 output size. */
 export const markKeyBytes = 32;
 /** Interval between sweeps for orphaned accounts. Listing accounts is cheap for the database. */
-export const sweepEveryMs: number = 10 * 60_000;
+export const sweepIntervalMs: number = 10 * 60_000;
 /**
  * Maximum time from recording a lease to creating its account: the request timeout plus the statement timeout. An
  * earlier revocation schedules an extra orphan sweep for that time. The regular sweep covers requests with longer
  * timeouts.
  */
-export const settledAfterMs: number = 30_000 + statementTimeoutMs;
+export const accountCreationMsMax: number = 30_000 + statementTimeoutMs;
 /** Minimum interval between extra orphan sweeps of one database. */
-export const extraSweepEveryMs = 10_000;
+export const extraSweepIntervalMs = 10_000;
 /** Maximum orphaned accounts dropped per sweep. The rest are left for the next one. */
-export const orphansAtOnceMax = 1_000;
+export const orphansPerSweepMax = 1_000;
 /** Lease TTL of the account used to test a role. It outlasts the request and cleans up after an interruption. */
-export const trialTtlSeconds = 120;
+export const roleTestTtlSeconds = 120;
 /**
  * Maximum attempts for a transaction that conflicts in PostgreSQL's catalog. One contender wins each round, and there
  * are few contenders.
  */
-export const conflictTriesMax = 50;
+export const conflictAttemptsMax = 50;
 /** Maximum DER size of the CA certificate that issues client certificates. */
-export const authorityBytesMax: number = 16 * 1_024;
+export const caCertificateBytesMax: number = 16 * 1_024;
 /** Amount by which client certificates are backdated, to tolerate a server with a slow clock. */
 export const certificateBackdatedMs = 30_000;
 /** Maximum size of a Redis protocol line, such as an error or a length header. */
@@ -81,4 +81,4 @@ export const redisDepthMax = 8;
  */
 export const markedNameLengthMax = 255;
 /** Usernames checked for ownership marks between yields to the event loop: a few milliseconds of work. */
-export const namesAtOnceMax = 50;
+export const usernamesPerYieldMax = 50;

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
-import { oddProgram, writeProgram } from '@lockstep/database-plugin/vault/odd-program.fixture';
+import { buildFakePluginSource, writePluginExecutable } from '@lockstep/database-plugin/vault/odd-program.fixture';
 import { expect, test } from 'vitest';
 import { database } from './engine.ts';
-import { keyedPluginMethods, startKeyedSystem } from './test-servers/keyed-system.fixture.ts';
-import { trialAuthority } from './test-servers/trial-authority.fixture.ts';
+import { keyAuthPluginMethods, startKeyAuthServer } from './test-servers/keyed-system.fixture.ts';
+import { createTestCa } from './test-servers/trial-authority.fixture.ts';
 
 const path = createRequire(import.meta.url).resolve('@lockstep/database-plugin/example/ledger');
 const sha256 = createHash('sha256').update(readFileSync(path)).digest('hex');
@@ -30,9 +30,9 @@ test('leases, renews and drops accounts through a script plugin', async () => {
 
     const { data } = await engine.request('read', 'creds/clerk');
     expect(ledger.accounts.get(data?.['username'] as string)?.rights).toEqual(['read:orders']);
-    const tried = await engine.request('write', 'try/books/clerk');
-    expect(tried.data).toMatchObject({ fits: true });
-    expect(JSON.stringify(tried.data)).toMatch(/"ADD v-trial-clerk-\w+-\d+ \*{8}"/);
+    const result = await engine.request('write', 'try/books/clerk');
+    expect(result.data).toMatchObject({ fits: true });
+    expect(JSON.stringify(result.data)).toMatch(/"ADD v-trial-clerk-\w+-\d+ \*{8}"/);
     for (const lease of engine.leases()) {
       if (lease.isRenewable) await engine.renew(lease);
       await engine.revoke(lease);
@@ -46,9 +46,12 @@ test('leases, renews and drops accounts through a script plugin', async () => {
 
 test('issues RSA key and client certificate credentials through a Vault plugin', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-keyed-'));
-  const authority = await trialAuthority();
-  const system = await startKeyedSystem(authority);
-  const plugin = { ...writeProgram(join(folder, 'keyed'), await oddProgram(keyedPluginMethods)), name: 'keyed' };
+  const ca = await createTestCa();
+  const system = await startKeyAuthServer(ca);
+  const plugin = {
+    ...writePluginExecutable(join(folder, 'keyed'), await buildFakePluginSource(keyAuthPluginMethods)),
+    name: 'keyed',
+  };
   const engine = tryEngine(database, { random: randomBytes, startMs: Date.now(), databasePlugins: [plugin] });
   try {
     const admin = { username: 'admin', password: 'admin-password' };
@@ -68,30 +71,30 @@ test('issues RSA key and client certificate credentials through a Vault plugin',
       );
     const { username = '', rsa_private_key: key = '' } = await read('creds/signs');
     expect(system.accounts.get(username)).toContain('BEGIN PUBLIC KEY');
-    expect(await system.logsInByKey(username, key)).toBe(true);
+    expect(await system.canLogInWithKey(username, key)).toBe(true);
 
-    const issuer = { ca_cert: authority.certificate, ca_private_key: authority.key, key_type: 'ec' };
+    const issuer = { ca_cert: ca.certificate, ca_private_key: ca.key, key_type: 'ec' };
     const byCertificate = { ...role, credential_type: 'client_certificate', credential_config: issuer };
     await engine.request('write', 'roles/shows', byCertificate);
-    const shown = await read('creds/shows');
-    const login = { certificate: shown['client_certificate'] ?? '', key: shown['private_key'] ?? '' };
-    expect(await system.logsInByCertificate(login)).toBe(true);
+    const issued = await read('creds/shows');
+    const login = { certificate: issued['client_certificate'] ?? '', key: issued['private_key'] ?? '' };
+    expect(await system.canLogInWithCertificate(login)).toBe(true);
 
     for (const lease of engine.leases()) {
       await engine.renew(lease);
       await engine.revoke(lease);
     }
-    expect(await system.logsInByKey(username, key)).toBe(false);
-    expect(await system.logsInByCertificate(login)).toBe(false);
+    expect(await system.canLogInWithKey(username, key)).toBe(false);
+    expect(await system.canLogInWithCertificate(login)).toBe(false);
 
     const fixed = { db_name: 'db', username: 'fixed', rotation_period: '24h', credential_type: 'rsa_private_key' };
     await engine.request('write', 'static-roles/fixed', fixed);
-    const keyOf = async (): Promise<string> => (await read('static-creds/fixed'))['rsa_private_key'] ?? '';
-    const first = await keyOf();
-    expect(await system.logsInByKey('fixed', first)).toBe(true);
+    const readKey = async (): Promise<string> => (await read('static-creds/fixed'))['rsa_private_key'] ?? '';
+    const first = await readKey();
+    expect(await system.canLogInWithKey('fixed', first)).toBe(true);
     await engine.request('write', 'rotate-role/fixed');
-    expect(await system.logsInByKey('fixed', first)).toBe(false);
-    expect(await system.logsInByKey('fixed', await keyOf())).toBe(true);
+    expect(await system.canLogInWithKey('fixed', first)).toBe(false);
+    expect(await system.canLogInWithKey('fixed', await readKey())).toBe(true);
     expect((await engine.request('write', 'try/db/signs')).data).toMatchObject({ fits: true });
   } finally {
     await engine.close();

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { createConnection } from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -10,13 +10,13 @@ import { startRedis } from './test-servers/redis.fixture.ts';
 import {
   type KeyWithCertificate,
   type ServerTls,
-  type TrialAuthority,
-  trialAuthority,
+  type TestCa,
+  createTestCa,
 } from './test-servers/trial-authority.fixture.ts';
 
 // Each server presents a certificate from a test CA and accepts client certificates from the same CA.
 
-interface Secured {
+interface TlsTestServer {
   /** Returns the `config/:name` fields for connecting to `host`. */
   readonly connection: (host: string, client: KeyWithCertificate) => { readonly [field: string]: unknown };
   readonly creationStatements: readonly string[];
@@ -33,7 +33,7 @@ interface Login extends KeyWithCertificate {
   readonly ca: string;
 }
 
-const servers: { readonly [name: string]: (tls: ServerTls) => Promise<Secured | undefined> } = {
+const servers: { readonly [name: string]: (tls: ServerTls) => Promise<TlsTestServer | undefined> } = {
   PostgreSQL: async (tls) => {
     const { port, admin, stop } = await startPostgresql(tls);
     const url = (host: string): string =>
@@ -107,14 +107,14 @@ const servers: { readonly [name: string]: (tls: ServerTls) => Promise<Secured | 
 };
 
 describe.each(Object.entries(servers))('%s', (name, start) => {
-  let [authority, stranger]: readonly TrialAuthority[] = [];
-  let server: Secured | undefined;
-  let engine: TriedEngine;
+  let [trustedCa, untrustedCa]: readonly TestCa[] = [];
+  let server: TlsTestServer | undefined;
+  let engine: EngineHarness;
   let client: KeyWithCertificate;
   beforeAll(async () => {
-    [authority, stranger] = [await trialAuthority(), await trialAuthority()];
-    server = await start({ ...(await authority.issue('server')), ca: authority.certificate });
-    client = await authority.issue('lockstep');
+    [trustedCa, untrustedCa] = [await createTestCa(), await createTestCa()];
+    server = await start({ ...(await trustedCa.issue('server')), ca: trustedCa.certificate });
+    client = await trustedCa.issue('lockstep');
     engine = tryEngine(database, { random: randomBytes, startMs: Date.now() });
   }, 120_000);
   afterAll(async () => {
@@ -124,32 +124,32 @@ describe.each(Object.entries(servers))('%s', (name, start) => {
 
   test('issues accounts over TLS only if the server certificate is valid', async (context) => {
     if (server === undefined) return context.skip(`${name} is not installed`);
-    const configure = (host: string, changed: object = {}): Promise<unknown> =>
-      engine.request('write', 'config/db', { ...server?.connection(host, client), ...changed, allowed_roles: '*' });
+    const configure = (host: string, overrides: object = {}): Promise<unknown> =>
+      engine.request('write', 'config/db', { ...server?.connection(host, client), ...overrides, allowed_roles: '*' });
     // The server certificate is valid only for `localhost`.
     await expect(configure('127.0.0.1')).rejects.toThrow(/altnames|does not match|certificate/i);
-    const other = stranger?.certificate;
+    const other = untrustedCa?.certificate;
     const caField = name === 'Redis' ? 'ca_cert' : 'tls_ca';
     await expect(configure('localhost', { [caField]: other })).rejects.toThrow(/certificate/i);
     await configure('localhost');
     const { creationStatements } = server;
     await engine.request('write', 'roles/app', { db_name: 'db', creation_statements: creationStatements });
-    const tried = await engine.request('write', 'try/db/app');
-    expect(tried.data).toMatchObject({ fits: true });
+    const result = await engine.request('write', 'try/db/app');
+    expect(result.data).toMatchObject({ fits: true });
   });
 
   test('an account can log in only with the certificate issued for it', async (context) => {
     if (server === undefined) return context.skip(`${name} is not installed`);
     if (server.byCertificate === undefined) return context.skip(`${name} supports only password credentials`);
     const { creationStatements, logIn } = server.byCertificate;
-    const ca = authority?.certificate ?? '';
+    const ca = trustedCa?.certificate ?? '';
     await engine.request('write', 'roles/certified', {
       db_name: 'db',
       creation_statements: creationStatements,
       credential_type: 'client_certificate',
       credential_config: {
         ca_cert: ca,
-        ca_private_key: authority?.key,
+        ca_private_key: trustedCa?.key,
         key_type: 'ec',
         common_name_template: 'cert-{{random 20}}',
       },

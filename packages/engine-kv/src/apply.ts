@@ -2,8 +2,8 @@ import type { AppliedAt } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { configKey, metadataKey, settingsKey, versionKey } from './keys.ts';
-import { versionsKeptDefault } from './limits.ts';
-import { isGone, readKvConfig, readMetadata, readSettings } from './records.ts';
+import { retainedVersionsDefault } from './limits.ts';
+import { isDeletedOrDestroyed, readKvConfig, readMetadata, readSettings } from './records.ts';
 import {
   kvConfigCodec,
   type KvFact,
@@ -14,7 +14,7 @@ import {
   type SecretVersion,
   type VersionsDeleted as ChangedVersions,
 } from './facts.generated.ts';
-import { versionReply } from './replies.ts';
+import { formatVersionMetadata } from './replies.ts';
 
 /** Applies a KV fact. For `secretWritten`, returns the new version's metadata for the response. */
 export function apply(state: WritableState, fact: KvFact, at: AppliedAt): JsonObject | undefined {
@@ -22,13 +22,13 @@ export function apply(state: WritableState, fact: KvFact, at: AppliedAt): JsonOb
     case 'secretWritten':
       return writeSecret(state, fact, at.timeMs);
     case 'versionsDeleted':
-      return change(state, fact, (version) =>
-        isGone(version, at.timeMs) ? version : { ...version, deletionMs: at.timeMs },
+      return updateVersions(state, fact, (version) =>
+        isDeletedOrDestroyed(version, at.timeMs) ? version : { ...version, deletionMs: at.timeMs },
       );
     case 'versionsUndeleted':
-      return change(state, fact, (version) => (version.isDestroyed ? version : { ...version, deletionMs: 0 }));
+      return updateVersions(state, fact, (version) => (version.isDestroyed ? version : { ...version, deletionMs: 0 }));
     case 'versionsDestroyed':
-      return change(state, fact, (version) => {
+      return updateVersions(state, fact, (version) => {
         state.delete(versionKey(fact.path, version.version));
         return { ...version, isDestroyed: true };
       });
@@ -56,18 +56,20 @@ function writeSecret(
   const { path, data } = written;
   const config = readKvConfig(state);
   const settings = readSettings(state, path);
-  const before = metadataOf(state, path, timeMs);
-  const lives = [config.deleteVersionAfterSeconds, settings.deleteVersionAfterSeconds].filter((seconds) => seconds > 0);
+  const before = readOrInitMetadata(state, path, timeMs);
+  const lifetimes = [config.deleteVersionAfterSeconds, settings.deleteVersionAfterSeconds].filter(
+    (seconds) => seconds > 0,
+  );
   const version: SecretVersion = {
     version: before.currentVersion + 1,
     createdMs: timeMs,
-    deletionMs: lives.length === 0 ? 0 : timeMs + Math.min(...lives) * 1000,
+    deletionMs: lifetimes.length === 0 ? 0 : timeMs + Math.min(...lifetimes) * 1000,
     isDestroyed: false,
   };
   // As in Vault, the larger limit wins: a secret cannot retain fewer versions than its mount specifies.
-  const kept = Math.max(config.maxVersions, settings.maxVersions) || versionsKeptDefault;
+  const retainCount = Math.max(config.maxVersions, settings.maxVersions) || retainedVersionsDefault;
   const versions = [...before.versions, version];
-  const pruned = versions.splice(0, Math.max(0, versions.length - kept));
+  const pruned = versions.splice(0, Math.max(0, versions.length - retainCount));
   for (const old of pruned) state.delete(versionKey(path, old.version));
   state.put(versionKey(path, version.version), data);
   putMetadata(state, path, {
@@ -77,7 +79,7 @@ function writeSecret(
     oldestVersion: pruned.length === 0 ? before.oldestVersion : (versions[0]?.version ?? version.version),
     versions,
   });
-  return versionReply(version, settings);
+  return formatVersionMetadata(version, settings);
 }
 
 // Uses the KV v2 storage layout, so that upgrading a mount only changes its options.
@@ -100,7 +102,7 @@ function writeOnlyVersion(
 // Imports do not prune old versions. The next write does, using the settings in effect at that time.
 function importVersions(state: WritableState, fact: Extract<KvFact, { type: 'versionsImported' }>): undefined {
   const { path, createdMs, updatedMs, versions, oldestVersion } = fact;
-  const before = metadataOf(state, path, createdMs);
+  const before = readOrInitMetadata(state, path, createdMs);
   for (const { version, isDestroyed, data } of versions) if (!isDestroyed) state.put(versionKey(path, version), data);
   putMetadata(state, path, {
     createdMs,
@@ -111,28 +113,28 @@ function importVersions(state: WritableState, fact: Extract<KvFact, { type: 'ver
   });
 }
 
-function change(
+function updateVersions(
   state: WritableState,
-  changed: ChangedVersions,
-  to: (version: SecretVersion) => SecretVersion,
+  update: ChangedVersions,
+  transform: (version: SecretVersion) => SecretVersion,
 ): undefined {
-  const before = readMetadata(state, changed.path);
+  const before = readMetadata(state, update.path);
   if (before === undefined) return;
-  const named = new Set(changed.versions);
-  const versions = before.versions.map((version) => (named.has(version.version) ? to(version) : version));
-  putMetadata(state, changed.path, { ...before, versions });
+  const selected = new Set(update.versions);
+  const versions = before.versions.map((version) => (selected.has(version.version) ? transform(version) : version));
+  putMetadata(state, update.path, { ...before, versions });
 }
 
-function writeSettings(state: WritableState, changed: MetadataWritten, timeMs: number): undefined {
-  const before = readSettings(state, changed.path);
+function writeSettings(state: WritableState, update: MetadataWritten, timeMs: number): undefined {
+  const before = readSettings(state, update.path);
   const after = {
-    maxVersions: changed.maxVersions ?? before.maxVersions,
-    isCasRequired: changed.isCasRequired ?? before.isCasRequired,
-    deleteVersionAfterSeconds: changed.deleteVersionAfterSeconds ?? before.deleteVersionAfterSeconds,
-    customMetadata: changed.hasCustomMetadata ? changed.customMetadata : before.customMetadata,
+    maxVersions: update.maxVersions ?? before.maxVersions,
+    isCasRequired: update.isCasRequired ?? before.isCasRequired,
+    deleteVersionAfterSeconds: update.deleteVersionAfterSeconds ?? before.deleteVersionAfterSeconds,
+    customMetadata: update.hasCustomMetadata ? update.customMetadata : before.customMetadata,
   };
-  state.put(settingsKey(changed.path), secretSettingsCodec.encode(after));
-  putMetadata(state, changed.path, { ...metadataOf(state, changed.path, timeMs), updatedMs: timeMs });
+  state.put(settingsKey(update.path), secretSettingsCodec.encode(after));
+  putMetadata(state, update.path, { ...readOrInitMetadata(state, update.path, timeMs), updatedMs: timeMs });
 }
 
 function remove(state: WritableState, path: string): undefined {
@@ -141,7 +143,7 @@ function remove(state: WritableState, path: string): undefined {
   state.delete(settingsKey(path));
 }
 
-function metadataOf(state: WritableState, path: string, timeMs: number): SecretMetadata {
+function readOrInitMetadata(state: WritableState, path: string, timeMs: number): SecretMetadata {
   return readMetadata(state, path) ?? { ...secretMetadataCodec.initial, createdMs: timeMs, updatedMs: timeMs };
 }
 

@@ -1,11 +1,11 @@
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField, listField } from '@lockstep/contract/fields';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import type { KvFact } from './facts.generated.ts';
 import { metadataKey } from './keys.ts';
 import { versionsPerRequestMax } from './limits.ts';
-import { isGone, readMetadata } from './records.ts';
+import { isDeletedOrDestroyed, readMetadata } from './records.ts';
 import { requireSecretPath } from './secret-path.ts';
 
 const versionList = listField({
@@ -20,14 +20,14 @@ export const versionsField: FieldSpec<readonly string[]> = {
 };
 
 /** Soft-deletes the latest version. Succeeds if there is nothing to delete, as in Vault. */
-export function deleteNewest(call: Call, request: { readonly path: string }): Decision<KvFact> {
+export function deleteLatestVersion(call: Call, request: { readonly path: string }): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const metadata = readMetadata(call.state, path);
   const newest = metadata?.versions.find((one) => one.version === metadata.currentVersion);
-  if (newest === undefined || isGone(newest, call.now)) return { reply: {} };
+  if (newest === undefined || isDeletedOrDestroyed(newest, call.now)) return { reply: {} };
   return {
     facts: [{ type: 'versionsDeleted', path, versions: [newest.version] }],
-    expects: [unchanged(call.state, metadataKey(path))],
+    expects: [expectUnchanged(call.state, metadataKey(path))],
     reply: {},
   };
 }

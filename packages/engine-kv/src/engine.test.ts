@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { kv } from './engine.ts';
-import { pathLengthMax, secretBytesMax, versionsKeptDefault, versionsKeptMax } from './limits.ts';
+import { pathLengthMax, secretBytesMax, retainedVersionsDefault, retainedVersionsMax } from './limits.ts';
 
 const mount = () => tryEngine(kv, { random: randomBytes });
 const put = (engine: ReturnType<typeof mount>, value: unknown, options = {}) =>
@@ -28,7 +28,7 @@ test.each([
   {
     name: 'max_versions over the limit',
     path: 'config',
-    fields: { max_versions: versionsKeptMax + 1 },
+    fields: { max_versions: retainedVersionsMax + 1 },
     pattern: /max_versions must be from 0 to 100/,
   },
 ])('rejects $name without changing state', async ({ path, fields, pattern }) => {
@@ -108,13 +108,13 @@ test('a destroyed version cannot be undeleted', async () => {
 
 test('prunes versions beyond the retention limit', async () => {
   const engine = mount();
-  for (let n = 1; n <= versionsKeptDefault + 2; n++) await put(engine, n);
+  for (let n = 1; n <= retainedVersionsDefault + 2; n++) await put(engine, n);
   expect((await engine.request('read', 'metadata/a/b')).data).toMatchObject({
     oldest_version: 3,
-    current_version: versionsKeptDefault + 2,
+    current_version: retainedVersionsDefault + 2,
   });
   await expect(engine.request('read', 'data/a/b', { version: 2 })).rejects.toMatchObject({ code: 'not-found' });
-  expect(engine.state.entries().filter(([key]) => key.startsWith('data/'))).toHaveLength(versionsKeptDefault);
+  expect(engine.state.entries().filter(([key]) => key.startsWith('data/'))).toHaveLength(retainedVersionsDefault);
 });
 
 test('deleting the metadata removes all state of a secret', async () => {

@@ -1,24 +1,31 @@
 // Routes of the versioned key-value engine (Vault's KV v2). This file is the entry point of the package.
-import { type Call, type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import {
+  type Call,
+  type Decision,
+  defineEngine,
+  type Engine,
+  type Route,
+  createRouteFactory,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, objectField } from '@lockstep/contract/fields';
-import { telling } from '@lockstep/contract/happening';
+import { withEvent } from '@lockstep/contract/happening';
 import { apply } from './apply.ts';
-import { about, versionsChanged, written } from './events.ts';
-import { changeVersions, deleteNewest, versionsField } from './change-versions.ts';
+import { createSecretEventBuilder, createVersionsEventBuilder, createWriteEventBuilder } from './events.ts';
+import { changeVersions, deleteLatestVersion, versionsField } from './change-versions.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
 import { importFields, importVersions } from './import-versions.ts';
 import { secretDepthMax } from './limits.ts';
-import { detailed, listFields, listSecrets, scanSecrets } from './list-secrets.ts';
+import { listWithMetadata, listFields, listSecrets, scanSecrets } from './list-secrets.ts';
 import { readSecret, readSubkeys } from './read-secret.ts';
 import { readMetadata } from './records.ts';
-import { scanReply } from './replies.ts';
+import { buildScanReply } from './replies.ts';
 import { patchSecretMetadata, readSecretMetadata, removeSecret, writeSecretMetadata } from './secret-metadata.ts';
 import { pathField } from './secret-path.ts';
 import { readMountSettings, settingFields, writeMountSettings } from './settings.ts';
 import { patchSecret, writeSecret } from './write-secret.ts';
 
-const route = routesOf<KvFact>();
+const route = createRouteFactory<KvFact>();
 const version = integerField({ description: 'Version to read; 0 is the latest', default: 0 });
 const writeFields = {
   path: pathField,
@@ -40,7 +47,7 @@ function exists(call: Call, fields: { readonly path: string }): boolean {
   return readMetadata(call.state, fields.path) !== undefined;
 }
 
-const secrets: readonly Route<KvFact>[] = [
+const secretRoutes: readonly Route<KvFact>[] = [
   route({
     operation: 'read',
     path: 'data/:path*',
@@ -54,21 +61,21 @@ const secrets: readonly Route<KvFact>[] = [
     summary: 'Write a new version of a secret',
     fields: writeFields,
     exists,
-    handle: telling(written('data-write'), writeSecret),
+    handle: withEvent(createWriteEventBuilder('data-write'), writeSecret),
   }),
   route({
     operation: 'patch',
     path: 'data/:path*',
     summary: 'Update a secret with a JSON merge patch (RFC 7396)',
     fields: writeFields,
-    handle: telling(written('data-patch'), patchSecret),
+    handle: withEvent(createWriteEventBuilder('data-patch'), patchSecret),
   }),
   route({
     operation: 'delete',
     path: 'data/:path*',
     summary: 'Soft-delete the latest version of a secret',
     fields: { path: pathField },
-    handle: telling(about('data-delete', 'data'), deleteNewest),
+    handle: withEvent(createSecretEventBuilder('data-delete', 'data'), deleteLatestVersion),
   }),
   route({
     operation: 'read',
@@ -77,13 +84,17 @@ const secrets: readonly Route<KvFact>[] = [
     fields: {
       path: pathField,
       version,
-      depth: integerField({ description: 'Maximum nesting depth to return; 0 is unlimited', default: 0, max: secretDepthMax }),
+      depth: integerField({
+        description: 'Maximum nesting depth to return; 0 is unlimited',
+        default: 0,
+        max: secretDepthMax,
+      }),
     },
     handle: readSubkeys,
   }),
 ];
 
-const versions: readonly Route<KvFact>[] = (
+const versionRoutes: readonly Route<KvFact>[] = (
   [
     ['delete', 'versionsDeleted', 'Soft-delete versions of a secret'],
     ['undelete', 'versionsUndeleted', 'Restore soft-deleted versions'],
@@ -96,21 +107,21 @@ const versions: readonly Route<KvFact>[] = (
     summary,
     fields: { path: pathField, versions: versionsField },
     exists,
-    handle: telling(versionsChanged(name), (call, fields) => changeVersions(call, fields, type)),
+    handle: withEvent(createVersionsEventBuilder(name), (call, fields) => changeVersions(call, fields, type)),
   }),
 );
 
-const imported: Route<KvFact> = route({
+const importRoute: Route<KvFact> = route({
   operation: 'write',
   path: 'import/:path*',
   summary: 'Import versions of a secret from another server, preserving their numbers and timestamps',
   needsSudo: true,
   fields: importFields,
   exists,
-  handle: telling(about('import', 'import'), importVersions),
+  handle: withEvent(createSecretEventBuilder('import', 'import'), importVersions),
 });
 
-const metadata: readonly Route<KvFact>[] = [
+const metadataRoutes: readonly Route<KvFact>[] = [
   route({
     operation: 'list',
     path: 'metadata/:path*',
@@ -123,21 +134,21 @@ const metadata: readonly Route<KvFact>[] = [
     path: 'detailed-metadata/:path*',
     summary: 'List secrets and folders, including secret metadata',
     fields: listFields,
-    handle: async (call, fields) => ({ reply: { data: await detailed(call, fields, listSecrets) } }),
+    handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, listSecrets) } }),
   }),
   route({
     operation: 'scan',
     path: 'metadata/:path*',
     summary: 'List secrets recursively',
     fields: listFields,
-    handle: async (call, fields) => ({ reply: scanReply(await scanSecrets(call, fields)) }),
+    handle: async (call, fields) => ({ reply: buildScanReply(await scanSecrets(call, fields)) }),
   }),
   route({
     operation: 'scan',
     path: 'detailed-metadata/:path*',
     summary: 'List secrets recursively, including their metadata',
     fields: listFields,
-    handle: async (call, fields) => ({ reply: { data: await detailed(call, fields, scanSecrets) } }),
+    handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, scanSecrets) } }),
   }),
   route({
     operation: 'read',
@@ -152,25 +163,25 @@ const metadata: readonly Route<KvFact>[] = [
     summary: "Change a secret's settings",
     fields: metadataFields,
     exists,
-    handle: telling(about('metadata-write', 'metadata', 'metadata'), writeSecretMetadata),
+    handle: withEvent(createSecretEventBuilder('metadata-write', 'metadata', 'metadata'), writeSecretMetadata),
   }),
   route({
     operation: 'patch',
     path: 'metadata/:path*',
-    summary: 'Update a secret\'s settings with a JSON merge patch (RFC 7396)',
+    summary: "Update a secret's settings with a JSON merge patch (RFC 7396)",
     fields: metadataFields,
-    handle: telling(about('metadata-patch', 'metadata', 'metadata'), patchSecretMetadata),
+    handle: withEvent(createSecretEventBuilder('metadata-patch', 'metadata', 'metadata'), patchSecretMetadata),
   }),
   route({
     operation: 'delete',
     path: 'metadata/:path*',
     summary: 'Permanently delete a secret and all its versions',
     fields: { path: pathField },
-    handle: telling(about('metadata-delete', 'metadata'), removeSecret),
+    handle: withEvent(createSecretEventBuilder('metadata-delete', 'metadata'), removeSecret),
   }),
 ];
 
-const settings: readonly Route<KvFact>[] = [
+const configRoutes: readonly Route<KvFact>[] = [
   route({
     operation: 'read',
     path: 'config',
@@ -183,33 +194,34 @@ const settings: readonly Route<KvFact>[] = [
     path: 'config',
     summary: "Change the mount's settings",
     fields: { ...settingFields, metadata_cas_required: metadataFields.metadata_cas_required },
-    handle: telling(() => ({ type: 'kv-v2/config-write', path: 'config' }), writeMountSettings),
+    handle: withEvent(() => ({ type: 'kv-v2/config-write', path: 'config' }), writeMountSettings),
   }),
 ];
 
 // Requesting secret/web instead of secret/data/web is the most common KV v2 mistake, so the error explains the fix.
-function wrongPath(): Decision<KvFact> {
+function rejectUnprefixedPath(): Decision<KvFact> {
   throw new LockstepError(
     'not-found',
     'invalid path for a versioned K/V secrets engine: it must begin with data/ for secrets or metadata/ for lists; the kv commands add that',
   );
 }
 
-const mistaken: readonly Route<KvFact>[] = (['read', 'write', 'delete', 'list', 'scan'] as const).map((operation) =>
-  route({
-    operation,
-    path: ':path*',
-    summary: 'Reject a path without a KV v2 prefix',
-    isSignpost: true,
-    fields: { path: pathField },
-    handle: wrongPath,
-  }),
+const pathHintRoutes: readonly Route<KvFact>[] = (['read', 'write', 'delete', 'list', 'scan'] as const).map(
+  (operation) =>
+    route({
+      operation,
+      path: ':path*',
+      summary: 'Reject a path without a KV v2 prefix',
+      isPathHint: true,
+      fields: { path: pathField },
+      handle: rejectUnprefixedPath,
+    }),
 );
 
 export const kv: Engine = defineEngine<KvFact>({
   kind: 'kv',
   description: 'versioned secrets',
   facts: kvFacts,
-  routes: [...secrets, ...versions, imported, ...metadata, ...settings, ...mistaken],
+  routes: [...secretRoutes, ...versionRoutes, importRoute, ...metadataRoutes, ...configRoutes, ...pathHintRoutes],
   apply,
 });

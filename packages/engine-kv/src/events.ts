@@ -1,6 +1,6 @@
-import type { Happening } from '@lockstep/contract/happening';
+import type { EngineEvent } from '@lockstep/contract/happening';
 
-interface Named {
+interface PathFields {
   readonly path: string;
 }
 
@@ -8,24 +8,27 @@ interface Named {
  * Returns an event builder for an operation on `<route>/<path>`. Clients receive the event if they may subscribe to
  * `<dataPrefix>/<path>`.
  */
-export function about(
+export function createSecretEventBuilder(
   operation: string,
   route: string,
-  read: 'data' | 'metadata' = 'data',
-): (fields: Named) => Happening {
-  return ({ path }) => ({ type: `kv-v2/${operation}`, path: `${route}/${path}`, dataPath: `${read}/${path}` });
+  dataPrefix: 'data' | 'metadata' = 'data',
+): (fields: PathFields) => EngineEvent {
+  return ({ path }) => ({ type: `kv-v2/${operation}`, path: `${route}/${path}`, dataPath: `${dataPrefix}/${path}` });
 }
 
 /** Returns an event builder for writes. The new version number comes from the apply result. */
-export function written(operation: string): (fields: Named) => Happening {
-  return (fields) => ({ ...about(operation, 'data')(fields), fromResult: { current_version: 'version' } });
+export function createWriteEventBuilder(operation: string): (fields: PathFields) => EngineEvent {
+  return (fields) => ({
+    ...createSecretEventBuilder(operation, 'data')(fields),
+    fromResult: { current_version: 'version' },
+  });
 }
 
-export function versionsChanged(
+export function createVersionsEventBuilder(
   operation: 'delete' | 'undelete' | 'destroy',
-): (fields: Named & { readonly versions: readonly string[] }) => Happening {
+): (fields: PathFields & { readonly versions: readonly string[] }) => EngineEvent {
   return ({ path, versions }) => ({
-    ...about(operation, operation)({ path }),
+    ...createSecretEventBuilder(operation, operation)({ path }),
     metadata: {
       [`${operation === 'destroy' ? 'destroyed' : `${operation}d`}_versions`]: JSON.stringify(versions.map(Number)),
     },

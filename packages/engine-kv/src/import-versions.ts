@@ -1,10 +1,10 @@
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField, isObject, objectField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ImportedVersion, KvFact } from './facts.generated.ts';
 import { metadataKey } from './keys.ts';
-import { versionsKeptMax } from './limits.ts';
+import { retainedVersionsMax } from './limits.ts';
 import { readMetadata } from './records.ts';
 import { encodeSecret } from './secret-json.ts';
 import { pathField, requireSecretPath } from './secret-path.ts';
@@ -23,7 +23,10 @@ export const importFields: {
     description: 'Map from version number to created_time, deletion_time, destroyed and, unless destroyed, data',
     required: true,
   }),
-  oldest_version: integerField({ description: 'Oldest version retained by the source; 0 if none was pruned', default: 0 }),
+  oldest_version: integerField({
+    description: 'Oldest version retained by the source; 0 if none was pruned',
+    default: 0,
+  }),
   created_time: textField({ description: 'Creation time of the secret', required: true, max: timeLengthMax }),
   updated_time: textField({ description: 'Time of the last update', required: true, max: timeLengthMax }),
 };
@@ -44,48 +47,49 @@ export function importVersions(call: Call, request: ImportRequest): Decision<KvF
   const path = requireSecretPath(request.path);
   const before = readMetadata(call.state, path);
   const versions = Object.entries(request.versions)
-    .map(([number, given]) => importedVersion(number, given))
+    .map(([number, given]) => parseImportedVersion(number, given))
     .sort((a, b) => a.version - b.version);
   const newest = before?.currentVersion ?? 0;
   const [first] = versions;
   if (first !== undefined && first.version <= newest)
     throw new LockstepError('failed-precondition', `version ${newest} already exists; imported versions must be newer`);
-  if (versions.length + (before?.versions.length ?? 0) > versionsKeptMax)
-    throw fieldError('versions', `must total at most ${versionsKeptMax}, including existing versions`);
+  if (versions.length + (before?.versions.length ?? 0) > retainedVersionsMax)
+    throw fieldError('versions', `must total at most ${retainedVersionsMax}, including existing versions`);
   return {
     facts: [
       {
         type: 'versionsImported',
         path,
-        createdMs: timeOf('created_time', request.created_time),
-        updatedMs: timeOf('updated_time', request.updated_time),
+        createdMs: parseTimestamp('created_time', request.created_time),
+        updatedMs: parseTimestamp('updated_time', request.updated_time),
         oldestVersion: request.oldest_version,
         versions,
       },
     ],
-    expects: [unchanged(call.state, metadataKey(path))],
+    expects: [expectUnchanged(call.state, metadataKey(path))],
     reply: {},
   };
 }
 
-function importedVersion(number: string, given: unknown): ImportedVersion {
+function parseImportedVersion(number: string, given: unknown): ImportedVersion {
   const name = `versions.${number}`;
   if (!/^[1-9]\d{0,14}$/.test(number)) throw fieldError('versions', 'must have version numbers as keys');
   if (!isObject(given)) throw fieldError(name, 'must be an object');
   const isDestroyed = given['destroyed'] === true;
   const { data } = given;
-  if (isDestroyed === isObject(data)) throw fieldError(`${name}.data`, 'must be present if and only if the version is not destroyed');
+  if (isDestroyed === isObject(data))
+    throw fieldError(`${name}.data`, 'must be present if and only if the version is not destroyed');
   const deletion = given['deletion_time'] ?? '';
   return {
     version: Number(number),
-    createdMs: timeOf(`${name}.created_time`, given['created_time']),
-    deletionMs: deletion === '' ? 0 : timeOf(`${name}.deletion_time`, deletion),
+    createdMs: parseTimestamp(`${name}.created_time`, given['created_time']),
+    deletionMs: deletion === '' ? 0 : parseTimestamp(`${name}.deletion_time`, deletion),
     isDestroyed,
     data: isDestroyed ? new Uint8Array(0) : encodeSecret(data as JsonObject),
   };
 }
 
-function timeOf(name: string, given: unknown): number {
+function parseTimestamp(name: string, given: unknown): number {
   const ms = typeof given === 'string' && /^\d{4}-\d\d-\d\dT/.test(given) ? Date.parse(given) : Number.NaN;
   if (!(ms >= 0)) throw fieldError(name, 'must be a time such as 2026-01-31T12:00:00Z');
   return ms;

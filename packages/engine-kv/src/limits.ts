@@ -13,11 +13,11 @@ export const secretKeysMax = 10_000;
 /** Maximum size of one key in secret data. */
 export const secretKeyBytesMax = 512;
 /** Number of versions retained if neither the mount nor the secret sets `max_versions`, as in Vault. */
-export const versionsKeptDefault = 10;
+export const retainedVersionsDefault = 10;
 /** Upper limit of `max_versions`. Every write rewrites the whole version list, and apply prunes it in one step. */
-export const versionsKeptMax = 1000;
+export const retainedVersionsMax = 1000;
 /** Maximum number of versions that one request can delete, undelete or destroy. */
-export const versionsPerRequestMax: number = versionsKeptMax;
+export const versionsPerRequestMax: number = retainedVersionsMax;
 /** Maximum number of custom metadata entries, as in OpenBao. */
 export const customMetadataKeysMax = 64;
 /** Maximum size of a custom metadata key, as in OpenBao. */
@@ -25,11 +25,11 @@ export const customMetadataKeyBytesMax = 128;
 /** Maximum size of a custom metadata value, as in OpenBao. */
 export const customMetadataValueBytesMax = 512;
 /** Maximum keys in a list response. Longer lists must be paginated, because a truncated list would look complete. */
-export const listedMax = 20_000;
+export const listKeysMax = 20_000;
 /** Maximum total size of the names in a scan response, so that it fits in one gRPC message. */
 export const scannedBytesMax: number = 3 * MiB;
 /** Number of keys per range read while listing. A folder costs at most one read, regardless of its size. */
 export const listPageKeys = 256;
 
 /** Maximum keys in a detailed list response. Each has up to several kilobytes of metadata. */
-export const detailedMax = 2_000;
+export const detailedListKeysMax = 2_000;

@@ -4,13 +4,13 @@ import { expect, it } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Decision, Engine } from '@lockstep/contract/engine';
 import type { KeyRange } from '@lockstep/contract/state';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { kv } from './engine.ts';
 import { metadataKey } from './keys.ts';
-import { detailedMax, listedMax, listPageKeys, pathLengthMax, scannedBytesMax } from './limits.ts';
+import { detailedListKeysMax, listKeysMax, listPageKeys, pathLengthMax, scannedBytesMax } from './limits.ts';
 import { unversionedKv } from './unversioned-engine.ts';
 
-function mountWith(paths: readonly string[], engine: Engine = kv): TriedEngine {
+function mountWith(paths: readonly string[], engine: Engine = kv): EngineHarness {
   const tried = tryEngine(engine, { random: randomBytes });
   tried.state.transact(1, (state) => {
     for (const path of paths) state.put(metadataKey(path), new Uint8Array(0));
@@ -19,7 +19,7 @@ function mountWith(paths: readonly string[], engine: Engine = kv): TriedEngine {
 }
 
 /** Calls the list handler with a stub state that implements only `keys`. */
-async function listOver(
+async function listWithStubState(
   keys: (range: KeyRange) => Promise<readonly string[]>,
   limit: number,
 ): Promise<Decision<Uint8Array>['reply']> {
@@ -29,15 +29,15 @@ async function listOver(
 }
 
 it('rejects an unpaginated list only above the key limit', async () => {
-  const names = Array.from({ length: listedMax + 1 }, (_, i) => metadataKey(String(i).padStart(6, '0')));
-  const over = (all: readonly string[], limit: number) =>
-    listOver(({ from = '', limit: atMost }) => {
+  const names = Array.from({ length: listKeysMax + 1 }, (_, i) => metadataKey(String(i).padStart(6, '0')));
+  const list = (all: readonly string[], limit: number) =>
+    listWithStubState(({ from = '', limit: atMost }) => {
       const start = all.findIndex((key) => key >= from);
       return Promise.resolve(start < 0 ? [] : all.slice(start, start + atMost));
     }, limit);
-  expect(await over(names.slice(1), 0)).toMatchObject({ data: { keys: { length: listedMax } } });
-  await expect(over(names, 0)).rejects.toThrow(/there are more than 20000 keys here; list them in pages/);
-  expect(await over(names, 5)).toMatchObject({ data: { keys: { length: 5 } } });
+  expect(await list(names.slice(1), 0)).toMatchObject({ data: { keys: { length: listKeysMax } } });
+  await expect(list(names, 0)).rejects.toThrow(/there are more than 20000 keys here; list them in pages/);
+  expect(await list(names, 5)).toMatchObject({ data: { keys: { length: 5 } } });
 });
 
 it('lists direct children once each, in byte order, with a slash after folders', async () => {
@@ -63,16 +63,18 @@ it.each([
 it('limits a scan by key count and total size', async () => {
   const names = (count: number, length: number): readonly string[] =>
     Array.from({ length: count }, (_, i) => `a/${String(i).padStart(length - 2, '0')}`);
-  const scanned = async (paths: readonly string[], limit = 0): Promise<unknown> => {
+  const countScanned = async (paths: readonly string[], limit = 0): Promise<unknown> => {
     const { data } = await mountWith(paths).request('scan', 'metadata', { limit });
     return Array.isArray(data?.['keys']) ? data['keys'].length : undefined;
   };
-  expect(await scanned(names(listedMax, 8))).toBe(listedMax);
-  await expect(scanned(names(listedMax + 1, 8))).rejects.toThrow(/more than 20000 keys below this path; scan them in/);
+  expect(await countScanned(names(listKeysMax, 8))).toBe(listKeysMax);
+  await expect(countScanned(names(listKeysMax + 1, 8))).rejects.toThrow(
+    /more than 20000 keys below this path; scan them in/,
+  );
   const long = names(Math.floor(scannedBytesMax / pathLengthMax) + 1, pathLengthMax);
-  expect(await scanned(long.slice(1))).toBe(long.length - 1);
-  await expect(scanned(long)).rejects.toThrow(/bytes of names below this path/);
-  expect(await scanned(long, 100)).toBe(100);
+  expect(await countScanned(long.slice(1))).toBe(long.length - 1);
+  await expect(countScanned(long)).rejects.toThrow(/bytes of names below this path/);
+  expect(await countScanned(long, 100)).toBe(100);
 });
 
 it('includes metadata in a detailed scan', async () => {
@@ -109,7 +111,7 @@ it('skips the contents of a large folder', async () => {
   const big = Array.from({ length: listPageKeys * 3 }, (_, i) => `big/${i}`);
   const { readable } = mountWith([...big, 'last']).state;
   let reads = 0;
-  const reply = await listOver((range) => {
+  const reply = await listWithStubState((range) => {
     reads += 1;
     return readable.keys(range);
   }, 0);
@@ -129,7 +131,7 @@ it('includes metadata for secrets but not folders in a detailed list', async () 
   expect((await tried.request('list', 'detailed-metadata/team')).data).toMatchObject({
     key_info: { app: { current_version: 1, custom_metadata: null } },
   });
-  await expect(tried.request('list', 'detailed-metadata', { limit: detailedMax + 1 })).rejects.toThrow(
-    `limit must be at most ${detailedMax} here`,
+  await expect(tried.request('list', 'detailed-metadata', { limit: detailedListKeysMax + 1 })).rejects.toThrow(
+    `limit must be at most ${detailedListKeysMax} here`,
   );
 });

@@ -5,9 +5,9 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { limitField } from '@lockstep/contract/list-page';
 import { chargeWork } from '@lockstep/contract/work-budget';
 import { metadataPrefix } from './keys.ts';
-import { detailedMax, listedMax, listPageKeys, pathLengthMax, scannedBytesMax } from './limits.ts';
+import { detailedListKeysMax, listKeysMax, listPageKeys, pathLengthMax, scannedBytesMax } from './limits.ts';
 import { readMetadata, readSettings } from './records.ts';
-import { metadataReply, nothingThere } from './replies.ts';
+import { formatSecretMetadata, createNotFoundError } from './replies.ts';
 import { pathField, requireFolderPath } from './secret-path.ts';
 
 export const listFields: {
@@ -17,10 +17,10 @@ export const listFields: {
 } = {
   path: pathField,
   after: textField({ description: 'Start after this name', default: '', max: pathLengthMax }),
-  limit: limitField(listedMax),
+  limit: limitField(listKeysMax),
 };
 
-interface Listing {
+interface ListRequest {
   readonly path: string;
   readonly after: string;
   readonly limit: number;
@@ -33,19 +33,23 @@ interface Listing {
  * @throws {LockstepError} `not-found` if the list is empty, as in Vault; `failed-precondition` if an unpaginated list
  * exceeds `max`.
  */
-export async function listSecrets(call: Call, asked: Listing, most: number = listedMax): Promise<readonly string[]> {
+export async function listSecrets(
+  call: Call,
+  asked: ListRequest,
+  most: number = listKeysMax,
+): Promise<readonly string[]> {
   const prefix = `${metadataPrefix}${requireFolderPath(asked.path)}`;
   const wanted = asked.limit > 0 ? asked.limit : most + 1;
   const names: string[] = [];
-  let from = asked.after === '' ? prefix : behind(prefix, asked.after);
+  let from = asked.after === '' ? prefix : getKeyAfter(prefix, asked.after);
   while (names.length < wanted) {
     const page = await call.state.keys({ prefix, from, limit: listPageKeys });
     for (const key of page) {
-      const name = nameOf(key.slice(prefix.length));
+      const name = getChildName(key.slice(prefix.length));
       if (names.at(-1) !== name) names.push(name);
     }
     if (page.length < listPageKeys) break;
-    from = behind(prefix, names.at(-1) ?? '');
+    from = getKeyAfter(prefix, names.at(-1) ?? '');
   }
   if (asked.limit === 0 && names.length > most) {
     throw new LockstepError(
@@ -53,7 +57,7 @@ export async function listSecrets(call: Call, asked: Listing, most: number = lis
       `there are more than ${most} keys here; list them in pages with after and limit`,
     );
   }
-  if (names.length === 0) throw nothingThere();
+  if (names.length === 0) throw createNotFoundError();
   return names.slice(0, wanted);
 }
 
@@ -61,7 +65,11 @@ export async function listSecrets(call: Call, asked: Listing, most: number = lis
  * Recursively lists the secrets under a path, as relative paths in byte order. An empty result is not an error, as in
  * OpenBao. Names can be as long as full paths, so their total size is limited as well as their number.
  */
-export async function scanSecrets(call: Call, asked: Listing, most: number = listedMax): Promise<readonly string[]> {
+export async function scanSecrets(
+  call: Call,
+  asked: ListRequest,
+  most: number = listKeysMax,
+): Promise<readonly string[]> {
   const prefix = `${metadataPrefix}${requireFolderPath(asked.path)}`;
   const wanted = asked.limit > 0 ? asked.limit : most + 1;
   const names: string[] = [];
@@ -74,16 +82,16 @@ export async function scanSecrets(call: Call, asked: Listing, most: number = lis
       bytes += Buffer.byteLength(name);
       names.push(name);
     }
-    if (bytes > scannedBytesMax) throw tooMany(`${scannedBytesMax} bytes of names`);
+    if (bytes > scannedBytesMax) throw createScanLimitError(`${scannedBytesMax} bytes of names`);
     const last = page.at(-1);
     if (last === undefined) break;
     from = `${last}\0`;
   }
-  if (asked.limit === 0 && names.length > most) throw tooMany(`${most} keys`);
+  if (asked.limit === 0 && names.length > most) throw createScanLimitError(`${most} keys`);
   return names;
 }
 
-function tooMany(most: string): LockstepError {
+function createScanLimitError(most: string): LockstepError {
   return new LockstepError(
     'failed-precondition',
     `there are more than ${most} below this path; scan them in pages with after and a smaller limit`,
@@ -91,26 +99,27 @@ function tooMany(most: string): LockstepError {
 }
 
 /** Runs a list or scan and adds each secret's metadata as `key_info`. Folders get an empty object. */
-export async function detailed(call: Call, asked: Listing, find: typeof listSecrets): Promise<JsonObject> {
-  if (asked.limit > detailedMax) throw fieldError('limit', `must be at most ${detailedMax} here`);
-  const names = await find(call, asked, detailedMax);
+export async function listWithMetadata(call: Call, asked: ListRequest, find: typeof listSecrets): Promise<JsonObject> {
+  if (asked.limit > detailedListKeysMax) throw fieldError('limit', `must be at most ${detailedListKeysMax} here`);
+  const names = await find(call, asked, detailedListKeysMax);
   if (names.length === 0) return {};
   const folder = requireFolderPath(asked.path);
-  const about = (name: string): JsonObject => {
+  const describeSecret = (name: string): JsonObject => {
     const metadata = readMetadata(call.state, `${folder}${name}`);
-    const reply = metadata === undefined ? {} : metadataReply(metadata, readSettings(call.state, `${folder}${name}`));
+    const reply =
+      metadata === undefined ? {} : formatSecretMetadata(metadata, readSettings(call.state, `${folder}${name}`));
     chargeWork('listing metadata (set a lower limit)', 25 * JSON.stringify(reply).length);
     return reply;
   };
-  return { keys: names, key_info: Object.fromEntries(names.map((name) => [name, about(name)])) };
+  return { keys: names, key_info: Object.fromEntries(names.map((name) => [name, describeSecret(name)])) };
 }
 
-function nameOf(rest: string): string {
+function getChildName(rest: string): string {
   const slash = rest.indexOf('/');
   return slash < 0 ? rest : rest.slice(0, slash + 1);
 }
 
 /** Returns the first possible key after `name` and, for a folder, after its contents. "0" follows "/" in ASCII. */
-function behind(prefix: string, name: string): string {
+function getKeyAfter(prefix: string, name: string): string {
   return name.endsWith('/') ? `${prefix}${name.slice(0, -1)}0` : `${prefix}${name}\0`;
 }

@@ -3,9 +3,9 @@ import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact } from './facts.generated.ts';
 import { versionKey } from './keys.ts';
-import { isGone, readMetadata, readSettings } from './records.ts';
-import { nothingThere, versionGone, versionReply } from './replies.ts';
-import { decodeSecret, subkeysOf } from './secret-json.ts';
+import { isDeletedOrDestroyed, readMetadata, readSettings } from './records.ts';
+import { createNotFoundError, createDeletedVersionError, formatVersionMetadata } from './replies.ts';
+import { decodeSecret, extractSubkeys } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
 
 interface FoundVersion {
@@ -28,10 +28,10 @@ export function findVersion(
   const all = readMetadata(call.state, path);
   const number = asked.version === 0 ? all?.currentVersion : asked.version;
   const version = all?.versions.find((one) => one.version === number);
-  if (version === undefined) throw nothingThere();
-  const metadata = versionReply(version, readSettings(call.state, path));
-  if (isGone(version, call.now))
-    throw versionGone(asked.replyName === undefined ? metadata : { [asked.replyName]: null, metadata });
+  if (version === undefined) throw createNotFoundError();
+  const metadata = formatVersionMetadata(version, readSettings(call.state, path));
+  if (isDeletedOrDestroyed(version, call.now))
+    throw createDeletedVersionError(asked.replyName === undefined ? metadata : { [asked.replyName]: null, metadata });
   const stored = call.state.get(versionKey(path, version.version));
   assert(stored !== undefined, 'a version that is not destroyed must have data');
   return { version: version.version, data: decodeSecret(stored), metadata };
@@ -48,5 +48,5 @@ export function readSubkeys(
   asked: { readonly path: string; readonly version: number; readonly depth: number },
 ): Decision<KvFact> {
   const { data, metadata } = findVersion(call, { ...asked, replyName: 'subkeys' });
-  return { reply: { data: { metadata, subkeys: subkeysOf(data, asked.depth) } } };
+  return { reply: { data: { metadata, subkeys: extractSubkeys(data, asked.depth) } } };
 }

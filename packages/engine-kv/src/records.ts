@@ -1,5 +1,5 @@
-import type { Expect } from '@lockstep/contract/engine';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import type { Expectation } from '@lockstep/contract/engine';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type KvConfig,
   kvConfigCodec,
@@ -12,9 +12,9 @@ import {
 import { configKey, metadataKey, settingsKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
-const parseMetadata = memoise((bytes) => secretMetadataCodec.decode(bytes));
-const parseSettings = memoise((bytes) => secretSettingsCodec.decode(bytes));
-const parseConfig = memoise((bytes) => kvConfigCodec.decode(bytes));
+const parseMetadata = memoizeParser((bytes) => secretMetadataCodec.decode(bytes));
+const parseSettings = memoizeParser((bytes) => secretSettingsCodec.decode(bytes));
+const parseConfig = memoizeParser((bytes) => kvConfigCodec.decode(bytes));
 
 /** Returns a secret's metadata, or undefined if the secret does not exist. */
 export function readMetadata(state: PointState, path: string): SecretMetadata | undefined {
@@ -33,7 +33,7 @@ export function readKvConfig(state: PointState): KvConfig {
 }
 
 /** Reports whether the version is destroyed, or is soft-deleted as of `nowMs`. */
-export function isGone(version: SecretVersion, nowMs: number): boolean {
+export function isDeletedOrDestroyed(version: SecretVersion, nowMs: number): boolean {
   return version.isDestroyed || (version.deletionMs > 0 && version.deletionMs <= nowMs);
 }
 
@@ -41,6 +41,6 @@ export function isGone(version: SecretVersion, nowMs: number): boolean {
  * Returns the precondition that a new secret is still absent at apply. It stops a caller with only the `create`
  * capability from overwriting a secret that was created concurrently.
  */
-export function expectsNew(state: PointState, path: string): readonly Expect[] {
+export function expectAbsentIfNew(state: PointState, path: string): readonly Expectation[] {
   return readMetadata(state, path) === undefined ? [{ kind: 'absent', key: metadataKey(path) }] : [];
 }

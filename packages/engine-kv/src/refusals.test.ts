@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Operation, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { kv } from './engine.ts';
 import {
   customMetadataKeyBytesMax,
@@ -17,9 +17,9 @@ import {
 } from './limits.ts';
 
 type Body = { readonly [name: string]: unknown };
-const engine = (): TriedEngine => tryEngine(kv, { random: randomBytes, mountPath: 'secret/' });
+const engine = (): EngineHarness => tryEngine(kv, { random: randomBytes, mountPath: 'secret/' });
 
-async function refusal(asked: Promise<Reply>): Promise<{ readonly code: string; readonly message: string }> {
+async function captureError(asked: Promise<Reply>): Promise<{ readonly code: string; readonly message: string }> {
   try {
     await asked;
   } catch (error) {
@@ -29,15 +29,15 @@ async function refusal(asked: Promise<Reply>): Promise<{ readonly code: string; 
   return { code: 'none', message: 'no error' };
 }
 
-const nested = (levels: number): JsonObject => {
+const buildNested = (levels: number): JsonObject => {
   let data: JsonObject = {};
   for (let i = 1; i < levels; i++) data = { a: data };
   return data;
 };
-const keyed = (count: number, width = 1): JsonObject =>
+const buildWithKeys = (count: number, width = 1): JsonObject =>
   Object.fromEntries(Array.from({ length: count }, (_, i) => [String(i).padStart(width, '0'), '']));
 // The JSON around the value takes eight bytes.
-const sized = (bytes: number): JsonObject => ({ a: 'x'.repeat(bytes - 8) });
+const buildWithSize = (bytes: number): JsonObject => ({ a: 'x'.repeat(bytes - 8) });
 const casMismatch = 'check-and-set parameter did not match the current version';
 
 describe('rejected requests leave the state unchanged', () => {
@@ -94,18 +94,18 @@ describe('rejected requests leave the state unchanged', () => {
     ['patch', 'config', {}, 'unsupported-operation', 'unsupported operation'],
   ])('%s %s %j', async (operation, path, body, code, message) => {
     const tried = engine();
-    expect(await refusal(tried.request(operation, path, body))).toEqual({ code, message });
+    expect(await captureError(tried.request(operation, path, body))).toEqual({ code, message });
     expect(tried.state.size).toBe(0);
   });
 
   it.each(['a//b', '../a', 'a/..', 'a/./b', 'a\u0007', 'a\u007f', 'e\u0301'])('rejects the path %j', async (path) => {
-    for (const [operation, place] of [
+    for (const [operation, prefix] of [
       ['read', 'data'],
       ['read', 'metadata'],
       ['write', 'delete'],
       ['read', 'subkeys'],
     ] as const) {
-      const { code, message } = await refusal(engine().request(operation, `${place}/${path}`, { versions: [1] }));
+      const { code, message } = await captureError(engine().request(operation, `${prefix}/${path}`, { versions: [1] }));
       expect([code, message]).toEqual(['invalid-input', expect.stringMatching(/^path must/)]);
     }
   });
@@ -113,7 +113,7 @@ describe('rejected requests leave the state unchanged', () => {
   it.each<Operation>(['read', 'write', 'delete', 'list'])(
     '%s without the data/ prefix returns a hint',
     async (operation) => {
-      const { code, message } = await refusal(engine().request(operation, 'web/db', { data: { a: 1 } }));
+      const { code, message } = await captureError(engine().request(operation, 'web/db', { data: { a: 1 } }));
       expect([code, message]).toEqual(['not-found', expect.stringContaining('it must begin with data/')]);
     },
   );
@@ -122,21 +122,39 @@ describe('rejected requests leave the state unchanged', () => {
 describe('limits', () => {
   it.each<[string, (size: number) => Body, number, string, string]>([
     ['a path', (size) => ({ path: 'p'.repeat(size) }), pathLengthMax, 'invalid-input', 'path must be at most 512'],
-    ['data', (size) => ({ data: sized(size) }), secretBytesMax, 'too-large', 'data must be at most 1048576 bytes'],
-    ['nesting', (size) => ({ data: nested(size) }), secretDepthMax, 'invalid-input', 'data must be nested at most 64'],
-    ['keys', (size) => ({ data: keyed(size) }), secretKeysMax, 'invalid-input', 'data must have at most 10000 keys'],
+    [
+      'data',
+      (size) => ({ data: buildWithSize(size) }),
+      secretBytesMax,
+      'too-large',
+      'data must be at most 1048576 bytes',
+    ],
+    [
+      'nesting',
+      (size) => ({ data: buildNested(size) }),
+      secretDepthMax,
+      'invalid-input',
+      'data must be nested at most 64',
+    ],
+    [
+      'keys',
+      (size) => ({ data: buildWithKeys(size) }),
+      secretKeysMax,
+      'invalid-input',
+      'data must have at most 10000 keys',
+    ],
     [
       'a key',
-      (size) => ({ data: keyed(1, size) }),
+      (size) => ({ data: buildWithKeys(1, size) }),
       secretKeyBytesMax,
       'invalid-input',
       'data: each key must be at most 512',
     ],
-  ])('accepts %s at the limit and rejects it above', async (_what, made, limit, code, message) => {
+  ])('accepts %s at the limit and rejects it above', async (_label, buildBody, limit, code, message) => {
     const tried = engine();
-    const write = (size: number): ReturnType<typeof refusal> => {
-      const { path = 'web', data = {} } = made(size);
-      return refusal(tried.request('write', `data/${String(path)}`, { data }));
+    const write = (size: number): ReturnType<typeof captureError> => {
+      const { path = 'web', data = {} } = buildBody(size);
+      return captureError(tried.request('write', `data/${String(path)}`, { data }));
     };
     expect((await write(limit)).code).toBe('none');
     expect(await write(limit + 1)).toEqual({ code, message: expect.stringContaining(message) });
@@ -145,24 +163,26 @@ describe('limits', () => {
   it('validates a patch before merging it', async () => {
     const tried = engine();
     await tried.request('write', 'data/web', { data: {} });
-    const { message } = await refusal(tried.request('patch', 'data/web', { data: nested(secretDepthMax + 1) }));
+    const { message } = await captureError(
+      tried.request('patch', 'data/web', { data: buildNested(secretDepthMax + 1) }),
+    );
     expect(message).toContain('nested at most 64');
   });
 
   it('enforces the custom metadata limits', async () => {
     const write = async (custom_metadata: JsonObject): Promise<string> =>
-      (await refusal(engine().request('write', 'metadata/web', { custom_metadata }))).message;
-    expect(await write(keyed(customMetadataKeysMax))).toBe('no error');
-    expect(await write(keyed(customMetadataKeysMax + 1))).toContain('at most 64 keys');
-    expect(await write(keyed(1, customMetadataKeyBytesMax))).toBe('no error');
-    expect(await write(keyed(1, customMetadataKeyBytesMax + 1))).toContain('keys of 1 to 128 bytes');
+      (await captureError(engine().request('write', 'metadata/web', { custom_metadata }))).message;
+    expect(await write(buildWithKeys(customMetadataKeysMax))).toBe('no error');
+    expect(await write(buildWithKeys(customMetadataKeysMax + 1))).toContain('at most 64 keys');
+    expect(await write(buildWithKeys(1, customMetadataKeyBytesMax))).toBe('no error');
+    expect(await write(buildWithKeys(1, customMetadataKeyBytesMax + 1))).toContain('keys of 1 to 128 bytes');
     expect(await write({ '': 'x' })).toContain('keys of 1 to 128 bytes');
     expect(await write({ a: 'x'.repeat(customMetadataValueBytesMax) })).toBe('no error');
     expect(await write({ a: 'x'.repeat(customMetadataValueBytesMax + 1) })).toContain('values of at most 512 bytes');
     const full = engine();
-    await full.request('write', 'metadata/web', { custom_metadata: keyed(customMetadataKeysMax) });
+    await full.request('write', 'metadata/web', { custom_metadata: buildWithKeys(customMetadataKeysMax) });
     const more = full.request('patch', 'metadata/web', { custom_metadata: { more: 'x' } });
-    expect((await refusal(more)).message).toContain('at most 64 keys');
+    expect((await captureError(more)).message).toContain('at most 64 keys');
   });
 });
 
@@ -172,24 +192,24 @@ describe('check-and-set', () => {
       const tried = engine();
       await tried.request('write', path, { cas_required: true });
       const write = async (options: Body): Promise<string> =>
-        (await refusal(tried.request('write', 'data/web', { data: {}, options }))).message;
+        (await captureError(tried.request('write', 'data/web', { data: {}, options }))).message;
       expect(await write({})).toBe('check-and-set parameter required for this call');
       expect(await write({ cas: 0 })).toBe('no error');
-      expect((await refusal(tried.request('patch', 'data/web', { data: {} }))).code).toBe('failed-precondition');
+      expect((await captureError(tried.request('patch', 'data/web', { data: {} }))).code).toBe('failed-precondition');
     }
   });
 
   it('creates a secret only with 0, and updates it only with the current version', async () => {
     const tried = engine();
     const write = async (cas: unknown): Promise<string> =>
-      (await refusal(tried.request('write', 'data/web', { data: {}, options: { cas } }))).message;
+      (await captureError(tried.request('write', 'data/web', { data: {}, options: { cas } }))).message;
     expect([await write(0), await write(0), await write('1'), await write(1)]).toEqual([
       'no error',
       casMismatch,
       'no error',
       casMismatch,
     ]);
-    expect((await refusal(tried.request('patch', 'data/web', { data: {}, options: { cas: 1 } }))).message).toBe(
+    expect((await captureError(tried.request('patch', 'data/web', { data: {}, options: { cas: 1 } }))).message).toBe(
       casMismatch,
     );
   });

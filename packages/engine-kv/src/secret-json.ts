@@ -9,18 +9,18 @@ import { secretBytesMax, secretDepthMax, secretKeyBytesMax, secretKeysMax } from
  * @throws {LockstepError} `too-large` or `invalid-input` if the secret exceeds a limit.
  */
 export function encodeSecret(data: JsonObject): Buffer {
-  const json = Buffer.from(ordered(data, 1, { keys: 0 }));
+  const json = Buffer.from(stringifySorted(data, 1, { keys: 0 }));
   if (json.length > secretBytesMax)
     throw new LockstepError('too-large', `data must be at most ${secretBytesMax} bytes of JSON, not ${json.length}`);
   return json;
 }
 
-function ordered(value: Json | undefined, depth: number, count: { keys: number }): string {
+function stringifySorted(value: Json | undefined, depth: number, count: { keys: number }): string {
   if (value === undefined) return 'null';
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   if (depth > secretDepthMax)
     throw new LockstepError('invalid-input', `data must be nested at most ${secretDepthMax} levels deep`);
-  if (isList(value)) return `[${joinMembers(value.map((item) => ordered(item, depth + 1, count)))}]`;
+  if (isList(value)) return `[${joinMembers(value.map((item) => stringifySorted(item, depth + 1, count)))}]`;
   const keys = Object.keys(value).sort();
   count.keys += keys.length;
   if (count.keys > secretKeysMax)
@@ -28,7 +28,7 @@ function ordered(value: Json | undefined, depth: number, count: { keys: number }
   const members = keys.map((key) => {
     if (Buffer.byteLength(key) > secretKeyBytesMax)
       throw new LockstepError('invalid-input', `data: each key must be at most ${secretKeyBytesMax} bytes long`);
-    return `${JSON.stringify(key)}:${ordered(value[key], depth + 1, count)}`;
+    return `${JSON.stringify(key)}:${stringifySorted(value[key], depth + 1, count)}`;
   });
   return `{${joinMembers(members)}}`;
 }
@@ -63,12 +63,12 @@ export function mergePatch(target: JsonObject, patch: JsonObject): JsonObject {
 }
 
 /** Returns the key structure of `data`, with null for leaves and for objects deeper than `depth` (0 is unlimited). */
-export function subkeysOf(data: JsonObject, depth: number): JsonObject {
+export function extractSubkeys(data: JsonObject, depth: number): JsonObject {
   const subkeys: { [key: string]: Json } = Object.create(null);
   for (const key of Object.keys(data)) {
     const value = data[key];
-    const isOpen = isJsonObject(value) && Object.keys(value).length > 0 && depth !== 1;
-    subkeys[key] = isOpen ? subkeysOf(value, depth === 0 ? 0 : depth - 1) : null;
+    const shouldDescend = isJsonObject(value) && Object.keys(value).length > 0 && depth !== 1;
+    subkeys[key] = shouldDescend ? extractSubkeys(value, depth === 0 ? 0 : depth - 1) : null;
   }
   return subkeys;
 }

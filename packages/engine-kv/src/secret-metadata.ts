@@ -1,22 +1,22 @@
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact, MetadataPair } from './facts.generated.ts';
 import { metadataKey, settingsKey } from './keys.ts';
 import { customMetadataKeyBytesMax, customMetadataKeysMax, customMetadataValueBytesMax } from './limits.ts';
-import { expectsNew, readMetadata, readSettings } from './records.ts';
-import { metadataReply, nothingThere } from './replies.ts';
+import { expectAbsentIfNew, readMetadata, readSettings } from './records.ts';
+import { formatSecretMetadata, createNotFoundError } from './replies.ts';
 import { requireSecretPath } from './secret-path.ts';
-import type { GivenSettings } from './settings.ts';
+import type { SettingsRequest } from './settings.ts';
 
 export function readSecretMetadata(call: Call, request: { readonly path: string }): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const metadata = readMetadata(call.state, path);
-  if (metadata === undefined) throw nothingThere();
-  return { reply: { data: metadataReply(metadata, readSettings(call.state, path)) } };
+  if (metadata === undefined) throw createNotFoundError();
+  return { reply: { data: formatSecretMetadata(metadata, readSettings(call.state, path)) } };
 }
 
-export interface MetadataRequest extends GivenSettings {
+export interface MetadataRequest extends SettingsRequest {
   readonly path: string;
   readonly custom_metadata: JsonObject | undefined;
   readonly metadata_cas: number | undefined;
@@ -30,18 +30,28 @@ export interface MetadataRequest extends GivenSettings {
 export function writeSecretMetadata(call: Call, request: MetadataRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const given = request.custom_metadata;
-  const customMetadata = given === undefined ? undefined : requireFew(pairsOf(given));
-  return { facts: [changed(path, request, customMetadata)], expects: expectsNew(call.state, path), reply: {} };
+  const customMetadata = given === undefined ? undefined : checkCountAndSort(parseCustomMetadata(given));
+  return {
+    facts: [buildMetadataFact(path, request, customMetadata)],
+    expects: expectAbsentIfNew(call.state, path),
+    reply: {},
+  };
 }
 
 /** Like `writeSecretMetadata`, but requires an existing secret and merges custom metadata (null removes a key). */
 export function patchSecretMetadata(call: Call, request: MetadataRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
-  if (readMetadata(call.state, path) === undefined) throw nothingThere();
+  if (readMetadata(call.state, path) === undefined) throw createNotFoundError();
   const given = request.custom_metadata;
   return {
-    facts: [changed(path, request, given === undefined ? undefined : requireFew(merged(call, path, given)))],
-    expects: [unchanged(call.state, metadataKey(path)), unchanged(call.state, settingsKey(path))],
+    facts: [
+      buildMetadataFact(
+        path,
+        request,
+        given === undefined ? undefined : checkCountAndSort(mergeCustomMetadata(call, path, given)),
+      ),
+    ],
+    expects: [expectUnchanged(call.state, metadataKey(path)), expectUnchanged(call.state, settingsKey(path))],
     reply: {},
   };
 }
@@ -53,7 +63,11 @@ export function removeSecret(call: Call, request: { readonly path: string }): De
   return { facts: [{ type: 'secretRemoved', path }], reply: {} };
 }
 
-function changed(path: string, request: MetadataRequest, customMetadata: readonly MetadataPair[] | undefined): KvFact {
+function buildMetadataFact(
+  path: string,
+  request: MetadataRequest,
+  customMetadata: readonly MetadataPair[] | undefined,
+): KvFact {
   // These fields request a conditional write, so ignoring them would be unsafe.
   if (request.metadata_cas !== undefined || request.metadata_cas_required === true)
     throw new LockstepError('invalid-input', 'metadata_cas and metadata_cas_required are not supported yet');
@@ -68,12 +82,15 @@ function changed(path: string, request: MetadataRequest, customMetadata: readonl
   };
 }
 
-function merged(call: Call, path: string, given: JsonObject): readonly MetadataPair[] {
-  const kept = readSettings(call.state, path).customMetadata.filter(({ key }) => !Object.hasOwn(given, key));
-  return [...kept, ...pairsOf(Object.fromEntries(Object.entries(given).filter(([, value]) => value !== null)))];
+function mergeCustomMetadata(call: Call, path: string, given: JsonObject): readonly MetadataPair[] {
+  const retained = readSettings(call.state, path).customMetadata.filter(({ key }) => !Object.hasOwn(given, key));
+  return [
+    ...retained,
+    ...parseCustomMetadata(Object.fromEntries(Object.entries(given).filter(([, value]) => value !== null))),
+  ];
 }
 
-function pairsOf(given: JsonObject): readonly MetadataPair[] {
+function parseCustomMetadata(given: JsonObject): readonly MetadataPair[] {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `custom_metadata ${rule}`);
   };
@@ -88,7 +105,7 @@ function pairsOf(given: JsonObject): readonly MetadataPair[] {
   });
 }
 
-function requireFew(pairs: readonly MetadataPair[]): readonly MetadataPair[] {
+function checkCountAndSort(pairs: readonly MetadataPair[]): readonly MetadataPair[] {
   if (pairs.length > customMetadataKeysMax)
     throw new LockstepError('invalid-input', `custom_metadata must have at most ${customMetadataKeysMax} keys`);
   return pairs.toSorted((a, b) => (a.key < b.key ? -1 : 1));

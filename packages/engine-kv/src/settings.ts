@@ -1,10 +1,10 @@
-import { goDuration } from '@lockstep/contract/duration';
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { formatGoDuration } from '@lockstep/contract/duration';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec, integerField } from '@lockstep/contract/fields';
 import type { KvFact } from './facts.generated.ts';
 import { configKey } from './keys.ts';
-import { versionsKeptMax } from './limits.ts';
+import { retainedVersionsMax } from './limits.ts';
 import { readKvConfig } from './records.ts';
 
 /** Fields shared by the mount's configuration and per-secret settings. Omitted fields are unchanged. */
@@ -13,12 +13,17 @@ export const settingFields: {
   readonly cas_required: FieldSpec<boolean | undefined>;
   readonly delete_version_after: FieldSpec<number | undefined>;
 } = {
-  max_versions: integerField({ description: 'Number of versions to retain; 0 uses the default', max: versionsKeptMax }),
+  max_versions: integerField({
+    description: 'Number of versions to retain; 0 uses the default',
+    max: retainedVersionsMax,
+  }),
   cas_required: booleanField({ description: 'Require the cas option on every write' }),
-  delete_version_after: durationField({ description: 'Age at which a version is soft-deleted; 0 disables automatic deletion' }),
+  delete_version_after: durationField({
+    description: 'Age at which a version is soft-deleted; 0 disables automatic deletion',
+  }),
 };
 
-export interface GivenSettings {
+export interface SettingsRequest {
   readonly max_versions: number | undefined;
   readonly cas_required: boolean | undefined;
   readonly delete_version_after: number | undefined;
@@ -30,7 +35,7 @@ export function readMountSettings(call: Call): Decision<KvFact> {
     reply: {
       data: {
         cas_required: config.isCasRequired,
-        delete_version_after: goDuration(config.deleteVersionAfterSeconds),
+        delete_version_after: formatGoDuration(config.deleteVersionAfterSeconds),
         max_versions: config.maxVersions,
       },
     },
@@ -39,7 +44,7 @@ export function readMountSettings(call: Call): Decision<KvFact> {
 
 export function writeMountSettings(
   call: Call,
-  given: GivenSettings & { readonly metadata_cas_required: boolean | undefined },
+  given: SettingsRequest & { readonly metadata_cas_required: boolean | undefined },
 ): Decision<KvFact> {
   if (given.metadata_cas_required === true)
     throw new LockstepError('invalid-input', 'metadata_cas_required is not supported yet');
@@ -53,7 +58,7 @@ export function writeMountSettings(
         deleteVersionAfterSeconds: given.delete_version_after ?? before.deleteVersionAfterSeconds,
       },
     ],
-    expects: [unchanged(call.state, configKey)],
+    expects: [expectUnchanged(call.state, configKey)],
     reply: {},
   };
 }

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { kv } from './engine.ts';
 import { pathLengthMax, secretBytesMax } from './limits.ts';
 import { unversionedKv } from './unversioned-engine.ts';
 
-const mount = (): TriedEngine => tryEngine(unversionedKv, { random: randomBytes });
+const mount = (): EngineHarness => tryEngine(unversionedKv, { random: randomBytes });
 
 test.each([
   { name: 'an empty secret', path: 'a', fields: {}, code: 'invalid-input', message: 'missing data fields' },
@@ -26,8 +26,8 @@ test.each([
   },
 ])('rejects $name without changing state', async ({ path, fields, code, message }) => {
   const engine = mount();
-  const refused = { code, message: expect.stringContaining(message) };
-  await expect(engine.request('write', path, fields)).rejects.toMatchObject(refused);
+  const expectedError = { code, message: expect.stringContaining(message) };
+  await expect(engine.request('write', path, fields)).rejects.toMatchObject(expectedError);
   expect(engine.state.size).toBe(0);
 });
 

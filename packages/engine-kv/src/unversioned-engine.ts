@@ -1,38 +1,38 @@
 // Routes of the unversioned key-value engine (Vault's KV v1). It shares its facts and storage layout with KV v2, so
 // upgrading a mount only changes its options and moves no data.
 import { parseDuration } from '@lockstep/contract/duration';
-import { type Call, type Decision, defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
+import { type Call, type Decision, defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { telling } from '@lockstep/contract/happening';
+import { withEvent } from '@lockstep/contract/happening';
 import { apply } from './apply.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
 import { listFields, listSecrets, scanSecrets } from './list-secrets.ts';
 import { findVersion } from './read-secret.ts';
-import { expectsNew, readMetadata } from './records.ts';
-import { scanReply } from './replies.ts';
+import { expectAbsentIfNew, readMetadata } from './records.ts';
+import { buildScanReply } from './replies.ts';
 import { encodeSecret } from './secret-json.ts';
 import { removeSecret } from './secret-metadata.ts';
 import { pathField, requireSecretPath } from './secret-path.ts';
 
-const route = routesOf<KvFact>();
+const route = createRouteFactory<KvFact>();
 const fields = { path: pathField };
 
 function readSecret(call: Call, { path }: { readonly path: string }): Decision<KvFact> {
   const { data } = findVersion(call, { path, version: 0, replyName: 'data' });
-  return { reply: { data, refreshSeconds: refreshSeconds(call, data) } };
+  return { reply: { data, refreshSeconds: getRefreshSeconds(call, data) } };
 }
 
 /**
  * Returns the refresh interval from the secret's `ttl` or `lease` field. As in Vault, a missing or invalid value gives
  * the mount's default.
  */
-function refreshSeconds(call: Call, data: JsonObject): number {
-  const said = Object.hasOwn(data, 'ttl') ? data['ttl'] : data['lease'];
-  if (said === undefined || said === '') return call.mount.defaultLeaseTtlSeconds;
+function getRefreshSeconds(call: Call, data: JsonObject): number {
+  const ttl = Object.hasOwn(data, 'ttl') ? data['ttl'] : data['lease'];
+  if (ttl === undefined || ttl === '') return call.mount.defaultLeaseTtlSeconds;
   try {
-    return parseDuration('ttl', said);
+    return parseDuration('ttl', ttl);
   } catch {
     return call.mount.defaultLeaseTtlSeconds;
   }
@@ -43,7 +43,7 @@ function writeSecret(call: Call, asked: { readonly path: string; readonly secret
   if (Object.keys(asked.secret).length === 0) throw new LockstepError('invalid-input', 'missing data fields');
   return {
     facts: [{ type: 'unversionedSecretWritten', path, data: encodeSecret(asked.secret) }],
-    expects: expectsNew(call.state, path),
+    expects: expectAbsentIfNew(call.state, path),
     reply: {},
   };
 }
@@ -62,14 +62,14 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
       summary: 'Create or replace a secret',
       fields: { ...fields, secret: bodyField({ description: 'Secret data' }) },
       exists: (call, { path }) => readMetadata(call.state, path) !== undefined,
-      handle: telling(({ path }) => ({ type: 'kv-v1/write', path }), writeSecret),
+      handle: withEvent(({ path }) => ({ type: 'kv-v1/write', path }), writeSecret),
     }),
     route({
       operation: 'delete',
       path: ':path*',
       summary: 'Delete a secret',
       fields,
-      handle: telling(({ path }) => ({ type: 'kv-v1/delete', path }), removeSecret),
+      handle: withEvent(({ path }) => ({ type: 'kv-v1/delete', path }), removeSecret),
     }),
     route({
       operation: 'list',
@@ -83,7 +83,7 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
       path: ':path*',
       summary: 'List secrets recursively',
       fields: listFields,
-      handle: async (call, asked) => ({ reply: scanReply(await scanSecrets(call, asked)) }),
+      handle: async (call, asked) => ({ reply: buildScanReply(await scanSecrets(call, asked)) }),
     }),
   ],
   apply,

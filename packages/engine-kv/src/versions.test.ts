@@ -6,20 +6,20 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, TimeMs } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { MemoryState } from '@lockstep/contract/memory-state';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { kv } from './engine.ts';
 import { metadataKey, versionKey } from './keys.ts';
 import { type KvFact, kvFacts, secretMetadataCodec } from './facts.generated.ts';
 
-const engine = (): TriedEngine => tryEngine(kv, { random: randomBytes, mountPath: 'secret/' });
-async function written(...versions: JsonObject[]): Promise<TriedEngine> {
+const engine = (): EngineHarness => tryEngine(kv, { random: randomBytes, mountPath: 'secret/' });
+async function createWithVersions(...versions: JsonObject[]): Promise<EngineHarness> {
   const tried = engine();
   for (const data of versions) await tried.request('write', 'data/web', { data });
   return tried;
 }
 
 /** Expects a 404 and returns its body, if any. */
-async function notFound(asked: Promise<Reply>): Promise<unknown> {
+async function expectNotFound(asked: Promise<Reply>): Promise<unknown> {
   const error: unknown = await asked.then(
     () => undefined,
     (reason: unknown) => reason,
@@ -49,30 +49,30 @@ describe('Vault-compatible responses', () => {
       metadata: { version: 2, created_time: '2026-01-01T00:00:01.234Z' },
     });
     expect((await tried.request('read', 'data/a/b', { version: '1' })).data).toMatchObject({ data: { user: 'me' } });
-    expect(await notFound(tried.request('read', 'data/a/b', { version: 3 }))).toBeUndefined();
+    expect(await expectNotFound(tried.request('read', 'data/a/b', { version: 3 }))).toBeUndefined();
   });
 
   it('a deleted version returns 404 with metadata until it is undeleted', async () => {
-    const tried = await written({ a: 1 });
+    const tried = await createWithVersions({ a: 1 });
     tried.advance(5000);
     expect(await tried.request('delete', 'data/web')).toEqual({});
     const metadata = { ...first, deletion_time: '2026-01-01T00:00:05.000Z' };
-    expect(await notFound(tried.request('read', 'data/web'))).toEqual({ data: null, metadata });
-    expect(await notFound(tried.request('patch', 'data/web', { data: {} }))).toEqual(metadata);
-    expect(await notFound(tried.request('read', 'subkeys/web'))).toEqual({ subkeys: null, metadata });
+    expect(await expectNotFound(tried.request('read', 'data/web'))).toEqual({ data: null, metadata });
+    expect(await expectNotFound(tried.request('patch', 'data/web', { data: {} }))).toEqual(metadata);
+    expect(await expectNotFound(tried.request('read', 'subkeys/web'))).toEqual({ subkeys: null, metadata });
     tried.advance(5000);
     await tried.request('delete', 'data/web');
     await tried.request('write', 'delete/web', { versions: [1] });
-    expect(await notFound(tried.request('read', 'data/web'))).toEqual({ data: null, metadata });
+    expect(await expectNotFound(tried.request('read', 'data/web'))).toEqual({ data: null, metadata });
     await tried.request('write', 'undelete/web', { versions: ['1', 7] });
     expect(await tried.request('read', 'data/web')).toEqual({ data: { data: { a: 1 }, metadata: first } });
   });
 
   it('destroy permanently removes the data of a version', async () => {
-    const tried = await written({ a: 1 }, { a: 2 });
+    const tried = await createWithVersions({ a: 1 }, { a: 2 });
     await tried.request('write', 'destroy/web', { versions: '1' });
     await tried.request('write', 'undelete/web', { versions: [1] });
-    expect(await notFound(tried.request('read', 'data/web', { version: 1 }))).toMatchObject({
+    expect(await expectNotFound(tried.request('read', 'data/web', { version: 1 }))).toMatchObject({
       data: null,
       metadata: { destroyed: true },
     });
@@ -90,7 +90,7 @@ describe('Vault-compatible responses', () => {
   });
 
   it('reads, writes, patches and deletes metadata', async () => {
-    const tried = await written({ a: 1 }, { a: 2 });
+    const tried = await createWithVersions({ a: 1 }, { a: 2 });
     const settings = { max_versions: 5, delete_version_after: '3h25m19s', custom_metadata: { b: 'x', a: 'y' } };
     await tried.request('write', 'metadata/web', settings);
     const version = { created_time: '2026-01-01T00:00:00.000Z', deletion_time: '', destroyed: false };
@@ -125,13 +125,13 @@ describe('Vault-compatible responses', () => {
     const tried = engine();
     await tried.request('write', 'metadata/web', { max_versions: 2 });
     expect((await tried.request('read', 'metadata/web')).data).toMatchObject({ current_version: 0, versions: {} });
-    expect(await notFound(tried.request('read', 'data/web'))).toBeUndefined();
+    expect(await expectNotFound(tried.request('read', 'data/web'))).toBeUndefined();
     expect((await tried.request('list', 'metadata')).data).toEqual({ keys: ['web'] });
     expect(await tried.request('delete', 'data/web')).toEqual({});
   });
 
   it('subkeys returns the structure up to the requested depth', async () => {
-    const tried = await written({ a: { b: { c: 1 }, d: [1] }, e: 'x', f: {} });
+    const tried = await createWithVersions({ a: { b: { c: 1 }, d: [1] }, e: 'x', f: {} });
     const subkeys = async (depth: number): Promise<string> =>
       JSON.stringify((await tried.request('read', 'subkeys/web', { depth })).data?.['subkeys']);
     expect(await subkeys(0)).toBe('{"a":{"b":{"c":null},"d":null},"e":null,"f":null}');
@@ -150,24 +150,24 @@ describe('Vault-compatible responses', () => {
 });
 
 describe('version retention', () => {
-  const kept = async (tried: TriedEngine): Promise<readonly string[]> =>
+  const listVersions = async (tried: EngineHarness): Promise<readonly string[]> =>
     Object.keys(Object((await tried.request('read', 'metadata/web')).data?.['versions']));
-  const writeOnce = (tried: TriedEngine): Promise<Reply> => tried.request('write', 'data/web', { data: {} });
+  const writeOnce = (tried: EngineHarness): Promise<Reply> => tried.request('write', 'data/web', { data: {} });
 
   it('retains ten versions by default, otherwise the larger of the mount and secret limits', async () => {
     const tried = engine();
     for (let n = 1; n <= 12; n++) await writeOnce(tried);
-    expect(await kept(tried)).toEqual(['3', '4', '5', '6', '7', '8', '9', '10', '11', '12']);
+    expect(await listVersions(tried)).toEqual(['3', '4', '5', '6', '7', '8', '9', '10', '11', '12']);
     expect(tried.state.readable.get(versionKey('web', 2))).toBeUndefined();
     expect((await tried.request('read', 'metadata/web')).data?.['oldest_version']).toBe(3);
     await tried.request('write', 'config', { max_versions: 2 });
     await tried.request('write', 'metadata/web', { max_versions: 3 });
     await writeOnce(tried);
-    expect(await kept(tried)).toEqual(['11', '12', '13']);
+    expect(await listVersions(tried)).toEqual(['11', '12', '13']);
     await tried.request('write', 'config', { max_versions: 4 });
     await tried.request('write', 'metadata/web', { max_versions: 1 });
     for (let n = 0; n < 3; n++) await writeOnce(tried);
-    expect(await kept(tried)).toEqual(['13', '14', '15', '16']);
+    expect(await listVersions(tried)).toEqual(['13', '14', '15', '16']);
   });
 
   it('deletes a version exactly when the shorter delete_version_after elapses', async () => {
@@ -178,7 +178,7 @@ describe('version retention', () => {
     tried.advance(3_599_999);
     expect((await tried.request('read', 'data/web')).data).toMatchObject({ data: {} });
     tried.advance(1);
-    expect(await notFound(tried.request('read', 'data/web'))).toMatchObject({ data: null });
+    expect(await expectNotFound(tried.request('read', 'data/web'))).toMatchObject({ data: null });
     const other = await tried.request('write', 'data/other', { data: {} });
     expect(other.data?.['deletion_time']).toBe('2026-01-01T03:00:00.000Z');
   });
@@ -199,7 +199,7 @@ describe('data', () => {
 
   it('prevents prototype pollution in writes and patches', async () => {
     const evil = '{"__proto__":{"root":true},"constructor":{"prototype":{"root":true}}}';
-    const tried = await written(JSON.parse(evil));
+    const tried = await createWithVersions(JSON.parse(evil));
     await tried.request('patch', 'data/web', {
       data: JSON.parse('{"__proto__":{"more":1},"a":{"__proto__":{"b":2}}}'),
     });
@@ -222,7 +222,7 @@ describe('data', () => {
     ['{"e":null}', '{"a":1}', '{"a":1,"e":null}'],
     ['{}', '{"a":{"bb":{"ccc":null}}}', '{"a":{"bb":{}}}'],
   ])('%s patched with %s is %s', async (target, patch, result) => {
-    const tried = await written(JSON.parse(target));
+    const tried = await createWithVersions(JSON.parse(target));
     expect((await tried.request('patch', 'data/web', { data: JSON.parse(patch) })).data?.['version']).toBe(2);
     expect(JSON.stringify((await tried.request('read', 'data/web')).data?.['data'])).toBe(result);
   });
@@ -234,7 +234,7 @@ describe('apply', () => {
   const versions = fc.array(fc.integer({ min: 1, max: 6 }), { maxLength: 3 });
   const count = fc.integer({ min: 0, max: 3 });
   const seconds = fc.constantFrom(0, 5);
-  const unlessGiven = { nil: undefined };
+  const orUndefined = { nil: undefined };
   const fact: fc.Arbitrary<KvFact> = fc.oneof(
     {
       weight: 4,
@@ -246,9 +246,9 @@ describe('apply', () => {
     fc.record({
       type: fc.constant('metadataWritten' as const),
       path,
-      maxVersions: fc.option(count, unlessGiven),
-      isCasRequired: fc.option(fc.boolean(), unlessGiven),
-      deleteVersionAfterSeconds: fc.option(seconds, unlessGiven),
+      maxVersions: fc.option(count, orUndefined),
+      isCasRequired: fc.option(fc.boolean(), orUndefined),
+      deleteVersionAfterSeconds: fc.option(seconds, orUndefined),
       hasCustomMetadata: fc.boolean(),
       customMetadata: fc.constant([{ key: 'k', value: 'v' }]),
     }),
@@ -261,7 +261,7 @@ describe('apply', () => {
     fc.record({ type: fc.constant('secretRemoved' as const), path }),
   );
   const history = fc.array(fact, { maxLength: 30 });
-  const fold = (facts: readonly KvFact[]): MemoryState => {
+  const applyAll = (facts: readonly KvFact[]): MemoryState => {
     const state = new MemoryState();
     facts.forEach((each, at) =>
       state.transact(at + 1, (writable) =>
@@ -274,19 +274,19 @@ describe('apply', () => {
     );
     return state;
   };
-  const keysOf = (state: MemoryState): readonly string[] => state.entries().map(([key]) => key);
+  const listKeys = (state: MemoryState): readonly string[] => state.entries().map(([key]) => key);
 
   it('is deterministic for any fact sequence and stores no data for destroyed or pruned versions', () => {
     fc.assert(
       fc.property(history, (facts) => {
-        const state = fold(facts);
-        expect(state.entries()).toEqual(fold(facts).entries());
-        const living = paths.flatMap((each) => {
+        const state = applyAll(facts);
+        expect(state.entries()).toEqual(applyAll(facts).entries());
+        const liveKeys = paths.flatMap((each) => {
           const stored = state.readable.get(metadataKey(each));
           const all = stored === undefined ? [] : secretMetadataCodec.decode(stored).versions;
           return all.filter((one) => !one.isDestroyed).map((one) => versionKey(each, one.version));
         });
-        expect(keysOf(state).filter((key) => key.startsWith('data/'))).toEqual(living.toSorted());
+        expect(listKeys(state).filter((key) => key.startsWith('data/'))).toEqual(liveKeys.toSorted());
       }),
     );
   });
@@ -295,7 +295,7 @@ describe('apply', () => {
     fc.assert(
       fc.property(history, (facts) => {
         const removals = paths.map((each): KvFact => ({ type: 'secretRemoved', path: each }));
-        expect(keysOf(fold([...facts, ...removals])).filter((key) => key !== 'config')).toEqual([]);
+        expect(listKeys(applyAll([...facts, ...removals])).filter((key) => key !== 'config')).toEqual([]);
       }),
     );
   });

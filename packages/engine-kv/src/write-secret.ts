@@ -1,11 +1,11 @@
-import { type Call, type Decision, type Expect, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact } from './facts.generated.ts';
 import { configKey, metadataKey, settingsKey } from './keys.ts';
 import { findVersion } from './read-secret.ts';
-import { expectsNew, readKvConfig, readMetadata, readSettings } from './records.ts';
+import { expectAbsentIfNew, readKvConfig, readMetadata, readSettings } from './records.ts';
 import { encodeSecret, mergePatch } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
 
@@ -22,7 +22,7 @@ export interface WriteRequest {
 export function writeSecret(call: Call, request: WriteRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const data = encodeSecret(requireData(request));
-  return { ...written(path, data), expects: requireCas(call, path, casOf(request.options)) };
+  return { ...buildWriteDecision(path, data), expects: requireCas(call, path, parseCas(request.options)) };
 }
 
 /** Creates a new version by patching the latest one (RFC 7396). Throws `not-found` if it is missing or deleted. */
@@ -34,11 +34,14 @@ export function patchSecret(call: Call, request: WriteRequest): Decision<KvFact>
   const before = findVersion(call, { path, version: 0, replyName: undefined });
   const data = encodeSecret(mergePatch(before.data, patch));
   // Even without cas, the patched version must still be the latest at apply.
-  const expects = [...requireCas(call, path, casOf(request.options)), unchanged(call.state, metadataKey(path))];
-  return { ...written(path, data), expects };
+  const expects = [
+    ...requireCas(call, path, parseCas(request.options)),
+    expectUnchanged(call.state, metadataKey(path)),
+  ];
+  return { ...buildWriteDecision(path, data), expects };
 }
 
-function written(path: string, data: Uint8Array): Decision<KvFact> {
+function buildWriteDecision(path: string, data: Uint8Array): Decision<KvFact> {
   return {
     facts: [{ type: 'secretWritten', path, data }],
     reply: ([version]) => (version === undefined ? {} : { data: version }),
@@ -52,7 +55,7 @@ function requireData(request: WriteRequest): JsonObject {
 
 const casField = integerField({ description: 'Expected current version', required: true });
 
-function casOf(options: JsonObject): number | undefined {
+function parseCas(options: JsonObject): number | undefined {
   if (Object.keys(options).some((name) => name !== 'cas'))
     throw new LockstepError('invalid-input', 'options may contain only cas');
   const given = options['cas'];
@@ -63,7 +66,7 @@ function casOf(options: JsonObject): number | undefined {
  * Checks a write's check-and-set value against the settings and the current version. Returns the preconditions that
  * keep this check valid until apply.
  */
-function requireCas(call: Call, path: string, cas: number | undefined): readonly Expect[] {
+function requireCas(call: Call, path: string, cas: number | undefined): readonly Expectation[] {
   const { state } = call;
   const isRequired = readKvConfig(state).isCasRequired || readSettings(state, path).isCasRequired;
   if (isRequired && cas === undefined)
@@ -71,8 +74,8 @@ function requireCas(call: Call, path: string, cas: number | undefined): readonly
   if (cas !== undefined && cas !== (readMetadata(state, path)?.currentVersion ?? 0))
     throw new LockstepError('failed-precondition', 'check-and-set parameter did not match the current version');
   return [
-    unchanged(state, configKey),
-    unchanged(state, settingsKey(path)),
-    ...(cas === undefined ? expectsNew(state, path) : [unchanged(state, metadataKey(path))]),
+    expectUnchanged(state, configKey),
+    expectUnchanged(state, settingsKey(path)),
+    ...(cas === undefined ? expectAbsentIfNew(state, path) : [expectUnchanged(state, metadataKey(path))]),
   ];
 }

@@ -1,10 +1,17 @@
 // Verifies each kind of certificate and CRL that a mount produces with OpenSSL, GnuTLS and Node.js.
 import { X509Certificate } from 'node:crypto';
-import { hasCerttool, hasOpenssl, openssl, runWith } from '@lockstep/x509/trial-csr.fixture';
+import { hasCerttool, hasOpenssl, openssl, runWithFiles } from '@lockstep/x509/trial-csr.fixture';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { issue, type Raw, textOf, type TrialPki, trialPki, webRole } from './trial-pki.fixture.ts';
+import {
+  issue,
+  type RawFields,
+  getString,
+  type TestPkiMount,
+  createTestPkiMount,
+  webRole,
+} from './trial-pki.fixture.ts';
 
-const issuers: readonly (readonly [string, Raw, Raw])[] = [
+const issuers: readonly (readonly [string, RawFields, RawFields])[] = [
   ['P-256', { key_type: 'ec' }, {}],
   ['P-384', { key_type: 'ec', key_bits: 384 }, {}],
   ['P-521', { key_type: 'ec', key_bits: 521 }, {}],
@@ -14,7 +21,7 @@ const issuers: readonly (readonly [string, Raw, Raw])[] = [
 ];
 
 /** Request with every kind of name that a leaf certificate supports. */
-const full = {
+const fullRequest = {
   common_name: 'a.example.com',
   alt_names: '*.b.example.com,me@c.example.com',
   ip_sans: '10.0.0.1,fd00::1',
@@ -35,7 +42,7 @@ const fullRole = webRole({
   email_protection_flag: true,
 });
 
-async function crlOf(mount: TrialPki, path: string): Promise<Uint8Array> {
+async function readCrl(mount: TestPkiMount, path: string): Promise<Uint8Array> {
   return (await mount.request('read', path)).raw?.body ?? new Uint8Array(0);
 }
 
@@ -46,16 +53,20 @@ describe('other implementations accept certificates and CRLs, by issuer key type
 
   test.each(issuers)('%s', async (_, root, role) => {
     // Start at the real time, because the GnuTLS tools always use the system clock.
-    const mount = await trialPki({ root: { ttl: '700h', ...root }, startMs: Date.now() });
+    const mount = await createTestPkiMount({ root: { ttl: '700h', ...root }, startMs: Date.now() });
     await mount.request('write', 'roles/full', { ...fullRole, ...role });
-    const issuer = textOf(mount.root, 'certificate');
+    const issuer = getString(mount.root, 'certificate');
     for (const key_type of ['ec', 'ed25519']) {
-      const leaf = textOf(await issue(mount, { ...full, key_type }, 'issue/full'), 'certificate');
+      const leaf = getString(await issue(mount, { ...fullRequest, key_type }, 'issue/full'), 'certificate');
       const files = { 'r.pem': issuer, 'l.pem': leaf };
       const verified = openssl(['verify', '-x509_strict', '-CAfile', 'r.pem', 'l.pem'], files);
       expect(verified.output.trim()).toBe('l.pem: OK');
-      const theirs = runWith('certtool', ['--verify', '--load-ca-certificate', 'r.pem', '--infile', 'l.pem'], files);
-      expect(theirs.output).toContain('Chain verification output: Verified. The certificate is trusted.');
+      const gnutlsResult = runWithFiles(
+        'certtool',
+        ['--verify', '--load-ca-certificate', 'r.pem', '--infile', 'l.pem'],
+        files,
+      );
+      expect(gnutlsResult.output).toContain('Chain verification output: Verified. The certificate is trusted.');
       const node = new X509Certificate(leaf);
       expect(node.checkIssued(new X509Certificate(issuer)) && node.verify(new X509Certificate(issuer).publicKey)).toBe(
         true,
@@ -65,11 +76,11 @@ describe('other implementations accept certificates and CRLs, by issuer key type
     await mount.request('write', 'revoke', { serial_number });
     await mount.request('write', 'config/crl', { auto_rebuild: true, enable_delta: true });
     for (const path of ['crl/pem', 'crl/delta/pem']) {
-      const files = { 'r.pem': issuer, 'c.pem': await crlOf(mount, path) };
+      const files = { 'r.pem': issuer, 'c.pem': await readCrl(mount, path) };
       const read = openssl(['crl', '-in', 'c.pem', '-CAfile', 'r.pem', '-noout', '-text'], files);
       expect(read.output).toContain('verify OK');
       const args = ['--verify-crl', '--load-ca-certificate', 'r.pem', '--infile', 'c.pem'];
-      expect(runWith('certtool', args, files).output).toContain('Verified');
+      expect(runWithFiles('certtool', args, files).output).toContain('Verified');
     }
   });
 });

@@ -1,22 +1,22 @@
-import { counterValue, readCounter } from '@lockstep/contract/counter';
+import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { AppliedAt } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
-import { ordererKey } from './acme/keys.ts';
+import { certificateOwnerKey } from './acme/keys.ts';
 import type { CertificateIssued, CertificateRevoked } from './facts.ts';
-import { isoTime } from './iso-time.ts';
+import { formatIsoTime } from './iso-time.ts';
 import * as key from './keys.ts';
 import { type Certificate, certificateCodec } from './facts.generated.ts';
 
-export function applyIssued(state: WritableState, happened: CertificateIssued): JsonObject {
+export function applyCertificateIssued(state: WritableState, happened: CertificateIssued): JsonObject {
   const { serial, issuerId, notAfterSeconds, role, names } = happened;
   putCertificate(state, serial, { ...happened, revokedAtMs: undefined, revocation: 0 });
   // An idempotent retry uses this result to find the certificate that it supersedes.
   const result = { issued: serial };
   if (role === '') return result;
   state.put(key.inventoryKey(issuerId, role, { notAfterSeconds, serial }), emptyValue);
-  for (const name of names) state.put(key.nameKey(name, serial), emptyValue);
-  count(state, key.expiringKey(notAfterSeconds), 1);
+  for (const name of names) state.put(key.nameIndexKey(name, serial), emptyValue);
+  adjustCounter(state, key.expiryCounterKey(notAfterSeconds), 1);
   return result;
 }
 
@@ -25,34 +25,34 @@ export function applyIssued(state: WritableState, happened: CertificateIssued): 
  */
 export function putCertificate(state: WritableState, serial: string, certificate: Certificate): void {
   state.put(key.certificateKey(serial), certificateCodec.encode(certificate));
-  if (certificate.role === '') state.put(key.dueKey(certificate.notAfterSeconds, serial), emptyValue);
+  if (certificate.role === '') state.put(key.legacyExpiryKey(certificate.notAfterSeconds, serial), emptyValue);
 }
 
 /** Marks a certificate as revoked. If it already is, changes nothing and returns the original revocation time. */
 export function applyRevocation(state: WritableState, happened: CertificateRevoked, at: AppliedAt): JsonObject {
   const { serial, issuerId, notAfterSeconds } = happened;
   const before = state.get(key.certificateKey(serial));
-  const known = before === undefined ? undefined : certificateCodec.decode(before);
-  if (known?.revokedAtMs !== undefined) return revoked(known.revokedAtMs);
-  const ordinal = readCounter(state.get(key.revocationsKey(issuerId))) + 1;
-  state.put(key.revocationsKey(issuerId), counterValue(ordinal));
+  const existing = before === undefined ? undefined : certificateCodec.decode(before);
+  if (existing?.revokedAtMs !== undefined) return buildRevocationResult(existing.revokedAtMs);
+  const ordinal = readCounter(state.get(key.revocationCountKey(issuerId))) + 1;
+  state.put(key.revocationCountKey(issuerId), encodeCounter(ordinal));
   const revokedAtSeconds = Math.floor(at.timeMs / 1000);
   state.put(key.revokedKey({ issuerId, ordinal, serial, revokedAtSeconds, notAfterSeconds }), emptyValue);
   putCertificate(state, serial, {
-    certificate: known?.certificate ?? happened.certificate ?? emptyValue,
+    certificate: existing?.certificate ?? happened.certificate ?? emptyValue,
     issuerId,
     notAfterSeconds,
     revokedAtMs: at.timeMs,
     revocation: ordinal,
-    role: known?.role ?? '',
-    names: known?.names ?? [],
+    role: existing?.role ?? '',
+    names: existing?.names ?? [],
   });
-  return revoked(at.timeMs);
+  return buildRevocationResult(at.timeMs);
 }
 
 /** Builds Vault's `revoke` response, which is also returned to retries with the same idempotency key. */
-function revoked(ms: number): JsonObject {
-  return { revocation_time: Math.floor(ms / 1000), revocation_time_rfc3339: isoTime(ms), state: 'revoked' };
+function buildRevocationResult(ms: number): JsonObject {
+  return { revocation_time: Math.floor(ms / 1000), revocation_time_rfc3339: formatIsoTime(ms), state: 'revoked' };
 }
 
 /** Deletes a certificate and its index entries. Returns the deleted record, or undefined if there was none. */
@@ -62,23 +62,23 @@ export function removeCertificate(state: WritableState, serial: string): Certifi
   const certificate = certificateCodec.decode(stored);
   const { issuerId, notAfterSeconds, role, names, revokedAtMs, revocation: ordinal } = certificate;
   state.delete(key.certificateKey(serial));
-  state.delete(ordererKey(serial));
+  state.delete(certificateOwnerKey(serial));
   if (revokedAtMs !== undefined) {
     const revokedAtSeconds = Math.floor(revokedAtMs / 1000);
     state.delete(key.revokedKey({ issuerId, ordinal, serial, revokedAtSeconds, notAfterSeconds }));
   }
   if (role === '') {
-    state.delete(key.dueKey(notAfterSeconds, serial));
+    state.delete(key.legacyExpiryKey(notAfterSeconds, serial));
     return certificate;
   }
   state.delete(key.inventoryKey(issuerId, role, { notAfterSeconds, serial }));
-  for (const name of names) state.delete(key.nameKey(name, serial));
-  count(state, key.expiringKey(notAfterSeconds), -1);
+  for (const name of names) state.delete(key.nameIndexKey(name, serial));
+  adjustCounter(state, key.expiryCounterKey(notAfterSeconds), -1);
   return certificate;
 }
 
-function count(state: WritableState, counter: string, change: number): void {
+function adjustCounter(state: WritableState, counter: string, change: number): void {
   const after = readCounter(state.get(counter)) + change;
   if (after === 0) state.delete(counter);
-  else state.put(counter, counterValue(after));
+  else state.put(counter, encodeCounter(after));
 }

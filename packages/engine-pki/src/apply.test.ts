@@ -7,9 +7,9 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { applyPki } from './apply.ts';
 import { pki } from './engine.ts';
-import { type Revocation, revocationOf, revokedKey } from './keys.ts';
+import { type Revocation, parseRevocationKey, revokedKey } from './keys.ts';
 import { type Issuer, type PkiFact, pkiFacts, roleCodec, tidyRunCodec } from './facts.generated.ts';
-import type { Raw } from './trial-pki.fixture.ts';
+import type { RawFields } from './trial-pki.fixture.ts';
 
 const id = fc.constantFrom('a', 'b', 'c');
 const bytes = fc.uint8Array({ maxLength: 8 });
@@ -86,11 +86,11 @@ const fact: fc.Arbitrary<PkiFact> = fc.oneof(
   }),
 );
 
-function folded(facts: readonly PkiFact[]): readonly unknown[] {
+function applyAll(facts: readonly PkiFact[]): readonly unknown[] {
   const state = new MemoryState();
-  const results = facts.map((happened, at) =>
+  const results = facts.map((item, at) =>
     state.transact(at + 1, (writable) =>
-      pki.apply(writable, pkiFacts.encode(happened), {
+      pki.apply(writable, pkiFacts.encode(item), {
         index: LogIndex(at + 1),
         timeMs: TimeMs(1_000_000 + at * 777),
         factVersion: 1,
@@ -104,7 +104,7 @@ describe('apply', () => {
   test('produces the same state and results from the same facts', () => {
     fc.assert(
       fc.property(fc.array(fact, { maxLength: 30 }), (facts) => {
-        expect(folded(facts)).toEqual(folded(facts));
+        expect(applyAll(facts)).toEqual(applyAll(facts));
       }),
     );
   });
@@ -135,7 +135,7 @@ describe('apply', () => {
       .entries()
       .map(([key]) => key)
       .filter((key) => key.startsWith('revoked/'));
-    expect(keys.map(revocationOf).map(({ ordinal, serial }) => `${ordinal} ${serial}`)).toEqual([
+    expect(keys.map(parseRevocationKey).map(({ ordinal, serial }) => `${ordinal} ${serial}`)).toEqual([
       '1 aa',
       '2 bb',
       '3 cc',
@@ -145,7 +145,7 @@ describe('apply', () => {
   test('reproduces a mount’s state from its re-encoded facts', async () => {
     const engine = tryEngine(pki, { random: randomBytes });
     const recorded: PkiFact[] = [];
-    const request = async (operation: Operation, path: string, raw: Raw): Promise<Raw> => {
+    const request = async (operation: Operation, path: string, raw: RawFields): Promise<RawFields> => {
       const decision = await engine.decide(operation, path, raw);
       recorded.push(...(decision.facts ?? []).map((encoded) => pkiFacts.decode(encoded)));
       const outcome = engine.record(decision);
@@ -161,14 +161,14 @@ describe('apply', () => {
     await request('write', 'issuer/root', { issuer_name: 'renamed' });
     await request('delete', 'roles/web', {});
     expect(recorded).toHaveLength(12);
-    const again = new MemoryState();
-    recorded.forEach((happened, at) => {
-      const where = { index: LogIndex(at + 1), timeMs: TimeMs(engine.nowMs()), factVersion: 1 };
-      again.transact(at + 1, (writable) => pki.apply(writable, pkiFacts.encode(happened), where));
+    const replayed = new MemoryState();
+    recorded.forEach((item, at) => {
+      const position = { index: LogIndex(at + 1), timeMs: TimeMs(engine.nowMs()), factVersion: 1 };
+      replayed.transact(at + 1, (writable) => pki.apply(writable, pkiFacts.encode(item), position));
     });
-    const plain = (state: MemoryState): unknown =>
+    const dumpState = (state: MemoryState): unknown =>
       state.entries().map(([key, value]) => [key, Buffer.from(value).toString('hex')]);
-    expect(plain(again)).toEqual(plain(engine.state));
+    expect(dumpState(replayed)).toEqual(dumpState(engine.state));
   });
 });
 
@@ -179,7 +179,7 @@ describe('keys', () => {
       fc.property(revocation, revocation, (a, b) => {
         const [one, two]: readonly Revocation[] = [a, b].map((some) => ({ ...some, issuerId: 'i', serial: 'aa' }));
         if (one === undefined || two === undefined) return;
-        expect(revocationOf(revokedKey(one))).toEqual(one);
+        expect(parseRevocationKey(revokedKey(one))).toEqual(one);
         if (one.ordinal < two.ordinal) expect(revokedKey(one) < revokedKey(two)).toBe(true);
       }),
     );

@@ -1,12 +1,12 @@
-import { counterValue, readCounter } from '@lockstep/contract/counter';
+import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { AppliedAt } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { applyAcme } from './acme/apply.ts';
-import { applyIssued, applyRevocation, putCertificate } from './apply-certificates.ts';
+import { applyCertificateIssued, applyRevocation, putCertificate } from './apply-certificates.ts';
 import { applyTidy, scheduleTidy } from './apply-tidy.ts';
-import type { AuthorityFact, RootGenerated, SettingFact } from './facts.ts';
+import type { CaFact, RootGenerated, SettingFact } from './facts.ts';
 import * as key from './keys.ts';
 import { crlExpirySecondsDefault } from './limits.ts';
 import {
@@ -24,8 +24,8 @@ import {
   storedUrlsCodec,
 } from './facts.generated.ts';
 
-const idText = new TextDecoder();
-const idBytes = new TextEncoder();
+const textDecoder = new TextDecoder();
+const textEncoder = new TextEncoder();
 
 /** Applies one fact to a mount's state. The result is passed to the decision's reply. */
 export function applyPki(state: WritableState, happened: PkiFact, at: AppliedAt): JsonObject | undefined {
@@ -45,11 +45,11 @@ export function applyPki(state: WritableState, happened: PkiFact, at: AppliedAt)
       state.delete(key.celRoleKey(happened.name));
       return undefined;
     case 'certificateIssued':
-      return applyIssued(state, happened);
+      return applyCertificateIssued(state, happened);
     case 'certificateRevoked':
       return applyRevocation(state, happened, at);
     case 'crlRotated':
-      return changeCrls(state, at, {});
+      return updateCrlConfig(state, at, {});
     case 'tidyAdvanced':
       return applyTidy(state, happened, at);
     case 'expiryScanChanged':
@@ -74,16 +74,16 @@ export function applyPki(state: WritableState, happened: PkiFact, at: AppliedAt)
     case 'acmeAccountsDeleted':
       return applyAcme(state, happened, at);
     default:
-      return applyAuthority(state, happened);
+      return applyCaFact(state, happened);
   }
 }
 
-function applyAuthority(state: WritableState, happened: AuthorityFact): undefined {
+function applyCaFact(state: WritableState, happened: CaFact): undefined {
   switch (happened.type) {
     case 'rootGenerated':
       return applyRoot(state, happened);
     case 'issuerAdded':
-      countChange(state);
+      incrementCaVersion(state);
       return putIssuer(state, happened.issuerId, happened.issuer);
     case 'issuerUpdated':
       return putIssuer(state, happened.issuerId, happened.issuer);
@@ -91,24 +91,24 @@ function applyAuthority(state: WritableState, happened: AuthorityFact): undefine
       return deleteIssuer(state, happened.issuerId);
     case 'keyAdded':
       assert(happened.key !== undefined, 'the added key must be present');
-      state.put(key.authorityKeyKey(happened.keyId), caKeyCodec.encode(happened.key));
-      return countChange(state);
+      state.put(key.caKeyStateKey(happened.keyId), caKeyCodec.encode(happened.key));
+      return incrementCaVersion(state);
     case 'keyRenamed': {
-      const before = state.get(key.authorityKeyKey(happened.keyId));
+      const before = state.get(key.caKeyStateKey(happened.keyId));
       assert(before !== undefined, 'the renamed key must exist');
       const renamed = { ...caKeyCodec.decode(before), name: happened.name };
-      state.put(key.authorityKeyKey(happened.keyId), caKeyCodec.encode(renamed));
+      state.put(key.caKeyStateKey(happened.keyId), caKeyCodec.encode(renamed));
       return undefined;
     }
     case 'keyDeleted':
-      state.delete(key.authorityKeyKey(happened.keyId));
-      forget(state, key.defaultKeyKey, happened.keyId);
-      return countChange(state);
+      state.delete(key.caKeyStateKey(happened.keyId));
+      clearDefault(state, key.defaultKeyIdKey, happened.keyId);
+      return incrementCaVersion(state);
     case 'defaultIssuerSet':
-      state.put(key.defaultIssuerKey, idBytes.encode(happened.issuerId));
+      state.put(key.defaultIssuerKey, textEncoder.encode(happened.issuerId));
       return undefined;
     case 'defaultKeySet':
-      state.put(key.defaultKeyKey, idBytes.encode(happened.keyId));
+      state.put(key.defaultKeyIdKey, textEncoder.encode(happened.keyId));
       return undefined;
     default:
       happened satisfies never;
@@ -116,8 +116,8 @@ function applyAuthority(state: WritableState, happened: AuthorityFact): undefine
   }
 }
 
-function countChange(state: WritableState): undefined {
-  state.put(key.authoritiesKey, counterValue(readCounter(state.get(key.authoritiesKey)) + 1));
+function incrementCaVersion(state: WritableState): undefined {
+  state.put(key.caVersionKey, encodeCounter(readCounter(state.get(key.caVersionKey)) + 1));
   return undefined;
 }
 
@@ -125,9 +125,9 @@ function applyRoot(state: WritableState, happened: RootGenerated): undefined {
   const { issuerId, issuer, serial, notAfterSeconds } = happened;
   assert(issuer !== undefined && happened.key !== undefined, 'a generated root must have an issuer and a key');
   state.put(key.issuerKey(issuerId), issuerCodec.encode(issuer));
-  state.put(key.authorityKeyKey(issuer.keyId), caKeyCodec.encode(happened.key));
-  if (issuer.name !== '') state.put(key.issuerNameKey(issuer.name), idBytes.encode(issuerId));
-  if (state.get(key.defaultIssuerKey) === undefined) state.put(key.defaultIssuerKey, idBytes.encode(issuerId));
+  state.put(key.caKeyStateKey(issuer.keyId), caKeyCodec.encode(happened.key));
+  if (issuer.name !== '') state.put(key.issuerNameKey(issuer.name), textEncoder.encode(issuerId));
+  if (state.get(key.defaultIssuerKey) === undefined) state.put(key.defaultIssuerKey, textEncoder.encode(issuerId));
   putCertificate(state, serial, {
     certificate: issuer.certificate,
     issuerId,
@@ -145,7 +145,7 @@ function putIssuer(state: WritableState, issuerId: string, issuer: Issuer | unde
   const before = state.get(key.issuerKey(issuerId));
   const oldName = before === undefined ? '' : issuerCodec.decode(before).name;
   if (oldName !== '' && oldName !== issuer.name) state.delete(key.issuerNameKey(oldName));
-  if (issuer.name !== '') state.put(key.issuerNameKey(issuer.name), idBytes.encode(issuerId));
+  if (issuer.name !== '') state.put(key.issuerNameKey(issuer.name), textEncoder.encode(issuerId));
   state.put(key.issuerKey(issuerId), issuerCodec.encode(issuer));
   return undefined;
 }
@@ -155,28 +155,28 @@ function deleteIssuer(state: WritableState, issuerId: string): undefined {
   const name = before === undefined ? '' : issuerCodec.decode(before).name;
   if (name !== '') state.delete(key.issuerNameKey(name));
   state.delete(key.issuerKey(issuerId));
-  forget(state, key.defaultIssuerKey, issuerId);
-  return countChange(state);
+  clearDefault(state, key.defaultIssuerKey, issuerId);
+  return incrementCaVersion(state);
 }
 
 /** Clears the default issuer or key if it refers to the deleted ID. */
-function forget(state: WritableState, defaultKey: string, id: string): void {
+function clearDefault(state: WritableState, defaultKey: string, id: string): void {
   const chosen = state.get(defaultKey);
-  if (chosen !== undefined && idOf(chosen) === id) state.delete(defaultKey);
+  if (chosen !== undefined && decodeId(chosen) === id) state.delete(defaultKey);
 }
 
 function applySetting(state: WritableState, happened: SettingFact, at: AppliedAt): undefined {
   switch (happened.type) {
     case 'issuersConfigured':
-      if (happened.followsLatest) state.put(key.followsLatestKey, emptyValue);
-      else state.delete(key.followsLatestKey);
+      if (happened.followsLatest) state.put(key.followsLatestIssuerKey, emptyValue);
+      else state.delete(key.followsLatestIssuerKey);
       return undefined;
     case 'urlsConfigured':
       assert(happened.urls !== undefined, 'the URLs must be present');
       state.put(key.urlsKey, storedUrlsCodec.encode(happened.urls));
       return undefined;
     case 'crlConfigured':
-      return changeCrls(state, at, happened);
+      return updateCrlConfig(state, at, happened);
     case 'clusterConfigured':
       assert(happened.address !== undefined, 'the cluster address must be present');
       state.put(key.clusterKey, clusterAddressCodec.encode(happened.address));
@@ -191,26 +191,26 @@ function applySetting(state: WritableState, happened: SettingFact, at: AppliedAt
   }
 }
 
-function changeCrls(
+function updateCrlConfig(
   state: WritableState,
   at: AppliedAt,
-  asked: Partial<Pick<CrlConfig, 'expirySeconds' | 'settings'>>,
+  changes: Partial<Pick<CrlConfig, 'expirySeconds' | 'settings'>>,
 ): undefined {
-  const before = crlConfigOf(state.get(key.crlConfigKey));
+  const before = decodeCrlConfig(state.get(key.crlConfigKey));
   const after = {
-    expirySeconds: asked.expirySeconds ?? before.expirySeconds,
+    expirySeconds: changes.expirySeconds ?? before.expirySeconds,
     generation: before.generation + 1,
     changedAtMs: at.timeMs,
-    settings: asked.settings ?? before.settings,
+    settings: changes.settings ?? before.settings,
   };
   state.put(key.crlConfigKey, crlConfigCodec.encode(after));
   return undefined;
 }
 
-export function crlConfigOf(value: Uint8Array | undefined): CrlConfig {
+export function decodeCrlConfig(value: Uint8Array | undefined): CrlConfig {
   if (value !== undefined) return crlConfigCodec.decode(value);
   return { expirySeconds: crlExpirySecondsDefault, generation: 0, changedAtMs: 0, settings: undefined };
 }
 
 /** Decodes the ID stored as the value of an index entry. */
-export const idOf = (value: Uint8Array): string => idText.decode(value);
+export const decodeId = (value: Uint8Array): string => textDecoder.decode(value);

@@ -1,5 +1,5 @@
 // Canonical forms of request values, for the ACL. Invalid input is rejected later, by the handlers.
-import { ipBytes, ipText } from '@lockstep/x509/general-names';
+import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
 import { parseName } from '@lockstep/x509/hostnames';
 
 /** Converts the host in a hostname, wildcard or email address to lower-case ASCII. */
@@ -8,8 +8,8 @@ export function canonicalName(text: string): string {
 }
 
 export function canonicalIp(text: string): string {
-  const bytes = ipBytes(text);
-  return bytes === undefined ? text : ipText(bytes);
+  const bytes = parseIpAddress(text);
+  return bytes === undefined ? text : formatIpAddress(bytes);
 }
 
 export function canonicalKeyUsage(text: string): string {

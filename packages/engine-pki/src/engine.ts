@@ -1,9 +1,9 @@
 // Entry point of the PKI engine: its route tables and engine definition.
-import { defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { type FieldSpec, type Fields, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { serialTextMax } from '@lockstep/x509/limits';
-import { doAcmeWork } from './acme/due.ts';
+import { runDueAcmeWork } from './acme/due.ts';
 import { authorizationPrefix } from './acme/keys.ts';
 import { acmeRoutes } from './acme/routes.ts';
 import { applyPki } from './apply.ts';
@@ -19,44 +19,44 @@ import { signIntermediate, signIntermediateFields } from './issuers/sign-interme
 import { selfIssuedFields, signSelfIssued } from './issuers/sign-self-issued.ts';
 import { issuerUpdateFields, patchIssuer, updateIssuer } from './issuers/update-issuer.ts';
 import { certificateGauges } from './certificates/expiring.ts';
-import { issueCertificate, revokeLeased } from './certificates/issue-certificate.ts';
-import { issueFields, issuerInPath, roleInPath, signFields } from './certificates/issue-fields.ts';
-import { issueMany, manyFields, signMany } from './certificates/issue-many.ts';
-import { detailedFields, listDetailed } from './certificates/list-detailed.ts';
+import { issueCertificate, revokeLeasedCertificate } from './certificates/issue-certificate.ts';
+import { issueFields, issuerPathFields, rolePathFields, signFields } from './certificates/issue-fields.ts';
+import { issueMany, batchFields, signMany } from './certificates/issue-many.ts';
+import { detailedListFields, listCertificateDetails } from './certificates/list-detailed.ts';
 import { pageFields } from './certificates/list-page.ts';
 import * as certificates from './certificates/read-certificates.ts';
 import { signCsr } from './certificates/sign-csr.ts';
-import { signVerbatim, verbatimFields } from './certificates/sign-verbatim.ts';
+import { signVerbatim, signVerbatimFields } from './certificates/sign-verbatim.ts';
 import { type PkiFact, pkiFacts } from './facts.generated.ts';
 import { expiryScanKey, tidyKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
-import { answerOcspInBody, answerOcspInPath, ocspInPath } from './revocation/answer-ocsp.ts';
+import { handleOcspPost, handleOcspGet, ocspPathFields } from './revocation/answer-ocsp.ts';
 import {
   readCrlDer,
   readCrlJson,
   readCrlPem,
   readIssuerCrl,
-  readShardDer,
-  readShardPem,
+  readCrlShardDer,
+  readCrlShardPem,
   rotateCrl,
-  shardInPath,
+  shardPathFields,
 } from './revocation/read-crl.ts';
 import { revokeCertificate, revokeFields } from './revocation/revoke-certificate.ts';
 import { revokeWithKey, revokeWithKeyFields } from './revocation/revoke-with-key.ts';
-import { resignCrls, resignFields, signListFields, signRevocationList } from './revocation/sign-lists.ts';
+import { resignCrls, resignCrlsFields, signCrlFields, signRevocationList } from './revocation/sign-lists.ts';
 import { celRoutes } from './cel/cel-roles.ts';
 import { deleteRole, listRoles, readRole } from './roles/read-roles.ts';
-import { optional, roleFields, unsupportedRoleFields } from './roles/role-fields.ts';
+import { makeFieldsOptional, roleFields, unsupportedRoleFields } from './roles/role-fields.ts';
 import { patchRole, writeRole } from './roles/write-role.ts';
 import * as configure from './settings/configure.ts';
 import { crlConfigFields, readCrlConfig, writeCrlConfig } from './settings/crl-config.ts';
 import * as tidy from './tidy/tidy.ts';
 import { tidyFields } from './tidy/tidy-fields.ts';
-import { reportingRevocations } from './events/certificate-events.ts';
+import { withRevocationEvents } from './events/certificate-events.ts';
 import { expiryFields, readExpiryConfig, writeExpiryConfig } from './events/expiry-config.ts';
 import { scanExpiry } from './events/scan-expiry.ts';
 
-const route = routesOf<PkiFact>();
+const route = createRouteFactory<PkiFact>();
 
 const name: FieldSpec<string> = textField({ required: true, max: nameLengthMax, description: "the role's name" });
 const serial: FieldSpec<string> = textField({
@@ -66,19 +66,19 @@ const serial: FieldSpec<string> = textField({
 });
 
 // biome-ignore format: a table, one row for each route
-const issuing: readonly Route<PkiFact>[] = [
+const issuanceRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'issue/:role', summary: 'Generate a key and certificate', fields: issueFields, onRepeat: 'supersede', handle: issueCertificate }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/issue/:role', summary: 'Generate a key and certificate with a specific issuer', fields: { ...issueFields, ...issuerInPath }, onRepeat: 'supersede', handle: issueCertificate }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/issue/:role', summary: 'Generate a key and certificate with a specific issuer', fields: { ...issueFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueCertificate }),
   route({ operation: 'write', path: 'sign/:role', summary: 'Sign a CSR', fields: signFields, handle: signCsr }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign/:role', summary: 'Sign a CSR with a specific issuer', fields: { ...signFields, ...issuerInPath }, handle: signCsr }),
-  route({ operation: 'write', path: 'sign-verbatim', summary: 'Sign a CSR verbatim', fields: verbatimFields, handle: signVerbatim }),
-  route({ operation: 'write', path: 'sign-verbatim/:role', summary: 'Sign a CSR verbatim with a role\'s validity and issuer', fields: { ...verbatimFields, ...roleInPath }, handle: signVerbatim }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim', summary: 'Sign a CSR verbatim with a specific issuer', fields: { ...verbatimFields, ...issuerInPath }, handle: signVerbatim }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim/:role', summary: 'Sign a CSR verbatim with a specific issuer and role', fields: { ...verbatimFields, ...roleInPath, ...issuerInPath }, handle: signVerbatim }),
-  route({ operation: 'write', path: 'issue-many/:role', summary: 'Generate a batch of keys and certificates', fields: manyFields, onRepeat: 'supersede', handle: issueMany }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/issue-many/:role', summary: 'Generate a batch of keys and certificates with a specific issuer', fields: { ...manyFields, ...issuerInPath }, onRepeat: 'supersede', handle: issueMany }),
-  route({ operation: 'write', path: 'sign-many/:role', summary: 'Sign a batch of CSRs', fields: manyFields, handle: signMany }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-many/:role', summary: 'Sign a batch of CSRs with a specific issuer', fields: { ...manyFields, ...issuerInPath }, handle: signMany }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign/:role', summary: 'Sign a CSR with a specific issuer', fields: { ...signFields, ...issuerPathFields }, handle: signCsr }),
+  route({ operation: 'write', path: 'sign-verbatim', summary: 'Sign a CSR verbatim', fields: signVerbatimFields, handle: signVerbatim }),
+  route({ operation: 'write', path: 'sign-verbatim/:role', summary: 'Sign a CSR verbatim with a role\'s validity and issuer', fields: { ...signVerbatimFields, ...rolePathFields }, handle: signVerbatim }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim', summary: 'Sign a CSR verbatim with a specific issuer', fields: { ...signVerbatimFields, ...issuerPathFields }, handle: signVerbatim }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim/:role', summary: 'Sign a CSR verbatim with a specific issuer and role', fields: { ...signVerbatimFields, ...rolePathFields, ...issuerPathFields }, handle: signVerbatim }),
+  route({ operation: 'write', path: 'issue-many/:role', summary: 'Generate a batch of keys and certificates', fields: batchFields, onRepeat: 'supersede', handle: issueMany }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/issue-many/:role', summary: 'Generate a batch of keys and certificates with a specific issuer', fields: { ...batchFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueMany }),
+  route({ operation: 'write', path: 'sign-many/:role', summary: 'Sign a batch of CSRs', fields: batchFields, handle: signMany }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-many/:role', summary: 'Sign a batch of CSRs with a specific issuer', fields: { ...batchFields, ...issuerPathFields }, handle: signMany }),
   route({ operation: 'write', path: 'revoke', summary: 'Revoke a certificate', fields: revokeFields, allowedWhenDiskFull: true, handle: revokeCertificate }),
   route({ operation: 'write', path: 'revoke-with-key', summary: 'Revoke a certificate by presenting its private key', fields: revokeWithKeyFields, allowedWhenDiskFull: true, handle: revokeWithKey }),
 ];
@@ -86,17 +86,20 @@ const issuing: readonly Route<PkiFact>[] = [
 // biome-ignore format: a table, one row for each route
 const certificateRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'list', path: 'certs', summary: 'List the serial numbers of stored certificates', fields: pageFields, handle: certificates.listCertificates }),
-  route({ operation: 'list', path: 'certs/detailed', summary: 'List or search stored certificates with details', fields: detailedFields, handle: listDetailed }),
-  route({ operation: 'list', path: 'certs/revoked', summary: 'List the serial numbers of revoked certificates', fields: pageFields, handle: certificates.listRevoked }),
+  route({ operation: 'list', path: 'certs/detailed', summary: 'List or search stored certificates with details', fields: detailedListFields, handle: listCertificateDetails }),
+  route({ operation: 'list', path: 'certs/revoked', summary: 'List the serial numbers of revoked certificates', fields: pageFields, handle: certificates.listRevokedCertificates }),
   route({ operation: 'read', path: 'cert/:serial', summary: 'Read a certificate and its revocation status', fields: { serial }, isPublic: true, handle: certificates.readCertificate }),
   route({ operation: 'read', path: 'cert/:serial/raw', summary: 'Read a certificate in DER', fields: { serial }, isPublic: true, handle: certificates.readCertificateDer }),
   route({ operation: 'read', path: 'cert/:serial/raw/pem', summary: 'Read a certificate in PEM', fields: { serial }, isPublic: true, handle: certificates.readCertificatePem }),
 ];
 
-const ofIssuer = <S extends Fields>(fields: S): S & typeof issuerInPath => ({ ...fields, ...issuerInPath });
+const withIssuerRef = <S extends Fields>(fields: S): S & typeof issuerPathFields => ({
+  ...fields,
+  ...issuerPathFields,
+});
 
 // biome-ignore format: a table, one row for each route
-const authorityRoutes: readonly Route<PkiFact>[] = [
+const caRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'root/generate/:exported', summary: 'Generate a self-signed root CA', fields: rootFields, handle: generateRoot }),
   route({ operation: 'write', path: 'issuers/generate/root/:exported', summary: 'Generate a self-signed root CA', fields: rootFields, handle: generateRoot }),
   route({ operation: 'write', path: 'root/rotate/:exported', summary: 'Generate a successor root CA', fields: rootFields, handle: rotateRoot }),
@@ -110,9 +113,9 @@ const authorityRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'issuers/import/bundle', summary: 'Import CA certificates and keys', fields: bundleFields, handle: importBundle }),
   route({ operation: 'write', path: 'config/ca', summary: 'Import CA certificates and keys', fields: bundleFields, handle: importBundle }),
   route({ operation: 'write', path: 'root/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR', fields: signIntermediateFields, handle: signIntermediate }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR with a specific issuer', fields: ofIssuer(signIntermediateFields), handle: signIntermediate }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR with a specific issuer', fields: withIssuerRef(signIntermediateFields), handle: signIntermediate }),
   route({ operation: 'write', path: 'root/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate', fields: selfIssuedFields, needsSudo: true, handle: signSelfIssued }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate with a specific issuer', fields: ofIssuer(selfIssuedFields), needsSudo: true, handle: signSelfIssued }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate with a specific issuer', fields: withIssuerRef(selfIssuedFields), needsSudo: true, handle: signSelfIssued }),
   route({ operation: 'read', path: 'ca', summary: 'Read the default issuer\'s certificate in DER', fields: {}, isPublic: true, handle: issuers.readCaDer }),
   route({ operation: 'read', path: 'ca/pem', summary: 'Read the default issuer\'s certificate in PEM', fields: {}, isPublic: true, handle: issuers.readCaPem }),
   route({ operation: 'read', path: 'ca_chain', summary: 'Read the default issuer\'s chain in PEM', fields: {}, isPublic: true, handle: issuers.readCaChain }),
@@ -123,24 +126,24 @@ const authorityRoutes: readonly Route<PkiFact>[] = [
 // biome-ignore format: a table, one row for each route
 const issuerRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'list', path: 'issuers', summary: 'List issuers', fields: listPageFields, isPublic: true, handle: issuers.listIssuers }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref', summary: 'Read an issuer and its settings', fields: issuerInPath, handle: issuers.readIssuer }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref', summary: 'Replace an issuer\'s settings, resetting omitted fields', fields: ofIssuer(issuerUpdateFields), handle: updateIssuer }),
-  route({ operation: 'patch', path: 'issuer/:issuer_ref', summary: 'Update selected settings of an issuer', fields: ofIssuer(issuerUpdateFields), handle: patchIssuer }),
-  route({ operation: 'delete', path: 'issuer/:issuer_ref', summary: 'Delete an issuer, keeping its key and certificates', fields: issuerInPath, handle: deleteIssuer }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/revoke', summary: 'Revoke an issuer', fields: issuerInPath, allowedWhenDiskFull: true, handle: revokeIssuer }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/json', summary: 'Read an issuer\'s certificate and chain', fields: issuerInPath, isPublic: true, handle: issuers.readIssuerJson }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/der', summary: 'Read an issuer\'s certificate in DER', fields: issuerInPath, isPublic: true, handle: issuers.readIssuerDer }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/p7c', summary: 'Read an issuer\'s certificate and chain in PKCS #7', fields: issuerInPath, isPublic: true, handle: issuers.readIssuerP7c }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/pem', summary: 'Read an issuer\'s certificate in PEM', fields: issuerInPath, isPublic: true, handle: issuers.readIssuerPem }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref', summary: 'Read an issuer and its settings', fields: issuerPathFields, handle: issuers.readIssuer }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref', summary: 'Replace an issuer\'s settings, resetting omitted fields', fields: withIssuerRef(issuerUpdateFields), handle: updateIssuer }),
+  route({ operation: 'patch', path: 'issuer/:issuer_ref', summary: 'Update selected settings of an issuer', fields: withIssuerRef(issuerUpdateFields), handle: patchIssuer }),
+  route({ operation: 'delete', path: 'issuer/:issuer_ref', summary: 'Delete an issuer, keeping its key and certificates', fields: issuerPathFields, handle: deleteIssuer }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/revoke', summary: 'Revoke an issuer', fields: issuerPathFields, allowedWhenDiskFull: true, handle: revokeIssuer }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/json', summary: 'Read an issuer\'s certificate and chain', fields: issuerPathFields, isPublic: true, handle: issuers.readIssuerJson }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/der', summary: 'Read an issuer\'s certificate in DER', fields: issuerPathFields, isPublic: true, handle: issuers.readIssuerDer }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/p7c', summary: 'Read an issuer\'s certificate and chain in PKCS #7', fields: issuerPathFields, isPublic: true, handle: issuers.readIssuerP7c }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/pem', summary: 'Read an issuer\'s certificate in PEM', fields: issuerPathFields, isPublic: true, handle: issuers.readIssuerPem }),
 ];
 
 // biome-ignore format: a table, one row for each route
 const keyRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'list', path: 'keys', summary: 'List keys', fields: listPageFields, handle: keys.listKeys }),
-  route({ operation: 'read', path: 'key/:key_ref', summary: 'Read a key\'s metadata', fields: keys.keyInPath, handle: keys.readKey }),
-  route({ operation: 'write', path: 'key/:key_ref', summary: 'Rename a key', fields: { ...keys.keyInPath, key_name: keyFields.key_name }, handle: keys.renameKey }),
-  route({ operation: 'delete', path: 'key/:key_ref', summary: 'Delete an unused key', fields: keys.keyInPath, handle: keys.deleteKey }),
-  route({ operation: 'write', path: 'keys/generate/:exported', summary: 'Generate a key', fields: keys.generateKeyFields, handle: keys.generateAuthorityKey }),
+  route({ operation: 'read', path: 'key/:key_ref', summary: 'Read a key\'s metadata', fields: keys.keyPathFields, handle: keys.readKey }),
+  route({ operation: 'write', path: 'key/:key_ref', summary: 'Rename a key', fields: { ...keys.keyPathFields, key_name: keyFields.key_name }, handle: keys.renameKey }),
+  route({ operation: 'delete', path: 'key/:key_ref', summary: 'Delete an unused key', fields: keys.keyPathFields, handle: keys.deleteKey }),
+  route({ operation: 'write', path: 'keys/generate/:exported', summary: 'Generate a key', fields: keys.generateKeyFields, handle: keys.generateCaKey }),
   route({ operation: 'write', path: 'keys/import', summary: 'Import a key', fields: keyImportFields, handle: importKey }),
 ];
 
@@ -152,20 +155,20 @@ const crlRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'read', path: 'crl/delta/pem', summary: 'Read the default issuer\'s delta CRL in PEM', fields: {}, isPublic: true, handle: readCrlPem('delta') }),
   route({ operation: 'read', path: 'cert/crl', summary: 'Read the default issuer\'s CRL', fields: {}, isPublic: true, handle: readCrlJson('complete') }),
   route({ operation: 'read', path: 'cert/delta-crl', summary: 'Read the default issuer\'s delta CRL', fields: {}, isPublic: true, handle: readCrlJson('delta') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl', summary: 'Read an issuer\'s CRL', fields: issuerInPath, isPublic: true, handle: readIssuerCrl('complete') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/der', summary: 'Read an issuer\'s CRL in DER', fields: issuerInPath, isPublic: true, handle: readCrlDer('complete') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/pem', summary: 'Read an issuer\'s CRL in PEM', fields: issuerInPath, isPublic: true, handle: readCrlPem('complete') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta', summary: 'Read an issuer\'s delta CRL', fields: issuerInPath, isPublic: true, handle: readIssuerCrl('delta') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta/der', summary: 'Read an issuer\'s delta CRL in DER', fields: issuerInPath, isPublic: true, handle: readCrlDer('delta') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta/pem', summary: 'Read an issuer\'s delta CRL in PEM', fields: issuerInPath, isPublic: true, handle: readCrlPem('delta') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/shard/:shard/der', summary: 'Read a CRL shard (see {{crl_shard}}) in DER', fields: ofIssuer(shardInPath), isPublic: true, handle: readShardDer }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/shard/:shard/pem', summary: 'Read a CRL shard in PEM', fields: ofIssuer(shardInPath), isPublic: true, handle: readShardPem }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/resign-crls', summary: 'Merge and re-sign an issuer\'s CRLs from several clusters', fields: ofIssuer(resignFields), handle: resignCrls }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-revocation-list', summary: 'Sign a CRL with the given entries', fields: ofIssuer(signListFields), handle: signRevocationList }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl', summary: 'Read an issuer\'s CRL', fields: issuerPathFields, isPublic: true, handle: readIssuerCrl('complete') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/der', summary: 'Read an issuer\'s CRL in DER', fields: issuerPathFields, isPublic: true, handle: readCrlDer('complete') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/pem', summary: 'Read an issuer\'s CRL in PEM', fields: issuerPathFields, isPublic: true, handle: readCrlPem('complete') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta', summary: 'Read an issuer\'s delta CRL', fields: issuerPathFields, isPublic: true, handle: readIssuerCrl('delta') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta/der', summary: 'Read an issuer\'s delta CRL in DER', fields: issuerPathFields, isPublic: true, handle: readCrlDer('delta') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta/pem', summary: 'Read an issuer\'s delta CRL in PEM', fields: issuerPathFields, isPublic: true, handle: readCrlPem('delta') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/shard/:shard/der', summary: 'Read a CRL shard (see {{crl_shard}}) in DER', fields: withIssuerRef(shardPathFields), isPublic: true, handle: readCrlShardDer }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/shard/:shard/pem', summary: 'Read a CRL shard in PEM', fields: withIssuerRef(shardPathFields), isPublic: true, handle: readCrlShardPem }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/resign-crls', summary: 'Merge and re-sign an issuer\'s CRLs from several clusters', fields: withIssuerRef(resignCrlsFields), handle: resignCrls }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-revocation-list', summary: 'Sign a CRL with the given entries', fields: withIssuerRef(signCrlFields), handle: signRevocationList }),
   route({ operation: 'read', path: 'crl/rotate', summary: 'Rotate the CRLs', fields: {}, handle: rotateCrl }),
   route({ operation: 'read', path: 'crl/rotate-delta', summary: 'Rotate the CRLs, including delta CRLs', fields: {}, handle: rotateCrl }),
-  route({ operation: 'read', path: 'ocsp/:req*', summary: 'Query certificate status with an OCSP request in the path (RFC 6960)', fields: ocspInPath, isPublic: true, handle: answerOcspInPath }),
-  route({ operation: 'write', path: 'ocsp', summary: 'Query certificate status with an OCSP request in the body', fields: {}, isPublic: true, takesBody: true, handle: answerOcspInBody }),
+  route({ operation: 'read', path: 'ocsp/:req*', summary: 'Query certificate status with an OCSP request in the path (RFC 6960)', fields: ocspPathFields, isPublic: true, handle: handleOcspGet }),
+  route({ operation: 'write', path: 'ocsp', summary: 'Query certificate status with an OCSP request in the body', fields: {}, isPublic: true, takesBody: true, handle: handleOcspPost }),
 ];
 
 // biome-ignore format: a table, one row for each route
@@ -173,7 +176,7 @@ const roleRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'list', path: 'roles', summary: 'List roles', fields: pageFields, handle: listRoles }),
   route({ operation: 'read', path: 'roles/:name', summary: 'Read a role', fields: { name }, handle: readRole }),
   route({ operation: 'write', path: 'roles/:name', summary: 'Create or replace a role, resetting omitted fields', fields: { ...unsupportedRoleFields, ...roleFields, name }, handle: writeRole }),
-  route({ operation: 'patch', path: 'roles/:name', summary: 'Update selected fields of a role', fields: { ...optional(unsupportedRoleFields), ...optional(roleFields), name }, handle: patchRole }),
+  route({ operation: 'patch', path: 'roles/:name', summary: 'Update selected fields of a role', fields: { ...makeFieldsOptional(unsupportedRoleFields), ...makeFieldsOptional(roleFields), name }, handle: patchRole }),
   route({ operation: 'delete', path: 'roles/:name', summary: 'Delete a role', fields: { name }, handle: deleteRole }),
 ];
 
@@ -204,9 +207,9 @@ export const pki: Engine = defineEngine<PkiFact>({
   description: 'certificate authorities',
   facts: pkiFacts,
   routes: [
-    ...issuing,
+    ...issuanceRoutes,
     ...certificateRoutes,
-    ...authorityRoutes,
+    ...caRoutes,
     ...issuerRoutes,
     ...keyRoutes,
     ...crlRoutes,
@@ -214,14 +217,14 @@ export const pki: Engine = defineEngine<PkiFact>({
     ...celRoutes,
     ...configRoutes,
     ...acmeRoutes,
-  ].map((row) => ({ ...row, handle: reportingRevocations(row.handle) })),
+  ].map((row) => ({ ...row, handle: withRevocationEvents(row.handle) })),
   apply: applyPki,
   gauges: certificateGauges,
-  revoke: reportingRevocations(revokeLeased),
+  revoke: withRevocationEvents(revokeLeasedCertificate),
   isSelfContained: true,
   externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(authorizationPrefix) ? 'acme' : undefined),
   due: async (call, key) => {
     if (key === expiryScanKey) return await scanExpiry(call);
-    return await (key === tidyKey ? tidy.advanceTidy(call) : doAcmeWork(call, key));
+    return await (key === tidyKey ? tidy.advanceTidy(call) : runDueAcmeWork(call, key));
   },
 });

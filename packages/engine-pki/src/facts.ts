@@ -2,7 +2,7 @@
 import type { PkiFact } from './facts.generated.ts';
 
 /** A change to the mount's issuers or CA keys. */
-export type AuthorityFact = Extract<
+export type CaFact = Extract<
   PkiFact,
   {
     type:

@@ -15,15 +15,15 @@ export const nameLengthMax = 128;
 /** Maximum issuers per mount. Revoking an unstored certificate checks it against each of them. */
 export const issuersMax = 1_000;
 /** Default page size of a list. A truncated list carries a warning. */
-export const listDefault = 100_000;
+export const listLimitDefault = 100_000;
 /**
  * Default page size of `certs/detailed`. Parsing takes about 40 µs per certificate, so a page blocks the event loop for
  * 20 ms.
  */
-export const detailedDefault = 500;
-export const detailedMax = 1_000;
+export const detailedListLimitDefault = 500;
+export const detailedListLimitMax = 1_000;
 /** Maximum DER bytes per page of `certs/detailed`, which keeps the reply within the 4 MiB limit of gRPC clients. */
-export const detailedBytesMax: number = 1024 * 1024;
+export const detailedListBytesMax: number = 1024 * 1024;
 /**
  * Maximum certificates per batch request. A typical full batch fills a third of a transaction and takes about 50 ms of
  * CPU.
@@ -32,11 +32,11 @@ export const batchMax = 256;
 /** Longest window of the certificate expiry metric: 30 days. */
 export const expiringHoursMax = 720;
 /** Maximum certificates examined per search request. Each non-matching one costs about 10 µs. */
-export const detailedLookedMax = 5_000;
+export const searchCandidatesMax = 5_000;
 /** Number of index keys that a search reads at once. */
-export const inventoryPage = 256;
+export const inventoryPageSize = 256;
 /** Minimum number of cached CRL entries before expired ones are compacted away. */
-export const scanPage = 10_000;
+export const crlCompactionEntriesMin = 10_000;
 
 /** Maximum entries per CRL, about 40 MB of DER. Beyond it, reads fail rather than omit a revoked certificate. */
 export const crlEntriesMax = 1_000_000;
@@ -44,12 +44,12 @@ export const crlEntriesMax = 1_000_000;
  * Number of CRL shards per issuer. It must never change, because certificates embed their shard's URL. With a million
  * revocations, each shard is 300 KB and takes 1 ms to rebuild.
  */
-export const crlShards = 128;
+export const crlShardCount = 128;
 /**
  * Number of revocations loaded per event loop turn, about 5 ms of work. Loading a million after a restart takes seconds
  * but does not block requests.
  */
-export const crlPage = 1_000;
+export const crlPageSize = 1_000;
 /**
  * Granularity of CRL timestamps. Rounding lets all nodes build the same CRL and re-sign an unchanged one only once a
  * minute.
@@ -61,7 +61,7 @@ export const crlExpirySecondsMin: number = 5 * crlEpochSeconds;
 /** Maximum URLs of each kind in a certificate. */
 export const urlsMax = 8;
 /** Latest time that a certificate can encode: 9999-12-31T23:59:59Z (RFC 5280 §4.1.2.5). */
-export const lastTimeMs = 253_402_300_799_000;
+export const certificateTimeMsMax = 253_402_300_799_000;
 
 /** Default CRL lifetime: three days, as in Vault. */
 export const crlExpirySecondsDefault: number = 72 * 3600;
@@ -87,12 +87,12 @@ export const tidyPageMax = 5_000;
 /** Maximum issuer and role pairs visited per tidy step. Each costs a range read of about 50 µs. */
 export const tidySkipsMax = 500;
 /** Minimum interval between automatic tidy runs, each of which scans all issuers and roles. */
-export const tidyIntervalMin = 60;
+export const tidyIntervalSecondsMin = 60;
 
 /** Maximum CRLs per `resign-crls` request, enough for one cluster per region with a few thousand entries each. */
-export const joinedCrlsMax = 32;
-export const joinedCrlBytesMax: number = 512 * 1024;
-export const signedEntriesMax = 10_000;
+export const mergedCrlsMax = 32;
+export const mergedCrlBytesMax: number = 512 * 1024;
+export const signedCrlEntriesMax = 10_000;
 
 /** Maximum total length of a CEL program. OpenBao's examples are a few hundred bytes. */
 export const celTextMax = 16_384;
@@ -101,10 +101,10 @@ export const celVariablesMax = 64;
 export const celMillisecondsMax = 1_000;
 
 /** Interval between scans for certificates that entered the notice period. Each scan writes at least one log entry. */
-export const expiryPassEveryMs = 60_000;
+export const expiryPassIntervalMs = 60_000;
 /** Maximum inventory keys read per expiry scan step. Together with the step interval, it bounds the event rate. */
 export const expiryStepKeysMax = 256;
-export const expiryStepEveryMs = 500;
+export const expiryStepIntervalMs = 500;
 /** Maximum roles in the expiry event filter, which is recorded with every scan step. */
 export const expiryRolesMax = 64;
 /** Interval between repeated events for an expiring issuer, whose expiry would invalidate all its certificates. */

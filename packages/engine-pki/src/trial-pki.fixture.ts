@@ -1,41 +1,41 @@
 // Test fixtures: a PKI mount with a root CA and a role.
 import { createHash, randomBytes, X509Certificate } from 'node:crypto';
 import type { Caller, Reply } from '@lockstep/contract/engine';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { pki } from './engine.ts';
 
-export type Raw = { readonly [name: string]: unknown };
+export type RawFields = { readonly [name: string]: unknown };
 
 /** Returns a deterministic generator of pseudo-random bytes. */
 export function seededRandom(seed: string): (size: number) => Buffer {
-  let drawn = 0;
+  let counter = 0;
   return (size) => {
     const parts: Buffer[] = [];
-    for (let at = 0; at < size; at += 32) parts.push(createHash('sha256').update(`${seed}/${drawn++}`).digest());
+    for (let at = 0; at < size; at += 32) parts.push(createHash('sha256').update(`${seed}/${counter++}`).digest());
     return Buffer.concat(parts).subarray(0, size);
   };
 }
 
-export interface TrialPki extends TriedEngine {
-  readonly root: Raw;
+export interface TestPkiMount extends EngineHarness {
+  readonly root: RawFields;
 }
 
 /**
  * Creates a mount with an EC root and a role `web` for subdomains of example.com. `root` and `role` override their
  * fields.
  */
-export async function trialPki({
+export async function createTestPkiMount({
   root = {},
   role = {},
   startMs,
   caller,
 }: {
-  readonly root?: Raw;
-  readonly role?: Raw;
+  readonly root?: RawFields;
+  readonly role?: RawFields;
   /** Initial clock value. Pass the real time for external tools that use the system clock. */
   readonly startMs?: number;
   readonly caller?: Caller;
-} = {}): Promise<TrialPki> {
+} = {}): Promise<TestPkiMount> {
   const engine = tryEngine(pki, {
     random: randomBytes,
     mountPath: 'pki/',
@@ -49,28 +49,28 @@ export async function trialPki({
     ...root,
   });
   await engine.request('write', 'roles/web', webRole(role));
-  return { ...engine, root: valuesOf(made) };
+  return { ...engine, root: getReplyData(made) };
 }
 
-export function webRole(changes: Raw): Raw {
+export function webRole(changes: RawFields): RawFields {
   return { allowed_domains: 'example.com', allow_subdomains: true, key_type: 'any', ttl: '24h', ...changes };
 }
 
-export function valuesOf(reply: Reply): Raw {
+export function getReplyData(reply: Reply): RawFields {
   if (reply.data === undefined) throw new Error('the reply has no data');
   return reply.data;
 }
 
-export function textOf(values: Raw, name: string): string {
+export function getString(values: RawFields, name: string): string {
   const value = values[name];
   if (typeof value !== 'string') throw new Error(`${name} is not a string`);
   return value;
 }
 
-export async function issue(engine: TriedEngine, fields: Raw, path = 'issue/web'): Promise<Raw> {
-  return valuesOf(await engine.request('write', path, fields));
+export async function issue(engine: EngineHarness, fields: RawFields, path = 'issue/web'): Promise<RawFields> {
+  return getReplyData(await engine.request('write', path, fields));
 }
 
-export function parsed(values: Raw): X509Certificate {
-  return new X509Certificate(textOf(values, 'certificate'));
+export function parseIssuedCertificate(values: RawFields): X509Certificate {
+  return new X509Certificate(getString(values, 'certificate'));
 }

@@ -1,12 +1,12 @@
 import { isIP } from 'node:net';
 import { LockstepError } from '@lockstep/contract/errors';
-import { isWithin } from '@lockstep/net/cidr';
+import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { networksMax } from './limits.ts';
-import { partsOf } from './parts-of.ts';
+import { splitCommaList } from './parts-of.ts';
 
 /** Parses a comma-separated list of CIDR blocks. Returns undefined if the list is empty. */
-export function networksOf(text: string, field: string): readonly string[] | undefined {
-  const networks = partsOf(text);
+export function parseCidrList(text: string, field: string): readonly string[] | undefined {
+  const networks = splitCommaList(text);
   if (networks.length === 0) return undefined;
   if (networks.length > networksMax)
     throw new LockstepError('invalid-input', `${field} must have at most ${networksMax} networks`);
@@ -19,6 +19,6 @@ export function networksOf(text: string, field: string): readonly string[] | und
   return networks;
 }
 
-export function isIn(networks: readonly string[] | undefined, ip: string): boolean {
-  return networks !== undefined && isWithin(networks, ip);
+export function containsAddress(networks: readonly string[] | undefined, ip: string): boolean {
+  return networks !== undefined && isAddressInCidrs(networks, ip);
 }

@@ -13,22 +13,22 @@ import { type Issuers, readIssuers } from './records.ts';
 export function apply(state: WritableState, fact: SshFact): JsonObject | undefined {
   switch (fact.type) {
     case 'issuerAdded':
-      return change(state, ({ defaultId, issuers }) => ({
+      return updateIssuers(state, ({ defaultId, issuers }) => ({
         defaultId: fact.isDefault ? fact.id : defaultId,
         issuers: [...issuers, fact],
       }));
     case 'issuerRenamed':
-      return change(state, ({ defaultId, issuers }) => ({
+      return updateIssuers(state, ({ defaultId, issuers }) => ({
         defaultId,
         issuers: issuers.map((issuer) => (issuer.id === fact.id ? { ...issuer, name: fact.name } : issuer)),
       }));
     case 'issuersRemoved':
-      return change(state, ({ defaultId, issuers }) => ({
+      return updateIssuers(state, ({ defaultId, issuers }) => ({
         defaultId: fact.ids.includes(defaultId) ? '' : defaultId,
         issuers: issuers.filter(({ id }) => !fact.ids.includes(id)),
       }));
     case 'defaultIssuerSet':
-      return change(state, ({ issuers }) => ({ defaultId: fact.id, issuers }));
+      return updateIssuers(state, ({ issuers }) => ({ defaultId: fact.id, issuers }));
     case 'roleWritten':
       state.put(roleKey(fact.name), roleCodec.encode(fact));
       return undefined;
@@ -50,6 +50,6 @@ export function apply(state: WritableState, fact: SshFact): JsonObject | undefin
   }
 }
 
-function change(state: WritableState, to: (before: Issuers) => Issuers): undefined {
-  state.put(issuersKey, storedIssuersCodec.encode(to(readIssuers(state))));
+function updateIssuers(state: WritableState, update: (before: Issuers) => Issuers): undefined {
+  state.put(issuersKey, storedIssuersCodec.encode(update(readIssuers(state))));
 }

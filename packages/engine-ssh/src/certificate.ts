@@ -1,11 +1,11 @@
 // Encodes and signs OpenSSH certificates (PROTOCOL.certkeys).
 import { type KeyObject, sign } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
-import { quickRsaBitsMax } from './limits.ts';
-import { publicKeyOf, type SshPublicKey } from './public-key.ts';
+import { inlineRsaBitsMax } from './limits.ts';
+import { toSshPublicKey, type SshPublicKey } from './public-key.ts';
 import { mpint, string, uint32, uint64 } from './ssh-wire.ts';
 
-export interface CertificateTerms {
+export interface SshCertificateFields {
   readonly serial: bigint;
   readonly type: 'user' | 'host';
   readonly keyId: string;
@@ -19,7 +19,7 @@ export interface CertificateTerms {
 type Options = { readonly [name: string]: string };
 
 /** A CA private key and its SSH signature algorithm, such as `rsa-sha2-256` or `ssh-ed25519`. */
-export interface SigningAuthority {
+export interface CaSigner {
   readonly key: KeyObject;
   readonly algorithm: string;
 }
@@ -28,8 +28,8 @@ export interface SigningAuthority {
 export async function signCertificate(
   call: Pick<Call, 'random' | 'offload'>,
   key: SshPublicKey,
-  terms: CertificateTerms,
-  authority: SigningAuthority,
+  fields: SshCertificateFields,
+  signer: CaSigner,
 ): Promise<string> {
   const algorithm = `${key.algorithm.replace('@openssh.com', '')}-cert-v01@openssh.com`;
   const body = Buffer.concat([
@@ -37,23 +37,23 @@ export async function signCertificate(
     string(call.random(32)),
     // The public key's fields, without the leading algorithm name.
     key.blob.subarray(4 + key.algorithm.length),
-    uint64(terms.serial),
-    uint32(terms.type === 'user' ? 1 : 2),
-    string(terms.keyId),
-    string(Buffer.concat(terms.principals.map(string))),
-    uint64(BigInt(terms.validAfter)),
-    uint64(BigInt(terms.validBefore)),
-    string(options(terms.criticalOptions)),
-    string(options(terms.extensions)),
+    uint64(fields.serial),
+    uint32(fields.type === 'user' ? 1 : 2),
+    string(fields.keyId),
+    string(Buffer.concat(fields.principals.map(string))),
+    uint64(BigInt(fields.validAfter)),
+    uint64(BigInt(fields.validBefore)),
+    string(encodeOptions(fields.criticalOptions)),
+    string(encodeOptions(fields.extensions)),
     string(''),
-    string(publicKeyOf(authority.key).blob),
+    string(toSshPublicKey(signer.key).blob),
   ]);
-  const signature = Buffer.from(await signed(call, { ...authority, body }));
+  const signature = Buffer.from(await signBody(call, { ...signer, body }));
   return `${algorithm} ${Buffer.concat([body, string(signature)]).toString('base64')}\n`;
 }
 
 /** Encodes options sorted by name, as OpenSSH requires. A non-empty value is wrapped in a second SSH string. */
-function options(given: Options): Buffer {
+function encodeOptions(given: Options): Buffer {
   const names = Object.keys(given).toSorted((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
   return Buffer.concat(
     names.flatMap((name) => {
@@ -63,12 +63,12 @@ function options(given: Options): Buffer {
   );
 }
 
-interface SigningWork extends SigningAuthority {
+interface SigningJob extends CaSigner {
   readonly body: Uint8Array;
 }
 
-async function signed(call: Pick<Call, 'offload'>, work: SigningWork): Promise<Uint8Array> {
-  if ((work.key.asymmetricKeyDetails?.modulusLength ?? 0) <= quickRsaBitsMax) return signatureBlob(work);
+async function signBody(call: Pick<Call, 'offload'>, work: SigningJob): Promise<Uint8Array> {
+  if ((work.key.asymmetricKeyDetails?.modulusLength ?? 0) <= inlineRsaBitsMax) return signatureBlob(work);
   return await call.offload({ module: new URL(import.meta.url), exportName: 'signatureBlob', argument: work });
 }
 
@@ -82,7 +82,7 @@ const hashes: { readonly [algorithm: string]: string | undefined } = {
 };
 
 /** Signs `body` and returns the signature in SSH wire format. Exported so that it can run in a worker thread. */
-export function signatureBlob({ key, algorithm, body }: SigningWork): Uint8Array {
+export function signatureBlob({ key, algorithm, body }: SigningJob): Uint8Array {
   const bytes = sign(hashes[algorithm], body, { key, dsaEncoding: 'ieee-p1363' });
   if (!algorithm.startsWith('ecdsa')) return Buffer.concat([string(algorithm), string(bytes)]);
   const half = bytes.length / 2;

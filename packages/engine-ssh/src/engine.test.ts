@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Operation } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, it, test } from 'vitest';
 import { ssh } from './engine.ts';
 import { issuersMax, optionsMax, principalsMax } from './limits.ts';
@@ -10,7 +10,7 @@ type Body = { readonly [name: string]: unknown };
 const ed25519 = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIMbp2KYxhKy7vcGEsFzukco7hIFy2cjHcfr6316Yyy0E ada@example.com';
 const users = { key_type: 'ca', allow_user_certificates: true, allowed_users: 'ada,grace', default_user: 'ada' };
 
-async function mount(role: Body = {}): Promise<TriedEngine> {
+async function mount(role: Body = {}): Promise<EngineHarness> {
   const engine = tryEngine(ssh, { random: randomBytes });
   await engine.request('write', 'config/ca', { key_type: 'ed25519' });
   await engine.request('write', 'roles/people', { ...users, ...role });
@@ -46,7 +46,12 @@ it.each<[Operation, string, Body, string]>([
   ['write', 'roles/new', { key_type: 'dynamic' }, 'no longer supported'],
   ['write', 'roles/new', { key_type: 'ca' }, "Either 'allow_user_certificates' or"],
   ['write', 'roles/new', { key_type: 'otp' }, 'missing default user'],
-  ['write', 'roles/new', { ...users, allowed_users: '{{me}}', allowed_users_template: true }, 'which is not an identity attribute'],
+  [
+    'write',
+    'roles/new',
+    { ...users, allowed_users: '{{me}}', allowed_users_template: true },
+    'which is not an identity attribute',
+  ],
   ['write', 'roles/new', { ...users, algorithm_signer: 'x' }, 'unknown algorithm signer "x"'],
   ['write', 'roles/new', { ...users, ttl: '2h', max_ttl: '1h' }, '"ttl" value must be less than "max_ttl"'],
   ['write', 'roles/new', { ...users, cidr_list: '10.0.0.0/33' }, 'invalid CIDR address: 10.0.0.0/33'],
@@ -130,18 +135,18 @@ test('looks up roles by IP address, including zero-address roles', async () => {
 
 test('manages named and default issuers and enforces the issuer limit', async () => {
   const engine = await mount();
-  const ask = async (path: string, body: Body): Promise<JsonObject> =>
+  const write = async (path: string, body: Body): Promise<JsonObject> =>
     (await engine.request('write', path, body)).data ?? {};
-  const { issuer_id: second } = await ask('issuers/import/second', { key_type: 'ed25519' });
-  await expect(ask('issuers/import/second', { key_type: 'ed25519' })).rejects.toThrow('issuer name already in use');
+  const { issuer_id: second } = await write('issuers/import/second', { key_type: 'ed25519' });
+  await expect(write('issuers/import/second', { key_type: 'ed25519' })).rejects.toThrow('issuer name already in use');
   const { issuer_id: first } = (await engine.request('read', 'issuer/default')).data ?? {};
   expect(first).not.toBe(second);
   await engine.request('write', 'roles/people', { ...users, issuer_ref: 'second' });
-  expect(await ask('sign/people', { public_key: ed25519 })).toMatchObject({ issuer_id: second });
-  await ask('config/issuers', { default: 'second' });
+  expect(await write('sign/people', { public_key: ed25519 })).toMatchObject({ issuer_id: second });
+  await write('config/issuers', { default: 'second' });
   expect((await engine.request('read', 'config/issuers')).data).toEqual({ default: second });
-  for (let count = 2; count < issuersMax; count++) await ask('issuers/import', { key_type: 'ed25519' });
-  await expect(ask('issuers/import', { key_type: 'ed25519' })).rejects.toThrow(`at most ${issuersMax} issuers`);
+  for (let count = 2; count < issuersMax; count++) await write('issuers/import', { key_type: 'ed25519' });
+  await expect(write('issuers/import', { key_type: 'ed25519' })).rejects.toThrow(`at most ${issuersMax} issuers`);
   await engine.request('delete', 'issuer/second');
   await expect(engine.request('read', 'config/ca')).rejects.toThrow('no default issuer currently configured');
 });

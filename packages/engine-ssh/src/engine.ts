@@ -1,5 +1,5 @@
 // Route table of the SSH secrets engine, which issues certificates and one-time passwords.
-import { defineEngine, type Engine, type Reply, type Route, routesOf } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, type Reply, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
@@ -7,43 +7,43 @@ import { apply } from './apply.ts';
 import { type SshFact, sshFacts } from './facts.generated.ts';
 import {
   addIssuer,
-  chooseDefault,
-  issuerReply,
+  setDefaultIssuer,
+  formatIssuer,
   listIssuers,
-  nameIssuer,
-  referenceField,
+  renameIssuer,
+  issuerRefField,
   removeAllIssuers,
   removeIssuer,
   requireIssuer,
-  submitFields,
+  addIssuerFields,
 } from './issuers.ts';
 import { nameLengthMax, rolesListedMax } from './limits.ts';
-import { endPassword, findRoles, makePassword, roleNames, verifyPassword } from './one-time-passwords.ts';
+import { revokeOtp, findRolesByAddress, generateOtp, listRoleNames, verifyOtp } from './one-time-passwords.ts';
 import { readIssuers, readRole, readZeroAddressRoles } from './records.ts';
 import { issueFields, issueKey, signFields, signKey } from './sign-key.ts';
-import { deleteRole, roleFields, roleName, roleReply, writeRole } from './write-role.ts';
+import { deleteRole, roleFields, roleNameField, formatRole, writeRole } from './write-role.ts';
 
-const route = routesOf<SshFact>();
-const reference = { issuer_ref: referenceField };
+const route = createRouteFactory<SshFact>();
+const reference = { issuer_ref: issuerRefField };
 const ip = textField({ description: 'Address of the server', default: '' });
 
 const publicKeyReply = (publicKey: string): Reply => ({
   raw: { contentType: 'text/plain', body: Buffer.from(publicKey) },
 });
 
-const authority: readonly Route<SshFact>[] = [
+const caRoutes: readonly Route<SshFact>[] = [
   route({
     operation: 'read',
     path: 'config/ca',
     summary: 'Read the public key of the default issuer',
     fields: {},
-    handle: (call) => ({ reply: { data: issuerReply(requireIssuer(call, 'default')) } }),
+    handle: (call) => ({ reply: { data: formatIssuer(requireIssuer(call, 'default')) } }),
   }),
   route({
     operation: 'write',
     path: 'config/ca',
     summary: 'Generate or import an issuer and make it the default',
-    fields: submitFields,
+    fields: addIssuerFields,
     handle: (call, asked) => addIssuer(call, asked, { isDefault: true }),
   }),
   route({
@@ -56,7 +56,7 @@ const authority: readonly Route<SshFact>[] = [
   route({
     operation: 'read',
     path: 'public_key',
-    summary: 'Read the default issuer\'s public key in OpenSSH format',
+    summary: "Read the default issuer's public key in OpenSSH format",
     fields: {},
     isPublic: true,
     handle: (call) => ({ reply: publicKeyReply(requireIssuer(call, 'default').publicKey) }),
@@ -76,7 +76,7 @@ const issuers: readonly Route<SshFact>[] = [
       operation: 'write',
       path,
       summary: 'Generate or import an issuer',
-      fields: submitFields,
+      fields: addIssuerFields,
       handle: (call, asked) => addIssuer(call, asked, { isDefault: asked.set_default }),
     }),
   ),
@@ -85,7 +85,7 @@ const issuers: readonly Route<SshFact>[] = [
     path: 'issuer/:issuer_ref',
     summary: 'Read an issuer',
     fields: reference,
-    handle: (call, asked) => ({ reply: { data: issuerReply(requireIssuer(call, asked.issuer_ref)) } }),
+    handle: (call, asked) => ({ reply: { data: formatIssuer(requireIssuer(call, asked.issuer_ref)) } }),
   }),
   route({
     operation: 'write',
@@ -95,7 +95,7 @@ const issuers: readonly Route<SshFact>[] = [
       ...reference,
       issuer_name: textField({ description: 'Name of the issuer', default: '', max: nameLengthMax }),
     },
-    handle: nameIssuer,
+    handle: renameIssuer,
   }),
   route({
     operation: 'delete',
@@ -107,7 +107,7 @@ const issuers: readonly Route<SshFact>[] = [
   route({
     operation: 'read',
     path: 'issuer/:issuer_ref/public_key',
-    summary: 'Read an issuer\'s public key in OpenSSH format',
+    summary: "Read an issuer's public key in OpenSSH format",
     fields: reference,
     isPublic: true,
     handle: (call, asked) => ({ reply: publicKeyReply(requireIssuer(call, asked.issuer_ref).publicKey) }),
@@ -115,7 +115,7 @@ const issuers: readonly Route<SshFact>[] = [
   route({
     operation: 'read',
     path: 'config/issuers',
-    summary: 'Read the default issuer\'s ID',
+    summary: "Read the default issuer's ID",
     fields: {},
     handle: (call) => {
       const { defaultId } = readIssuers(call.state);
@@ -128,7 +128,7 @@ const issuers: readonly Route<SshFact>[] = [
     path: 'config/issuers',
     summary: 'Set the default issuer',
     fields: { default: textField({ description: 'Name or ID of the issuer', required: true, max: nameLengthMax }) },
-    handle: chooseDefault,
+    handle: setDefaultIssuer,
   }),
 ];
 
@@ -139,22 +139,22 @@ const roles: readonly Route<SshFact>[] = [
     summary: 'List the roles',
     fields: listPageFields,
     handle: async (call, page) => {
-      const keys = await roleNames(call, page);
-      const about = keys.map((name) => {
+      const keys = await listRoleNames(call, page);
+      const keyInfo = keys.map((name) => {
         const { keyType, issuerRef } = readRole(call.state, name) ?? {};
         return [name, { key_type: keyType, ...(keyType === 'ca' ? { issuer_ref: issuerRef } : {}) }];
       });
-      return { reply: { data: { keys, key_info: Object.fromEntries(about) } } };
+      return { reply: { data: { keys, key_info: Object.fromEntries(keyInfo) } } };
     },
   }),
   route({
     operation: 'read',
     path: 'roles/:role',
     summary: 'Read a role',
-    fields: { role: roleName },
+    fields: { role: roleNameField },
     handle: (call, asked) => {
       const role = readRole(call.state, asked.role);
-      return { reply: role === undefined ? {} : { data: roleReply(role) } };
+      return { reply: role === undefined ? {} : { data: formatRole(role) } };
     },
   }),
   route({ operation: 'write', path: 'roles/:role', summary: 'Write a role', fields: roleFields, handle: writeRole }),
@@ -162,7 +162,7 @@ const roles: readonly Route<SshFact>[] = [
     operation: 'delete',
     path: 'roles/:role',
     summary: 'Delete a role',
-    fields: { role: roleName },
+    fields: { role: roleNameField },
     handle: deleteRole,
   }),
 ];
@@ -183,8 +183,12 @@ const passwords: readonly Route<SshFact>[] = [
     operation: 'write',
     path: 'creds/:role',
     summary: 'Generate a one-time password',
-    fields: { role: roleName, ip, username: textField({ description: 'Username on the remote host', default: '' }) },
-    handle: makePassword,
+    fields: {
+      role: roleNameField,
+      ip,
+      username: textField({ description: 'Username on the remote host', default: '' }),
+    },
+    handle: generateOtp,
   }),
   route({
     operation: 'write',
@@ -194,14 +198,14 @@ const passwords: readonly Route<SshFact>[] = [
     isPublic: true,
     // Replaying the first response would accept a one-time password twice.
     onRepeat: 'supersede',
-    handle: verifyPassword,
+    handle: verifyOtp,
   }),
   route({
     operation: 'write',
     path: 'lookup',
     summary: 'List the OTP roles that allow an IP address',
     fields: { ip },
-    handle: findRoles,
+    handle: findRolesByAddress,
   }),
   route({
     operation: 'read',
@@ -238,9 +242,9 @@ export const ssh: Engine = defineEngine<SshFact>({
   kind: 'ssh',
   description: 'certificates and one-time passwords for SSH',
   facts: sshFacts,
-  routes: [...authority, ...issuers, ...roles, ...certificates, ...passwords],
+  routes: [...caRoutes, ...issuers, ...roles, ...certificates, ...passwords],
   apply,
   // One-time passwords exist only in this mount's state, so revocation calls no external system.
   isSelfContained: true,
-  revoke: async (_call, held) => endPassword(held),
+  revoke: async (_call, held) => revokeOtp(held),
 });

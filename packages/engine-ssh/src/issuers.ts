@@ -1,8 +1,8 @@
 // Manages SSH issuers (CAs). `config/ca`, the path from the single-issuer API, refers to the default issuer.
 import type { KeyObject } from 'node:crypto';
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldsOf, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldSpecs, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { generateKey } from '@lockstep/x509/generate-key';
@@ -12,10 +12,10 @@ import type { Issuer, SshFact } from './facts.generated.ts';
 import { issuersKey } from './keys.ts';
 import { issuersMax, nameLengthMax, privateKeyLengthMax, publicKeyLengthMax, rsaBitsMin } from './limits.ts';
 import { parsePrivateKey } from './private-key.ts';
-import { parsePublicKey, publicKeyOf, publicKeyText } from './public-key.ts';
+import { parsePublicKey, toSshPublicKey, formatPublicKey } from './public-key.ts';
 import { type Issuers, readIssuers } from './records.ts';
 
-export interface SubmitRequest {
+export interface AddIssuerRequest {
   readonly private_key: string;
   readonly public_key: string;
   readonly generate_signing_key: boolean | undefined;
@@ -24,16 +24,22 @@ export interface SubmitRequest {
   readonly issuer_name: string;
   readonly set_default: boolean;
 }
-export const submitFields: FieldsOf<SubmitRequest> = {
-  private_key: textField({ description: 'CA private key in PEM, without a passphrase', default: '', max: privateKeyLengthMax }),
+export const addIssuerFields: FieldSpecs<AddIssuerRequest> = {
+  private_key: textField({
+    description: 'CA private key in PEM, without a passphrase',
+    default: '',
+    max: privateKeyLengthMax,
+  }),
   public_key: textField({ description: 'Matching public key in OpenSSH format', default: '', max: publicKeyLengthMax }),
-  generate_signing_key: booleanField({ description: 'Generate the CA key; defaults to true unless private_key is set' }),
+  generate_signing_key: booleanField({
+    description: 'Generate the CA key; defaults to true unless private_key is set',
+  }),
   key_type: textField({ description: 'Key type: rsa, ec, ed25519 or an SSH algorithm name', default: 'ssh-rsa' }),
   key_bits: integerField({ description: 'Key size in bits; 0 selects 4096 for RSA and 256 for EC', default: 0 }),
   issuer_name: textField({ description: 'Name of the issuer', default: '', max: nameLengthMax }),
   set_default: booleanField({ description: 'Make this issuer the default', default: false }),
 };
-export const referenceField: FieldSpec<string> = textField({
+export const issuerRefField: FieldSpec<string> = textField({
   description: 'Name or id of an issuer, or default',
   default: 'default',
   max: nameLengthMax,
@@ -42,25 +48,25 @@ export const referenceField: FieldSpec<string> = textField({
 /** Generates or imports an issuer. If the key already belongs to an issuer, returns that issuer with a warning. */
 export async function addIssuer(
   call: Call,
-  asked: SubmitRequest,
+  asked: AddIssuerRequest,
   { isDefault }: { readonly isDefault: boolean },
 ): Promise<Decision<SshFact>> {
   const before = readIssuers(call.state);
-  const expects = [unchanged(call.state, issuersKey)];
+  const expects = [expectUnchanged(call.state, issuersKey)];
   if (before.issuers.length >= issuersMax)
     throw new LockstepError(
       'failed-precondition',
       `a mount can have at most ${issuersMax} issuers; delete unused issuers`,
     );
   requireIssuerName(before, asked.issuer_name);
-  const pair = await keyPair(call, asked);
-  const known = before.issuers.find(({ pkcs8 }) => Buffer.compare(pkcs8, pair.pkcs8) === 0);
-  if (known !== undefined) {
+  const pair = await generateOrImportKeyPair(call, asked);
+  const existing = before.issuers.find(({ pkcs8 }) => Buffer.compare(pkcs8, pair.pkcs8) === 0);
+  if (existing !== undefined) {
     const warnings = ['An issuer with the provided public key already exists, returning the existing issuer'];
     return {
-      facts: isDefault ? [{ type: 'defaultIssuerSet', id: known.id }] : [],
+      facts: isDefault ? [{ type: 'defaultIssuerSet', id: existing.id }] : [],
       expects,
-      reply: { data: issuerReply(known), warnings },
+      reply: { data: formatIssuer(existing), warnings },
     };
   }
   const id = generateUuid(call.random);
@@ -68,11 +74,14 @@ export async function addIssuer(
   return {
     facts: [{ type: 'issuerAdded', ...issuer, isDefault: isDefault || before.issuers.length === 0 }],
     expects,
-    reply: { data: issuerReply(issuer) },
+    reply: { data: formatIssuer(issuer) },
   };
 }
 
-async function keyPair(call: Call, asked: SubmitRequest): Promise<Pick<Issuer, 'pkcs8' | 'publicKey'>> {
+async function generateOrImportKeyPair(
+  call: Call,
+  asked: AddIssuerRequest,
+): Promise<Pick<Issuer, 'pkcs8' | 'publicKey'>> {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
@@ -86,13 +95,15 @@ async function keyPair(call: Call, asked: SubmitRequest): Promise<Pick<Issuer, '
   const generates = asked.generate_signing_key ?? privateKey === '';
   if (generates && privateKey !== '') refuse('public_key and private_key must not be set when generate_signing_key is');
   if (!generates && privateKey === '') refuse('missing public_key');
-  const key = generates ? await newKeyPair(call, asked) : parsePrivateKey(privateKey, 'private_key');
-  const own = publicKeyOf(extractPublicKey(key));
-  if (!generates && !parsePublicKey(publicKey, 'public_key').blob.equals(own.blob))
+  const key = generates ? await generateSshKeyPair(call, asked) : parsePrivateKey(privateKey, 'private_key');
+  const derivedPublicKey = toSshPublicKey(extractPublicKey(key));
+  if (!generates && !parsePublicKey(publicKey, 'public_key').blob.equals(derivedPublicKey.blob))
     refuse('public_key does not match private_key');
   return {
     pkcs8: key.export({ format: 'der', type: 'pkcs8' }),
-    publicKey: publicKey.trim().startsWith(own.algorithm) ? `${publicKey.trim()}\n` : publicKeyText(own),
+    publicKey: publicKey.trim().startsWith(derivedPublicKey.algorithm)
+      ? `${publicKey.trim()}\n`
+      : formatPublicKey(derivedPublicKey),
   };
 }
 
@@ -112,7 +123,7 @@ const families: { readonly [name: string]: { readonly type: 'rsa' | 'ec' | 'ed25
 const rsaBitsDefault = 4096;
 
 /** Generates a key pair of the requested type and size. Rejects weak RSA sizes, as Vault does. */
-export async function newKeyPair(
+export async function generateSshKeyPair(
   call: Call,
   asked: { readonly key_type: string; readonly key_bits: number },
 ): Promise<KeyObject> {
@@ -125,11 +136,11 @@ export async function newKeyPair(
       `refusing to generate weak ${name} key: ${bits} bits < ${rsaBitsMin} bits`,
     );
   const wanted = family.bits ?? (bits || (family.type === 'rsa' ? rsaBitsDefault : family.type === 'ec' ? 256 : 0));
-  const { pkcs8 } = await generateKey(call, keySpecOf(family.type, wanted));
+  const { pkcs8 } = await generateKey(call, toKeySpec(family.type, wanted));
   return loadStoredPrivateKey(pkcs8);
 }
 
-function keySpecOf(type: 'rsa' | 'ec' | 'ed25519', bits: number) {
+function toKeySpec(type: 'rsa' | 'ec' | 'ed25519', bits: number) {
   const allowed = type === 'rsa' ? [2048, 3072, 4096] : type === 'ec' ? [256, 384, 521] : [0];
   if (!allowed.includes(bits))
     throw new LockstepError('invalid-input', `key_bits must be one of ${allowed.join(', ')} for keys of type ${type}`);
@@ -146,7 +157,7 @@ function requireIssuerName({ issuers }: Issuers, name: string): void {
     throw new LockstepError('invalid-input', 'issuer name already in use');
 }
 
-export function issuerReply({ id, name, publicKey }: Issuer): JsonObject {
+export function formatIssuer({ id, name, publicKey }: Issuer): JsonObject {
   return { issuer_id: id, issuer_name: name, public_key: publicKey };
 }
 
@@ -167,14 +178,14 @@ export function listIssuers(call: Call, page: PageRequest): Decision<SshFact> {
     issuers.toSorted((a, b) => (a.id < b.id ? -1 : 1)),
     page,
   );
-  const about = sorted.map(({ id, name, publicKey }) => [
+  const keyInfo = sorted.map(({ id, name, publicKey }) => [
     id,
     { is_default: id === defaultId, issuer_name: name, public_key: publicKey },
   ]);
-  return { reply: { data: { keys: sorted.map(({ id }) => id), key_info: Object.fromEntries(about) } } };
+  return { reply: { data: { keys: sorted.map(({ id }) => id), key_info: Object.fromEntries(keyInfo) } } };
 }
 
-export function nameIssuer(
+export function renameIssuer(
   call: Call,
   asked: { readonly issuer_ref: string; readonly issuer_name: string },
 ): Decision<SshFact> {
@@ -183,16 +194,16 @@ export function nameIssuer(
   if (name !== issuer.name) requireIssuerName(readIssuers(call.state), name);
   return {
     facts: [{ type: 'issuerRenamed', id: issuer.id, name }],
-    expects: [unchanged(call.state, issuersKey)],
-    reply: { data: issuerReply({ ...issuer, name }) },
+    expects: [expectUnchanged(call.state, issuersKey)],
+    reply: { data: formatIssuer({ ...issuer, name }) },
   };
 }
 
-export function chooseDefault(call: Call, asked: { readonly default: string }): Decision<SshFact> {
+export function setDefaultIssuer(call: Call, asked: { readonly default: string }): Decision<SshFact> {
   const { id } = requireIssuer(call, asked.default);
   return {
     facts: [{ type: 'defaultIssuerSet', id }],
-    expects: [unchanged(call.state, issuersKey)],
+    expects: [expectUnchanged(call.state, issuersKey)],
     reply: { data: { default: id } },
   };
 }
@@ -215,7 +226,7 @@ export function removeAllIssuers(call: Call): Decision<SshFact> {
   if (issuers.length === 0) return { reply: {} };
   return {
     facts: [{ type: 'issuersRemoved', ids: issuers.map(({ id }) => id) }],
-    expects: [unchanged(call.state, issuersKey)],
+    expects: [expectUnchanged(call.state, issuersKey)],
     reply: { warnings: [`Deleted ${issuers.length} issuers, including default issuer if configured.`] },
   };
 }

@@ -21,7 +21,7 @@ export const optionsMax = 64;
 export const rsaBitsMin = 2_048;
 export const rsaBitsMax = 16_384;
 /** Largest RSA key that signs on the event loop. Larger keys take several milliseconds and use a worker thread. */
-export const quickRsaBitsMax = 2_048;
+export const inlineRsaBitsMax = 2_048;
 /** Maximum CIDR blocks in one list of a role. */
 export const networksMax = 1_000;
 /**

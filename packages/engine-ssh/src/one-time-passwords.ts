@@ -2,48 +2,48 @@
 import { hash } from 'node:crypto';
 import { isIP, SocketAddress } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
-import type { Call, Decision, Held } from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedCredential } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { predatesRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { isIn, networksOf } from './addresses.ts';
+import { containsAddress, parseCidrList } from './addresses.ts';
 import type { Role, SshFact } from './facts.generated.ts';
 import { passwordKey, rolePrefix } from './keys.ts';
 import { rolesListedMax } from './limits.ts';
-import { partsOf } from './parts-of.ts';
+import { splitCommaList } from './parts-of.ts';
 import { readPassword, readRole, readZeroAddressRoles } from './records.ts';
 
-export interface PasswordRequest {
+export interface OtpRequest {
   readonly role: string;
   readonly ip: string;
   readonly username: string;
 }
 
 /** Generates a one-time password and stores only its hash. An unused password expires with its lease. */
-export function makePassword(call: Call, asked: PasswordRequest): Decision<SshFact> {
+export function generateOtp(call: Call, asked: OtpRequest): Decision<SshFact> {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
   const role = readRole(call.state, asked.role);
   if (role === undefined) return refuse(`Role "${asked.role}" not found`);
   const ip = requireAddress(asked.ip);
-  if (!takes(call, asked.role, role, ip)) refuse('Error validating IP: IP does not belong to role');
+  if (!roleAllowsAddress(call, asked.role, role, ip)) refuse('Error validating IP: IP does not belong to role');
   const username = asked.username || role.defaultUser;
-  const users = partsOf(role.allowedUsers);
+  const users = splitCommaList(role.allowedUsers);
   if (username !== role.defaultUser && !users.includes(username) && role.allowedUsers.trim() !== '*')
     refuse('Username is not present is allowed users list');
   const password = generateUuid(call.random);
   return {
-    facts: [{ type: 'otpGenerated', hash: hashOf(password), ip, username, role: asked.role }],
-    lease: { ttlSeconds: 0, maxTtlSeconds: 0, isRenewable: false, payload: Buffer.from(hashOf(password)) },
+    facts: [{ type: 'otpGenerated', hash: hashOtp(password), ip, username, role: asked.role }],
+    lease: { ttlSeconds: 0, maxTtlSeconds: 0, isRenewable: false, payload: Buffer.from(hashOtp(password)) },
     reply: { data: { ip, key: password, key_type: 'otp', port: role.port, username } },
     isSecret: true,
   };
 }
 
 // No salt is needed, because 122 random bits cannot be recovered from their hash.
-function hashOf(password: string): string {
+function hashOtp(password: string): string {
   return hash('sha256', password, 'base64url');
 }
 
@@ -53,46 +53,49 @@ function requireAddress(ip: string): string {
   return new SocketAddress({ address: ip, family: isIP(ip) === 4 ? 'ipv4' : 'ipv6' }).address;
 }
 
-function takes(call: Call, name: string, role: Role, ip: string): boolean {
+function roleAllowsAddress(call: Call, name: string, role: Role, ip: string): boolean {
   if (role.keyType !== 'otp') return false;
-  if (isIn(networksOf(role.excludeCidrList, 'exclude_cidr_list'), ip)) return false;
-  return isIn(networksOf(role.cidrList, 'cidr_list'), ip) || readZeroAddressRoles(call.state)?.includes(name) === true;
+  if (containsAddress(parseCidrList(role.excludeCidrList, 'exclude_cidr_list'), ip)) return false;
+  return (
+    containsAddress(parseCidrList(role.cidrList, 'cidr_list'), ip) ||
+    readZeroAddressRoles(call.state)?.includes(name) === true
+  );
 }
 
 /** Verifies and consumes a one-time password. SSH servers call this during login. */
-export function verifyPassword(call: Call, asked: { readonly otp: string }): Decision<SshFact> {
+export function verifyOtp(call: Call, asked: { readonly otp: string }): Decision<SshFact> {
   // `vault-ssh-helper -verify-only` checks its configuration this way.
   if (asked.otp === 'verify-echo-request') return { reply: { data: { message: 'verify-echo-response' } } };
-  const found = hashOf(asked.otp);
-  const use = readPassword(call.state, found);
-  if (use === undefined || predatesRollback(call, passwordKey(found)))
+  const otpHash = hashOtp(asked.otp);
+  const record = readPassword(call.state, otpHash);
+  if (record === undefined || predatesRollback(call, passwordKey(otpHash)))
     throw new LockstepError('invalid-input', 'OTP not found');
   return {
-    facts: [{ type: 'otpConsumed', hash: found }],
+    facts: [{ type: 'otpConsumed', hash: otpHash }],
     // If two servers verify the same password concurrently, only one succeeds.
-    expects: [{ kind: 'unchanged', key: passwordKey(found), version: call.state.version(passwordKey(found)) }],
-    reply: { data: { ip: use.ip, role_name: use.role, username: use.username } },
+    expects: [{ kind: 'unchanged', key: passwordKey(otpHash), version: call.state.version(passwordKey(otpHash)) }],
+    reply: { data: { ip: record.ip, role_name: record.role, username: record.username } },
   };
 }
 
-export function endPassword(held: Held): Decision<SshFact> {
-  return { facts: [{ type: 'otpConsumed', hash: Buffer.from(held.payload).toString() }], reply: {} };
+export function revokeOtp(lease: IssuedCredential): Decision<SshFact> {
+  return { facts: [{ type: 'otpConsumed', hash: Buffer.from(lease.payload).toString() }], reply: {} };
 }
 
 /** Lists the OTP roles that allow an IP address. */
-export async function findRoles(call: Call, asked: { readonly ip: string }): Promise<Decision<SshFact>> {
+export async function findRolesByAddress(call: Call, asked: { readonly ip: string }): Promise<Decision<SshFact>> {
   const ip = requireAddress(asked.ip);
-  const names = await roleNames(call, { after: '', limit: 0 });
+  const names = await listRoleNames(call, { after: '', limit: 0 });
   const roles: string[] = [];
   for (const name of names) {
     // Yield to the event loop, because each role can have up to 1,000 CIDR blocks to parse.
     await setImmediate();
     const role = readRole(call.state, name);
-    if (role !== undefined && takes(call, name, role, ip)) roles.push(name);
+    if (role !== undefined && roleAllowsAddress(call, name, role, ip)) roles.push(name);
   }
   return { reply: { data: { roles: roles.length === 0 ? null : roles } } };
 }
 
-export async function roleNames(call: Call, page: PageRequest): Promise<readonly string[]> {
+export async function listRoleNames(call: Call, page: PageRequest): Promise<readonly string[]> {
   return await listPage(call.state, rolePrefix, page, rolesListedMax);
 }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { JsonObject } from '@lockstep/contract/json';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { afterAll, expect, test } from 'vitest';
 import { ssh } from './engine.ts';
 
@@ -29,9 +29,9 @@ async function keyPair(name: string, ...options: readonly string[]): Promise<str
   return read(`${name}.pub`);
 }
 
-async function mount(authority: { readonly [name: string]: unknown }): Promise<TriedEngine> {
+async function mount(ca: { readonly [name: string]: unknown }): Promise<EngineHarness> {
   const engine = tryEngine(ssh, { random: randomBytes, startMs: Date.now() });
-  await engine.request('write', 'config/ca', authority);
+  await engine.request('write', 'config/ca', ca);
   await engine.request('write', 'roles/people', {
     key_type: 'ca',
     allow_user_certificates: true,
@@ -45,11 +45,15 @@ async function mount(authority: { readonly [name: string]: unknown }): Promise<T
   return engine;
 }
 
-async function ask(engine: TriedEngine, path: string, body: JsonObject): Promise<{ readonly [name: string]: string }> {
+async function write(
+  engine: EngineHarness,
+  path: string,
+  body: JsonObject,
+): Promise<{ readonly [name: string]: string }> {
   return (await engine.request('write', path, body)).data as { readonly [name: string]: string };
 }
 
-async function shown(certificate: string | undefined): Promise<string> {
+async function inspectCertificate(certificate: string | undefined): Promise<string> {
   writeFileSync(file('shown-cert.pub'), certificate ?? '');
   return (await run('ssh-keygen', ['-L', '-f', file('shown-cert.pub')])).stdout;
 }
@@ -64,13 +68,13 @@ test.for([
     if (!hasKeygen) return context.skip('ssh-keygen is not installed');
     const engine = await mount({ key_type: type, key_bits: type === 'ssh-rsa' ? 3072 : 0 });
     const public_key = await keyPair(`for-${name}`, ...options);
-    const { signed_key, serial_number } = await ask(engine, 'sign/people', {
+    const { signed_key, serial_number } = await write(engine, 'sign/people', {
       public_key,
       valid_principals: 'ada,grace',
       critical_options: { 'force-command': '/bin/true', 'source-address': '10.0.0.0/8' },
       extensions: {},
     });
-    const text = await shown(signed_key);
+    const text = await inspectCertificate(signed_key);
     for (const part of [
       says,
       'user certificate',
@@ -95,9 +99,9 @@ test.for(['rsa', 'ecdsa', 'ed25519'])(
       const name = `authority-${type}-${form}`;
       const public_key = await keyPair(name, '-t', type, '-m', form);
       const engine = await mount({ private_key: read(name), public_key, generate_signing_key: false });
-      const { signed_key } = await ask(engine, 'sign/people', { public_key: subject, valid_principals: 'ada' });
+      const { signed_key } = await write(engine, 'sign/people', { public_key: subject, valid_principals: 'ada' });
       const { stdout } = await run('ssh-keygen', ['-l', '-f', file(`${name}.pub`)]);
-      expect(await shown(signed_key)).toContain(stdout.split(' ')[1]);
+      expect(await inspectCertificate(signed_key)).toContain(stdout.split(' ')[1]);
     }
   },
 );
@@ -106,19 +110,19 @@ test('sshd accepts a user certificate only for its principal, and ssh accepts a 
   if (!hasKeygen || !existsSync(sshd)) return context.skip('openssh-server is not installed');
   if (process.getuid?.() === 0) mkdirSync('/run/sshd', { recursive: true });
   const engine = await mount({ key_type: 'rsa', key_bits: 2048 });
-  const authority = (await engine.request('read', 'public_key')).raw?.body.toString() ?? '';
+  const ca = (await engine.request('read', 'public_key')).raw?.body.toString() ?? '';
   writeFileSync(file('authority.pub'), Buffer.from((await engine.request('read', 'public_key')).raw?.body ?? []));
-  const host = await ask(engine, 'sign/people', {
+  const host = await write(engine, 'sign/people', {
     public_key: await keyPair('host', '-t', 'ed25519'),
     cert_type: 'host',
     valid_principals: 'a.example.com',
   });
   writeFileSync(file('host-cert.pub'), host['signed_key'] ?? '');
-  writeFileSync(file('known_hosts'), `@cert-authority *.example.com ${authority}`);
+  writeFileSync(file('known_hosts'), `@cert-authority *.example.com ${ca}`);
   const port = await freePort();
   const server = await startServer(port);
-  const enter = async (principal: string): Promise<string> => {
-    const issued = await ask(engine, 'issue/people', { key_type: 'ed25519', valid_principals: principal });
+  const logIn = async (principal: string): Promise<string> => {
+    const issued = await write(engine, 'issue/people', { key_type: 'ed25519', valid_principals: principal });
     writeFileSync(file('id'), issued['private_key'] ?? '', { mode: 0o600 });
     writeFileSync(file('id-cert.pub'), issued['signed_key'] ?? '');
     const options = [
@@ -128,15 +132,15 @@ test('sshd accepts a user certificate only for its principal, and ssh accepts a 
       'IdentitiesOnly=yes',
     ];
     const flags = ['-F', 'none', '-i', file('id'), '-p', String(port), ...options.flatMap((option) => ['-o', option])];
-    const asked = run('ssh', [...flags, `${user}@127.0.0.1`, 'echo let in'], { cwd: folder });
-    return await asked.then(
+    const session = run('ssh', [...flags, `${user}@127.0.0.1`, 'echo let in'], { cwd: folder });
+    return await session.then(
       ({ stdout }) => stdout,
       (fault: { readonly stderr: string }) => fault.stderr,
     );
   };
   try {
-    expect(await enter(user)).toBe('let in\n');
-    expect(await enter('other-user')).toContain('Permission denied');
+    expect(await logIn(user)).toBe('let in\n');
+    expect(await logIn('other-user')).toContain('Permission denied');
   } finally {
     server.kill();
   }
@@ -167,12 +171,12 @@ async function startServer(port: number): Promise<ChildProcess> {
   writeFileSync(file('sshd_config'), `${settings.join('\n')}\n`);
   const server = spawn(sshd, ['-D', '-e', '-f', file('sshd_config')], { stdio: ['ignore', 'ignore', 'pipe'] });
   await new Promise<void>((resolve, reject) => {
-    let told = '';
+    let output = '';
     server.stderr.on('data', (text: Buffer) => {
-      told += text.toString();
-      if (told.includes('Server listening')) resolve();
+      output += text.toString();
+      if (output.includes('Server listening')) resolve();
     });
-    server.once('exit', () => reject(new Error(`sshd exited: ${told}`)));
+    server.once('exit', () => reject(new Error(`sshd exited: ${output}`)));
   });
   return server;
 }

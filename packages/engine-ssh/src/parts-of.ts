@@ -1,5 +1,5 @@
 /** Splits a comma-separated list into unique, trimmed, non-empty items. */
-export function partsOf(text: string): readonly string[] {
+export function splitCommaList(text: string): readonly string[] {
   return [
     ...new Set(
       text

@@ -13,7 +13,7 @@ export function parsePrivateKey(text: string, field: string): KeyObject {
   const trimmed = text.trim();
   const head = `-----BEGIN ${openSshLabel}-----`;
   const key = trimmed.startsWith(head)
-    ? openSshKey(Buffer.from(trimmed.slice(head.length).replace(/-----END.*$/s, ''), 'base64'), field)
+    ? parseOpenSshKey(Buffer.from(trimmed.slice(head.length).replace(/-----END.*$/s, ''), 'base64'), field)
     : parseUntrustedPrivateKey(trimmed, field);
   const { asymmetricKeyType: type, asymmetricKeyDetails: details } = key;
   const isCurve = type === 'ec' && ['prime256v1', 'secp384r1', 'secp521r1'].includes(details?.namedCurve ?? '');
@@ -22,7 +22,7 @@ export function parsePrivateKey(text: string, field: string): KeyObject {
   return key;
 }
 
-function openSshKey(bytes: Buffer, field: string): KeyObject {
+function parseOpenSshKey(bytes: Buffer, field: string): KeyObject {
   const outer = new SshReader(bytes.subarray(magic.length), field);
   if (!bytes.subarray(0, magic.length).equals(magic)) outer.refuse('is not an OpenSSH key');
   if (outer.text() !== 'none' || outer.text() !== 'none') outer.refuse('must have no passphrase');
@@ -31,20 +31,20 @@ function openSshKey(bytes: Buffer, field: string): KeyObject {
   outer.string();
   const inner = new SshReader(outer.string(), field);
   if (inner.uint32() !== inner.uint32()) inner.refuse('is corrupt');
-  return parseUntrustedPrivateKey({ jwk: jwkOf(inner.text(), inner) }, field);
+  return parseUntrustedPrivateKey({ jwk: readJwk(inner.text(), inner) }, field);
 }
 
 type Jwk = { readonly [name: string]: string };
 
-function jwkOf(algorithm: string, reader: SshReader): Jwk {
-  const url = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64url');
+function readJwk(algorithm: string, reader: SshReader): Jwk {
+  const toBase64Url = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64url');
   if (algorithm === 'ssh-ed25519') {
     const x = reader.string();
-    return { kty: 'OKP', crv: 'Ed25519', x: url(x), d: url(reader.string().subarray(0, 32)) };
+    return { kty: 'OKP', crv: 'Ed25519', x: toBase64Url(x), d: toBase64Url(reader.string().subarray(0, 32)) };
   }
   if (algorithm === 'ssh-rsa') {
     const [n, e, d, qi, p, q] = Array.from({ length: 6 }, () => reader.positive());
-    return rsaJwk({ n, e, d, qi, p, q }, reader);
+    return buildRsaJwk({ n, e, d, qi, p, q }, reader);
   }
   if (!/^ecdsa-sha2-nistp(256|384|521)$/.test(algorithm))
     return reader.refuse(`has a type that is not supported: ${algorithm.slice(0, 64)}`);
@@ -57,27 +57,27 @@ function jwkOf(algorithm: string, reader: SshReader): Jwk {
   return {
     kty: 'EC',
     crv: `P-${bits}`,
-    x: url(point.subarray(1, 1 + size)),
-    y: url(point.subarray(1 + size)),
-    d: url(d),
+    x: toBase64Url(point.subarray(1, 1 + size)),
+    y: toBase64Url(point.subarray(1 + size)),
+    d: toBase64Url(d),
   };
 }
 
 /** Builds an RSA JWK, computing the CRT exponents that the OpenSSH format omits. */
-function rsaJwk(parts: { readonly [name: string]: Buffer | undefined }, reader: SshReader): Jwk {
+function buildRsaJwk(parts: { readonly [name: string]: Buffer | undefined }, reader: SshReader): Jwk {
   const number = (name: string): bigint => BigInt(`0x${parts[name]?.toString('hex') || '0'}`);
-  const url = (n: bigint): string => {
+  const toBase64Url = (n: bigint): string => {
     const hex = n.toString(16);
     return Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex').toString('base64url');
   };
   const [d, p, q] = [number('d'), number('p'), number('q')];
   if (p < 3n || q < 3n) return reader.refuse('is corrupt');
-  const given = Object.fromEntries(['n', 'e', 'd', 'p', 'q', 'qi'].map((name) => [name, url(number(name))]));
-  return { kty: 'RSA', ...given, dp: url(d % (p - 1n)), dq: url(d % (q - 1n)) };
+  const given = Object.fromEntries(['n', 'e', 'd', 'p', 'q', 'qi'].map((name) => [name, toBase64Url(number(name))]));
+  return { kty: 'RSA', ...given, dp: toBase64Url(d % (p - 1n)), dq: toBase64Url(d % (q - 1n)) };
 }
 
 /** Formats a private key for `ssh`: PKCS #1 for RSA, SEC 1 for EC, and OpenSSH format for Ed25519. */
-export function privateKeyText(key: KeyObject, { publicBlob, check }: { publicBlob: Buffer; check: Buffer }): string {
+export function formatPrivateKey(key: KeyObject, { publicBlob, check }: { publicBlob: Buffer; check: Buffer }): string {
   if (key.asymmetricKeyType === 'rsa') return key.export({ format: 'pem', type: 'pkcs1' }).toString();
   if (key.asymmetricKeyType === 'ec') return key.export({ format: 'pem', type: 'sec1' }).toString();
   const { x = '', d = '' } = key.export({ format: 'jwk' });

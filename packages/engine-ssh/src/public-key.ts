@@ -32,14 +32,15 @@ export function parsePublicKey(text: string, field: string): SshPublicKey {
   const reader = new SshReader(blob, field);
   const algorithm = reader.text();
   if (first !== base64 && first !== algorithm) return refuse('the algorithm name does not match the encoded key');
-  const kind = readKind(algorithm, reader, field) ?? refuse(`keys of type ${algorithm.slice(0, 64)} are not supported`);
+  const kind =
+    readKeyParameters(algorithm, reader, field) ?? refuse(`keys of type ${algorithm.slice(0, 64)} are not supported`);
   // FIDO security keys have an additional application string.
   if (algorithm.startsWith('sk-')) reader.string();
   reader.finish();
   return { algorithm, ...kind, blob };
 }
 
-function readKind(
+function readKeyParameters(
   algorithm: string,
   reader: SshReader,
   field: string,
@@ -66,7 +67,7 @@ function readKind(
 }
 
 /** Converts the public part of a Node.js key to an SSH public key. */
-export function publicKeyOf(key: KeyObject): SshPublicKey {
+export function toSshPublicKey(key: KeyObject): SshPublicKey {
   const { kty, crv, n, e, x, y } = key.export({ format: 'jwk' });
   const part = (text: string | undefined): Buffer => Buffer.from(text ?? '', 'base64url');
   const made = (algorithm: string, ...parts: readonly Buffer[]): Pick<SshPublicKey, 'algorithm' | 'blob'> => ({
@@ -87,6 +88,6 @@ export function publicKeyOf(key: KeyObject): SshPublicKey {
 }
 
 /** Formats a public key as a newline-terminated line for `authorized_keys` or `TrustedUserCAKeys`. */
-export function publicKeyText({ algorithm, blob }: Pick<SshPublicKey, 'algorithm' | 'blob'>): string {
+export function formatPublicKey({ algorithm, blob }: Pick<SshPublicKey, 'algorithm' | 'blob'>): string {
   return `${algorithm} ${blob.toString('base64')}\n`;
 }

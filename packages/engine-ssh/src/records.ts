@@ -1,4 +1,4 @@
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type Issuer,
   type OtpRecord,
@@ -18,8 +18,8 @@ export interface Issuers {
   readonly issuers: readonly Issuer[];
 }
 
-const parseIssuers = memoise((bytes) => storedIssuersCodec.decode(bytes));
-const parseRole = memoise((bytes) => roleCodec.decode(bytes));
+const parseIssuers = memoizeParser((bytes) => storedIssuersCodec.decode(bytes));
+const parseRole = memoizeParser((bytes) => roleCodec.decode(bytes));
 
 export function readIssuers(state: PointState): Issuers {
   const stored = state.get(issuersKey);

@@ -1,29 +1,34 @@
 // Checks that a client cannot obtain more privileges than its role grants.
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
-import { type TriedEngine, trialCaller, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, harnessCaller, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { ssh } from './engine.ts';
-import { publicKeyOf, publicKeyText } from './public-key.ts';
+import { toSshPublicKey, formatPublicKey } from './public-key.ts';
 
 type Body = { readonly [name: string]: unknown };
 const { privateKey } = generateKeyPairSync('ed25519');
-const public_key = publicKeyText(publicKeyOf(privateKey));
+const public_key = formatPublicKey(toSshPublicKey(privateKey));
 const private_key = privateKey.export({ format: 'pem', type: 'pkcs8' });
 const users = { key_type: 'ca', allow_user_certificates: true, allowed_users: 'ada', default_user: 'ada' };
-const own = '{{identity.entity.name}}';
-const templated = { allowed_users: own, allowed_users_template: true, default_user: own, default_user_template: true };
+const entityNameTemplate = '{{identity.entity.name}}';
+const templated = {
+  allowed_users: entityNameTemplate,
+  allowed_users_template: true,
+  default_user: entityNameTemplate,
+  default_user_template: true,
+};
 const otp = { key_type: 'otp', default_user: 'ada', cidr_list: '127.0.0.0/8' };
 
-async function mount(role: Body, name = 'grace'): Promise<TriedEngine> {
+async function mount(role: Body, name = 'grace'): Promise<EngineHarness> {
   const identity = { entity: { id: 'e', name, metadata: new Map(), aliases: [] }, groups: [] };
-  const engine = tryEngine(ssh, { random: randomBytes, caller: { ...trialCaller, identity } });
+  const engine = tryEngine(ssh, { random: randomBytes, caller: { ...harnessCaller, identity } });
   await engine.request('write', 'config/ca', { public_key, private_key });
   await engine.request('write', 'roles/r', { ...users, ...role });
   return engine;
 }
 
 /** Signs the test key and returns the decoded certificate as a binary string. */
-async function sign(engine: TriedEngine, body: Body = {}): Promise<string> {
+async function sign(engine: EngineHarness, body: Body = {}): Promise<string> {
   const line = (await engine.request('write', 'sign/r', { public_key, ...body })).data?.['signed_key'];
   return atob(typeof line === 'string' ? (line.split(' ')[1] ?? '') : '');
 }
@@ -31,16 +36,16 @@ async function sign(engine: TriedEngine, body: Body = {}): Promise<string> {
 test('expands identity templates in users, domains and extensions', async () => {
   const engine = await mount({
     ...templated,
-    default_extensions: { login: `as-${own}` },
+    default_extensions: { login: `as-${entityNameTemplate}` },
     default_extensions_template: true,
-    allowed_domains: `${own}.test`,
+    allowed_domains: `${entityNameTemplate}.test`,
     allowed_domains_template: true,
     allow_host_certificates: true,
     allow_bare_domains: true,
   });
   expect(await sign(engine)).toMatch(/grace.*login.*as-grace/s);
   expect(await sign(engine, { cert_type: 'host', valid_principals: 'grace.test' })).toContain('grace.test');
-  for (const valid_principals of ['root', own])
+  for (const valid_principals of ['root', entityNameTemplate])
     await expect(sign(engine, { valid_principals })).rejects.toThrow('not a valid value');
 });
 

@@ -2,24 +2,24 @@
 import { hash } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { durationField, type FieldsOf, integerField, mapField, textField } from '@lockstep/contract/fields';
+import { durationField, type FieldSpecs, integerField, mapField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { memoise } from '@lockstep/contract/state';
+import { memoizeParser } from '@lockstep/contract/state';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { chargeWork } from '@lockstep/contract/work-budget';
-import { type CertificateTerms, signCertificate, type SigningAuthority } from './certificate.ts';
+import { type SshCertificateFields, signCertificate, type CaSigner } from './certificate.ts';
 import type { Issuer, Role, SshFact } from './facts.generated.ts';
-import { newKeyPair, requireIssuer } from './issuers.ts';
+import { generateSshKeyPair, requireIssuer } from './issuers.ts';
 import { listTextLengthMax, optionsMax, principalsMax, publicKeyLengthMax } from './limits.ts';
-import { partsOf } from './parts-of.ts';
-import { privateKeyText } from './private-key.ts';
-import { parsePublicKey, publicKeyOf, type SshPublicKey } from './public-key.ts';
+import { splitCommaList } from './parts-of.ts';
+import { formatPrivateKey } from './private-key.ts';
+import { parsePublicKey, toSshPublicKey, type SshPublicKey } from './public-key.ts';
 import { readRole } from './records.ts';
-import { roleFor } from './templates.ts';
-import { roleName, textsOf } from './write-role.ts';
+import { resolveRoleForCaller } from './templates.ts';
+import { roleNameField, fromNameValuePairs } from './write-role.ts';
 
-type Texts = { readonly [name: string]: string };
+type StringMap = { readonly [name: string]: string };
 
 interface CertificateRequest {
   readonly role: string;
@@ -27,12 +27,12 @@ interface CertificateRequest {
   readonly valid_principals: string | undefined;
   readonly cert_type: string;
   readonly key_id: string;
-  readonly critical_options: Texts;
-  readonly extensions: Texts;
+  readonly critical_options: StringMap;
+  readonly extensions: StringMap;
 }
-const certificateFields: FieldsOf<CertificateRequest> = {
-  role: roleName,
-  ttl: durationField({ description: 'Certificate TTL; defaults to the role\'s TTL', default: 0 }),
+const certificateFields: FieldSpecs<CertificateRequest> = {
+  role: roleNameField,
+  ttl: durationField({ description: "Certificate TTL; defaults to the role's TTL", default: 0 }),
   valid_principals: commaSeparatedField(
     textField({ description: 'Users or hosts, separated by commas', max: listTextLengthMax }),
   ),
@@ -45,7 +45,7 @@ const certificateFields: FieldsOf<CertificateRequest> = {
 export interface SignRequest extends CertificateRequest {
   readonly public_key: string;
 }
-export const signFields: FieldsOf<SignRequest> = {
+export const signFields: FieldSpecs<SignRequest> = {
   ...certificateFields,
   public_key: textField({ description: 'SSH public key to sign', default: '', max: publicKeyLengthMax }),
 };
@@ -54,7 +54,7 @@ export interface IssueRequest extends CertificateRequest {
   readonly key_type: string;
   readonly key_bits: number;
 }
-export const issueFields: FieldsOf<IssueRequest> = {
+export const issueFields: FieldSpecs<IssueRequest> = {
   ...certificateFields,
   key_type: textField({ description: 'Key type: rsa, ec or ed25519', default: 'rsa' }),
   key_bits: integerField({ description: 'Key size in bits; 0 selects 4096 for RSA and 256 for EC', default: 0 }),
@@ -64,22 +64,22 @@ export async function signKey(call: Call, asked: SignRequest): Promise<Decision<
   const role = requireRole(call, asked.role);
   if (asked.public_key === '') throw new LockstepError('invalid-input', 'missing public_key');
   const key = parsePublicKey(asked.public_key, 'public_key');
-  return { reply: { data: await certified(call, role, { ...asked, key }) } };
+  return { reply: { data: await issueCertificate(call, role, { ...asked, key }) } };
 }
 
 /** Generates a key pair and signs its public key. The private key is returned but never stored. */
 export async function issueKey(call: Call, asked: IssueRequest): Promise<Decision<SshFact>> {
   const role = requireRole(call, asked.role);
   // Validate the request first, because key generation is slow.
-  termsOf(call, role, { ...asked, key: undefined });
-  const pair = await newKeyPair(call, asked);
-  const key = publicKeyOf(extractPublicKey(pair));
+  buildCertificateFields(call, role, { ...asked, key: undefined });
+  const pair = await generateSshKeyPair(call, asked);
+  const key = toSshPublicKey(extractPublicKey(pair));
   const data = {
-    ...(await certified(call, role, { ...asked, key })),
-    private_key: privateKeyText(pair, { publicBlob: key.blob, check: call.random(4) }),
+    ...(await issueCertificate(call, role, { ...asked, key })),
+    private_key: formatPrivateKey(pair, { publicBlob: key.blob, check: call.random(4) }),
     private_key_type: asked.key_type,
   };
-  return { reply: { data }, isSecret: true, leavesNoTrace: true };
+  return { reply: { data }, isSecret: true, isUntracked: true };
 }
 
 function requireRole(call: Call, name: string): Role {
@@ -87,33 +87,33 @@ function requireRole(call: Call, name: string): Role {
   if (role === undefined) throw new LockstepError('invalid-input', `Unknown role: ${name}`);
   if (role.keyType !== 'ca')
     throw new LockstepError('invalid-input', `certificates are not allowed by role ${name}: its key_type is otp`);
-  return roleFor(call, role);
+  return resolveRoleForCaller(call, role);
 }
 
-type Asked = CertificateRequest & { readonly key: SshPublicKey };
+type ParsedSignRequest = CertificateRequest & { readonly key: SshPublicKey };
 
-async function certified(call: Call, role: Role, asked: Asked): Promise<JsonObject> {
+async function issueCertificate(call: Call, role: Role, asked: ParsedSignRequest): Promise<JsonObject> {
   requireKeyLength(role, asked.key);
-  const terms = termsOf(call, role, asked);
+  const fields = buildCertificateFields(call, role, asked);
   const issuer = requireIssuer(call, role.issuerRef);
-  const signedKey = await signCertificate(call, asked.key, terms, authorityOf(issuer, role.algorithmSigner));
-  return { issuer_id: issuer.id, serial_number: terms.serial.toString(16), signed_key: signedKey };
+  const signedKey = await signCertificate(call, asked.key, fields, createSigner(issuer, role.algorithmSigner));
+  return { issuer_id: issuer.id, serial_number: fields.serial.toString(16), signed_key: signedKey };
 }
 
-const issuerKey = memoise(loadStoredPrivateKey);
+const loadIssuerKey = memoizeParser(loadStoredPrivateKey);
 
-function authorityOf({ pkcs8 }: Issuer, signer: string): SigningAuthority {
-  const key = issuerKey(pkcs8);
-  const { algorithm, family } = publicKeyOf(key);
+function createSigner({ pkcs8 }: Issuer, signer: string): CaSigner {
+  const key = loadIssuerKey(pkcs8);
+  const { algorithm, family } = toSshPublicKey(key);
   // Default to SHA-256, because OpenSSH 8.8 and later reject `ssh-rsa` (SHA-1) signatures.
   return { key, algorithm: family !== 'rsa' ? algorithm : signer === 'default' ? 'rsa-sha2-256' : signer };
 }
 
-function termsOf(
+function buildCertificateFields(
   call: Call,
   role: Role,
   asked: CertificateRequest & { readonly key: SshPublicKey | undefined },
-): CertificateTerms {
+): SshCertificateFields {
   const type = asked.cert_type;
   if (type !== 'user' && type !== 'host')
     throw new LockstepError('invalid-input', "cert_type must be either 'user' or 'host'");
@@ -123,20 +123,20 @@ function termsOf(
   return {
     serial: call.random(8).readBigUInt64BE(),
     type,
-    keyId: keyIdOf(call, role, asked),
-    principals: principalsOf(role, type, asked.valid_principals),
+    keyId: resolveKeyId(call, role, asked),
+    principals: resolvePrincipals(role, type, asked.valid_principals),
     validAfter: Math.max(0, now - role.notBeforeSeconds),
-    validBefore: now + ttlOf(call, role, asked.ttl),
-    criticalOptions: optionsOf(asked.critical_options, role, 'critical'),
-    extensions: optionsOf(asked.extensions, role, 'extensions'),
+    validBefore: now + resolveTtl(call, role, asked.ttl),
+    criticalOptions: resolveOptions(asked.critical_options, role, 'critical'),
+    extensions: resolveOptions(asked.extensions, role, 'extensions'),
   };
 }
 
-function principalsOf(role: Role, type: 'user' | 'host', asked: string | undefined): readonly string[] {
+function resolvePrincipals(role: Role, type: 'user' | 'host', asked: string | undefined): readonly string[] {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  const principals = partsOf(asked ?? (type === 'user' ? role.defaultUser : ''));
+  const principals = splitCommaList(asked ?? (type === 'user' ? role.defaultUser : ''));
   if (principals.length > principalsMax) refuse(`valid_principals must have at most ${principalsMax} entries`);
   if (principals.length === 0)
     return role.allowsEmptyPrincipals
@@ -145,7 +145,7 @@ function principalsOf(role: Role, type: 'user' | 'host', asked: string | undefin
           'refusing to issue unsafe, globally-valid certificate with no principals specified; set valid_principals or default_user',
         );
   const list = type === 'user' ? role.allowedUsers : role.allowedDomains;
-  const allowed = partsOf(list);
+  const allowed = splitCommaList(list);
   if (allowed.length === 0) refuse('role is not configured to allow any principals');
   if (list.trim() === '*') return principals;
   chargeWork('matching valid_principals', 60 * principals.length * allowed.length);
@@ -159,38 +159,38 @@ function principalsOf(role: Role, type: 'user' | 'host', asked: string | undefin
   return principals;
 }
 
-function keyIdOf(
+function resolveKeyId(
   call: Call,
   role: Role,
-  asked: Pick<Asked, 'role' | 'key_id'> & { readonly key: Asked['key'] | undefined },
+  asked: Pick<ParsedSignRequest, 'role' | 'key_id'> & { readonly key: ParsedSignRequest['key'] | undefined },
 ): string {
   if (asked.key_id !== '') {
     if (!role.allowsUserKeyIds) throw new LockstepError('invalid-input', 'setting key_id is not allowed by role');
     return asked.key_id;
   }
   const name = call.caller?.displayName ?? '';
-  const usual = name === '' ? 'vault-{{public_key_hash}}' : 'vault-{{token_display_name}}-{{public_key_hash}}';
-  const values: Texts = {
+  const defaultFormat = name === '' ? 'vault-{{public_key_hash}}' : 'vault-{{token_display_name}}-{{public_key_hash}}';
+  const values: StringMap = {
     token_display_name: name,
     role_name: asked.role,
     public_key_hash: asked.key === undefined ? '' : hash('sha256', asked.key.blob),
   };
-  return (role.keyIdFormat || usual).replace(/\{\{\s*(\w+)\s*\}\}/g, (whole, part: string) =>
+  return (role.keyIdFormat || defaultFormat).replace(/\{\{\s*(\w+)\s*\}\}/g, (whole, part: string) =>
     Object.hasOwn(values, part) ? (values[part] ?? whole) : whole,
   );
 }
 
 /** Validates the requested critical options or extensions. Returns the role's defaults if none are requested. */
-function optionsOf(asked: Texts, role: Role, which: 'critical' | 'extensions'): Texts {
+function resolveOptions(asked: StringMap, role: Role, which: 'critical' | 'extensions'): StringMap {
   const names = Object.keys(asked);
   const isCritical = which === 'critical';
-  if (names.length === 0) return textsOf(isCritical ? role.defaultCriticalOptions : role.defaultExtensions);
+  if (names.length === 0) return fromNameValuePairs(isCritical ? role.defaultCriticalOptions : role.defaultExtensions);
   if (names.length > optionsMax)
     throw new LockstepError('invalid-input', `there may be at most ${optionsMax} ${which}`);
   const list = isCritical ? role.allowedCriticalOptions : role.allowedExtensions;
   // As in Vault: an empty list allows any critical option, and no extension.
   if (list.trim() === '*' || (isCritical && list.trim() === '')) return asked;
-  const allowed = new Set(partsOf(list));
+  const allowed = new Set(splitCommaList(list));
   const refused = names.filter((name) => !allowed.has(name));
   if (refused.length > 0)
     throw new LockstepError(
@@ -202,10 +202,10 @@ function optionsOf(asked: Texts, role: Role, which: 'critical' | 'extensions'): 
   if (!isCritical) return asked;
   // Setting an allowed option must not remove a restriction that the client may not set, such as force-command.
   const fixed = role.defaultCriticalOptions.filter(({ name }) => !allowed.has(name));
-  return { ...asked, ...textsOf(fixed) };
+  return { ...asked, ...fromNameValuePairs(fixed) };
 }
 
-function ttlOf({ mount }: Call, role: Role, asked: number): number {
+function resolveTtl({ mount }: Call, role: Role, asked: number): number {
   const max = role.maxTtlSeconds || mount.maxLeaseTtlSeconds;
   if (asked > max) throw new LockstepError('invalid-input', `ttl is larger than maximum allowed ${max}`);
   return asked || Math.min(role.ttlSeconds || mount.defaultLeaseTtlSeconds, max);

@@ -29,15 +29,15 @@ export function mpint(bytes: Uint8Array): Buffer {
 /** Bounds-checked reader for untrusted data in SSH wire format. */
 export class SshReader {
   #rest: Buffer;
-  readonly #what: string;
+  readonly #label: string;
 
-  constructor(bytes: Buffer, what: string) {
+  constructor(bytes: Buffer, label: string) {
     this.#rest = bytes;
-    this.#what = what;
+    this.#label = label;
   }
 
   refuse(rule: string): never {
-    throw new LockstepError('invalid-input', `${this.#what} ${rule}`);
+    throw new LockstepError('invalid-input', `${this.#label} ${rule}`);
   }
 
   get rest(): Buffer {

@@ -1,23 +1,23 @@
 // Expands identity templates in roles, such as `allowed_users={{identity.entity.name}}`.
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { nobody, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import { emptyIdentity, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Role } from './facts.generated.ts';
-import { partsOf } from './parts-of.ts';
+import { splitCommaList } from './parts-of.ts';
 
 /** Throws `invalid-input` if a template is malformed or is used in an OTP role. */
 export function checkTemplates(role: Role): void {
   if (role.keyType === 'otp' && (role.defaultUserTemplate || role.allowedUsersTemplate))
     throw new LockstepError('invalid-input', 'identity templates need key_type ca');
-  filledRole(role, nobody);
+  expandRoleTemplates(role, emptyIdentity);
 }
 
 /** Expands the role's templates with the caller's identity. Drops entries whose value is missing or unsafe. */
-export function roleFor({ caller }: Call, role: Role): Role {
-  return filledRole(role, caller?.identity ?? nobody);
+export function resolveRoleForCaller({ caller }: Call, role: Role): Role {
+  return expandRoleTemplates(role, caller?.identity ?? emptyIdentity);
 }
 
-function filledRole(role: Role, identity: TemplateIdentity): Role {
+function expandRoleTemplates(role: Role, identity: TemplateIdentity): Role {
   // Users can often influence their own name or metadata. `ada,root` and `*` must not widen the role.
   const isSafe = (value: string): boolean =>
     value === value.trim() &&
@@ -25,8 +25,8 @@ function filledRole(role: Role, identity: TemplateIdentity): Role {
     (role.allowsTemplateWildcards || !/[*?]/.test(value));
   const list = (isTemplate: boolean, text: string): string =>
     isTemplate
-      ? partsOf(text)
-          .map((part) => fill(part, identity, isSafe) ?? '')
+      ? splitCommaList(text)
+          .map((part) => expandTemplate(part, identity, isSafe) ?? '')
           .join(',')
       : text;
   return {
@@ -37,13 +37,17 @@ function filledRole(role: Role, identity: TemplateIdentity): Role {
     // A default user that was dropped must not turn into a certificate for every user.
     allowsEmptyPrincipals: role.allowsEmptyPrincipals && !(role.defaultUserTemplate && role.defaultUser !== ''),
     defaultExtensions: role.defaultExtensions.flatMap(({ name, value: text }) => {
-      const value = role.defaultExtensionsTemplate ? fill(text, identity, () => true) : text;
+      const value = role.defaultExtensionsTemplate ? expandTemplate(text, identity, () => true) : text;
       return value === undefined ? [] : [{ name, value }];
     }),
   };
 }
 
-function fill(text: string, identity: TemplateIdentity, isSafe: (value: string) => boolean): string | undefined {
+function expandTemplate(
+  text: string,
+  identity: TemplateIdentity,
+  isSafe: (value: string) => boolean,
+): string | undefined {
   const template = parseTemplate(text, (rule) => {
     throw new LockstepError('invalid-input', `template "${text}" ${rule}`);
   });

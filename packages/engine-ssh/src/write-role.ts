@@ -1,10 +1,10 @@
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import {
   booleanField,
   durationField,
-  type FieldsOf,
+  type FieldSpecs,
   type FieldSpec,
   integerField,
   mapField,
@@ -13,15 +13,15 @@ import {
 } from '@lockstep/contract/fields';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
-import { networksOf } from './addresses.ts';
+import { parseCidrList } from './addresses.ts';
 import type { KeyLengths, NamedText, Role, SshFact } from './facts.generated.ts';
 import { zeroAddressKey } from './keys.ts';
 import { listTextLengthMax, nameLengthMax } from './limits.ts';
-import { partsOf } from './parts-of.ts';
+import { splitCommaList } from './parts-of.ts';
 import { readZeroAddressRoles } from './records.ts';
 import { checkTemplates } from './templates.ts';
 
-type Texts = { readonly [name: string]: string };
+type StringMap = { readonly [name: string]: string };
 
 export interface RoleRequest {
   readonly role: string;
@@ -31,8 +31,8 @@ export interface RoleRequest {
   readonly allowed_domains: string;
   readonly allowed_critical_options: string;
   readonly allowed_extensions: string;
-  readonly default_critical_options: Texts;
-  readonly default_extensions: Texts;
+  readonly default_critical_options: StringMap;
+  readonly default_extensions: StringMap;
   readonly allow_user_certificates: boolean;
   readonly allow_host_certificates: boolean;
   readonly allow_bare_domains: boolean;
@@ -59,7 +59,7 @@ export interface RoleRequest {
 
 const sshPort = 22;
 
-export const roleName: FieldSpec<string> = textField({
+export const roleNameField: FieldSpec<string> = textField({
   description: 'Name of the role',
   required: true,
   max: nameLengthMax,
@@ -70,10 +70,12 @@ const list = (description: string): FieldSpec<string> =>
   );
 const flag = (description: string): FieldSpec<boolean> => booleanField({ description, default: false });
 
-export const roleFields: FieldsOf<RoleRequest> = {
-  role: roleName,
+export const roleFields: FieldSpecs<RoleRequest> = {
+  role: roleNameField,
   key_type: textField({ description: 'ca for certificates, otp for one-time passwords', default: '' }),
-  default_user: commaSeparatedField(textField({ description: 'Username to use if the request specifies none', default: '' })),
+  default_user: commaSeparatedField(
+    textField({ description: 'Username to use if the request specifies none', default: '' }),
+  ),
   allowed_users: list('Allowed usernames (* for any)'),
   allowed_domains: list('Allowed host domains (* for any)'),
   allowed_critical_options: list('Critical options that a request may set (empty for any)'),
@@ -90,10 +92,16 @@ export const roleFields: FieldsOf<RoleRequest> = {
     description: 'Key ID template; supports {{token_display_name}}, {{role_name}} and {{public_key_hash}}',
     default: '',
   }),
-  allowed_user_key_lengths: objectField({ description: 'Map from key type to the allowed size or sizes in bits', default: {} }),
-  algorithm_signer: textField({ description: 'Signature algorithm for an RSA CA key; defaults to rsa-sha2-256', default: '' }),
-  ttl: durationField({ description: 'Default certificate TTL; defaults to the mount\'s default TTL', default: 0 }),
-  max_ttl: durationField({ description: 'Maximum certificate TTL; defaults to the mount\'s maximum TTL', default: 0 }),
+  allowed_user_key_lengths: objectField({
+    description: 'Map from key type to the allowed size or sizes in bits',
+    default: {},
+  }),
+  algorithm_signer: textField({
+    description: 'Signature algorithm for an RSA CA key; defaults to rsa-sha2-256',
+    default: '',
+  }),
+  ttl: durationField({ description: "Default certificate TTL; defaults to the mount's default TTL", default: 0 }),
+  max_ttl: durationField({ description: "Maximum certificate TTL; defaults to the mount's maximum TTL", default: 0 }),
   not_before_duration: durationField({ description: 'Duration by which certificates are backdated', default: 30 }),
   issuer_ref: textField({ description: 'Name or ID of the signing issuer', default: 'default', max: nameLengthMax }),
   port: integerField({ description: 'SSH port returned with one-time passwords', default: sshPort, max: 65_535 }),
@@ -129,9 +137,9 @@ export function writeRole(call: Call, given: RoleRequest): Decision<SshFact> {
   if (!algorithmSigners.includes(signer)) refuse(`unknown algorithm signer "${signer}"`);
   if (asked.ttl > 0 && asked.max_ttl > 0 && asked.ttl > asked.max_ttl)
     refuse('"ttl" value must be less than "max_ttl" when both are specified');
-  networksOf(asked.cidr_list, 'cidr_list');
-  networksOf(asked.exclude_cidr_list, 'exclude_cidr_list');
-  const role = roleOf(asked, signer);
+  parseCidrList(asked.cidr_list, 'cidr_list');
+  parseCidrList(asked.exclude_cidr_list, 'exclude_cidr_list');
+  const role = buildRole(asked, signer);
   checkTemplates(role);
   return { facts: [{ type: 'roleWritten', name: asked.role, ...role }], reply: {} };
 }
@@ -144,10 +152,10 @@ export function deleteRole(call: Call, { role: name }: { readonly role: string }
   const chosen = readZeroAddressRoles(call.state) ?? [];
   const facts: SshFact[] = [{ type: 'roleDeleted', name }];
   if (chosen.includes(name)) facts.push({ type: 'zeroAddressRolesSet', roles: chosen.filter((one) => one !== name) });
-  return { facts, expects: [unchanged(call.state, zeroAddressKey)], reply: {} };
+  return { facts, expects: [expectUnchanged(call.state, zeroAddressKey)], reply: {} };
 }
 
-function roleOf(asked: RoleRequest, algorithmSigner: string): Role {
+function buildRole(asked: RoleRequest, algorithmSigner: string): Role {
   return {
     keyType: asked.key_type,
     defaultUser: asked.default_user,
@@ -155,8 +163,8 @@ function roleOf(asked: RoleRequest, algorithmSigner: string): Role {
     allowedDomains: asked.allowed_domains,
     allowedCriticalOptions: asked.allowed_critical_options,
     allowedExtensions: asked.allowed_extensions,
-    defaultCriticalOptions: namedTexts(asked.default_critical_options),
-    defaultExtensions: namedTexts(asked.default_extensions),
+    defaultCriticalOptions: toNameValuePairs(asked.default_critical_options),
+    defaultExtensions: toNameValuePairs(asked.default_extensions),
     allowsUserCertificates: asked.allow_user_certificates,
     allowsHostCertificates: asked.allow_host_certificates,
     allowsBareDomains: asked.allow_bare_domains,
@@ -164,7 +172,9 @@ function roleOf(asked: RoleRequest, algorithmSigner: string): Role {
     allowsUserKeyIds: asked.allow_user_key_ids,
     allowsEmptyPrincipals: asked.allow_empty_principals,
     keyIdFormat: asked.key_id_format,
-    allowedKeyLengths: Object.entries(asked.allowed_user_key_lengths).map(([type, bits]) => keyLengths(type, bits)),
+    allowedKeyLengths: Object.entries(asked.allowed_user_key_lengths).map(([type, bits]) =>
+      parseKeyLengths(type, bits),
+    ),
     algorithmSigner,
     ttlSeconds: asked.ttl,
     maxTtlSeconds: asked.max_ttl,
@@ -182,19 +192,23 @@ function roleOf(asked: RoleRequest, algorithmSigner: string): Role {
   };
 }
 
-function namedTexts(texts: Texts): readonly NamedText[] {
+function toNameValuePairs(texts: StringMap): readonly NamedText[] {
   return Object.entries(texts).map(([name, value]) => ({ name, value }));
 }
 
 const bitsField = integerField({ description: 'Key size in bits', required: true, max: 16_384 });
 
-function keyLengths(type: string, given: Json | undefined): KeyLengths {
-  const all: readonly unknown[] = Array.isArray(given) ? given : typeof given === 'string' ? partsOf(given) : [given];
+function parseKeyLengths(type: string, given: Json | undefined): KeyLengths {
+  const all: readonly unknown[] = Array.isArray(given)
+    ? given
+    : typeof given === 'string'
+      ? splitCommaList(given)
+      : [given];
   return { type, bits: all.map((bits) => bitsField.parse(`allowed_user_key_lengths.${type}`, bits)) };
 }
 
 /** Formats a role as Vault returns it. The fields depend on the role's key type. */
-export function roleReply(role: Role): JsonObject {
+export function formatRole(role: Role): JsonObject {
   if (role.keyType === 'otp')
     return {
       allowed_users: role.allowedUsers,
@@ -221,8 +235,8 @@ export function roleReply(role: Role): JsonObject {
     allowed_user_key_lengths: Object.fromEntries(role.allowedKeyLengths.map(({ type, bits }) => [type, bits])),
     allowed_users: role.allowedUsers,
     allowed_users_template: role.allowedUsersTemplate,
-    default_critical_options: textsOf(role.defaultCriticalOptions),
-    default_extensions: textsOf(role.defaultExtensions),
+    default_critical_options: fromNameValuePairs(role.defaultCriticalOptions),
+    default_extensions: fromNameValuePairs(role.defaultExtensions),
     default_extensions_template: role.defaultExtensionsTemplate,
     default_user: role.defaultUser,
     default_user_template: role.defaultUserTemplate,
@@ -235,6 +249,6 @@ export function roleReply(role: Role): JsonObject {
   };
 }
 
-export function textsOf(pairs: readonly NamedText[]): Texts {
+export function fromNameValuePairs(pairs: readonly NamedText[]): StringMap {
   return Object.fromEntries(pairs.map(({ name, value }) => [name, value]));
 }

@@ -3,13 +3,13 @@ import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { tokenMountRecord } from './built-in-mounts.ts';
 import { encodeFactVersion, readFactVersion } from './fact-version.ts';
 import {
-  authorityKey,
+  clusterCaKey,
   autopilotKey,
-  disabledKey,
+  disabledMountKey,
   factVersionKey,
-  intentKey,
+  memberIntentKey,
   inviteKey,
-  leftKey,
+  detachedMountKey,
   mountsKey,
   pluginsKey,
   quotaSettingsKey,
@@ -18,7 +18,7 @@ import {
   tokenSettingsKey,
 } from './keys.ts';
 import { readMountTable } from './mount-table.ts';
-import { changedPlugins, readPlugins } from './plugin-catalog.ts';
+import { applyPluginFact, readPlugins } from './plugin-catalog.ts';
 import { readQuotas } from './quotas/read-quotas.ts';
 import {
   autopilotSettingsCodec,
@@ -37,32 +37,32 @@ import {
   storedQuotasCodec,
   type SystemFact,
 } from './facts.generated.ts';
-import { rememberVersion } from './version-history.ts';
+import { appendVersionHistory } from './version-history.ts';
 
 export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt, 'timeMs'>): undefined {
   const { all: mounts } = readMountTable(state);
   switch (fact.type) {
     case 'mountEnabled':
-      return write(state, [...mounts, fact]);
+      return writeMounts(state, [...mounts, fact]);
     case 'mountDisabled':
       return disable(state, fact.id);
     case 'mountDetached':
-      return leave(state, fact.id, at);
+      return detachMount(state, fact.id, at);
     case 'mountClosed':
-      return change(state, fact.id, (mount) => ({ ...mount, isClosing: true }));
+      return updateMount(state, fact.id, (mount) => ({ ...mount, isClosing: true }));
     case 'mountTuned':
       return tune(state, fact);
     case 'mountMoved':
       return move(state, fact);
     case 'remountCompleted':
-      return change(state, fact.id, (mount) => ({ ...mount, isMoving: false }));
+      return updateMount(state, fact.id, (mount) => ({ ...mount, isMoving: false }));
     case 'factVersionRaised':
       if (fact.version > readFactVersion(state)) state.put(factVersionKey, encodeFactVersion(fact.version));
       return undefined;
     case 'leaderVersionRecorded':
-      return rememberVersion(state, { version: fact.version, sinceMs: at.timeMs });
+      return appendVersionHistory(state, { version: fact.version, sinceMs: at.timeMs });
     case 'clusterCaCreated':
-      state.put(authorityKey, clusterCaCodec.encode(fact));
+      state.put(clusterCaKey, clusterCaCodec.encode(fact));
       return undefined;
     case 'inviteCreated':
       state.put(inviteKey(fact.id), storedInviteCodec.encode({ ...fact, use: undefined }));
@@ -73,8 +73,8 @@ export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt
       for (const id of fact.ids) state.delete(inviteKey(id));
       return undefined;
     case 'memberIntentSet':
-      if (fact.isRemoved) state.delete(intentKey(fact.node));
-      else state.put(intentKey(fact.node), memberIntentCodec.encode(fact));
+      if (fact.isRemoved) state.delete(memberIntentKey(fact.node));
+      else state.put(memberIntentKey(fact.node), memberIntentCodec.encode(fact));
       return undefined;
     case 'autopilotConfigured':
       state.put(autopilotKey, autopilotSettingsCodec.encode(fact));
@@ -82,7 +82,7 @@ export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt
     case 'pluginRegistered':
     case 'pluginDeregistered':
     case 'pluginReloaded':
-      state.put(pluginsKey, storedPluginsCodec.encode({ plugins: changedPlugins(readPlugins(state), fact) }));
+      state.put(pluginsKey, storedPluginsCodec.encode({ plugins: applyPluginFact(readPlugins(state), fact) }));
       return undefined;
     case 'quotaStored':
     case 'quotaRemoved':
@@ -107,9 +107,13 @@ function applyQuota(
   else replaceQuota(state, fact, fact.type === 'quotaStored' ? [fact] : []);
 }
 
-function replaceQuota(state: WritableState, of: Pick<Quota, 'kind' | 'name'>, by: readonly Quota[]): undefined {
-  const others = readQuotas(state).filter((one) => one.kind !== of.kind || one.name !== of.name);
-  state.put(quotasKey, storedQuotasCodec.encode({ quotas: [...others, ...by] }));
+function replaceQuota(
+  state: WritableState,
+  target: Pick<Quota, 'kind' | 'name'>,
+  replacements: readonly Quota[],
+): undefined {
+  const others = readQuotas(state).filter((one) => one.kind !== target.kind || one.name !== target.name);
+  state.put(quotasKey, storedQuotasCodec.encode({ quotas: [...others, ...replacements] }));
 }
 
 function useInvite(
@@ -121,31 +125,31 @@ function useInvite(
   const invite = storedInviteCodec.decode(stored);
   if (invite.use !== undefined) return;
   state.put(inviteKey(id), storedInviteCodec.encode({ ...invite, use: { node, pin } }));
-  state.put(intentKey(node), memberIntentCodec.encode({ node, isVoter: invite.isVoter, isRemoved: false }));
+  state.put(memberIntentKey(node), memberIntentCodec.encode({ node, isVoter: invite.isVoter, isRemoved: false }));
 }
 
-function tune(state: WritableState, to: MountTuned): undefined {
-  if (to.id === tokenMountRecord.id) state.put(tokenSettingsKey, mountTunedCodec.encode(to));
-  else change(state, to.id, (mount) => ({ ...mount, ...to }));
+function tune(state: WritableState, update: MountTuned): undefined {
+  if (update.id === tokenMountRecord.id) state.put(tokenSettingsKey, mountTunedCodec.encode(update));
+  else updateMount(state, update.id, (mount) => ({ ...mount, ...update }));
 }
 
 function disable(state: WritableState, id: string): undefined {
   // Ids are never reused, so the mount's data is now unreachable. The sweeper deletes it, because apply cannot read key
   // ranges.
-  state.put(disabledKey(id), emptyValue);
-  state.delete(leftKey(id));
-  return write(
+  state.put(disabledMountKey(id), emptyValue);
+  state.delete(detachedMountKey(id));
+  return writeMounts(
     state,
     readMountTable(state).all.filter((mount) => mount.id !== id),
   );
 }
 
-function leave(state: WritableState, id: string, { timeMs }: Pick<AppliedAt, 'timeMs'>): undefined {
+function detachMount(state: WritableState, id: string, { timeMs }: Pick<AppliedAt, 'timeMs'>): undefined {
   const { all, byId } = readMountTable(state);
   const mount = byId.get(id);
   if (mount === undefined) return undefined;
-  state.put(leftKey(id), storedDetachedMountCodec.encode({ mount, detachedMs: timeMs }));
-  return write(
+  state.put(detachedMountKey(id), storedDetachedMountCodec.encode({ mount, detachedMs: timeMs }));
+  return writeMounts(
     state,
     all.filter((other) => other !== mount),
   );
@@ -154,33 +158,33 @@ function leave(state: WritableState, id: string, { timeMs }: Pick<AppliedAt, 'ti
 /** Moves a mount and updates the paths of its quotas, as in Vault. Policies are not updated. */
 function move(
   state: WritableState,
-  to: { readonly id: string; readonly path: string; readonly migration: string },
+  update: { readonly id: string; readonly path: string; readonly migration: string },
 ): undefined {
   const { all, byId } = readMountTable(state);
-  const moved = byId.get(to.id);
+  const moved = byId.get(update.id);
   if (moved === undefined) return undefined;
   const { path: movedFrom } = moved;
   const quotas = readQuotas(state);
   const changed = quotas.map((one) =>
-    one.path.startsWith(movedFrom) ? { ...one, path: to.path + one.path.slice(movedFrom.length) } : one,
+    one.path.startsWith(movedFrom) ? { ...one, path: update.path + one.path.slice(movedFrom.length) } : one,
   );
   if (quotas.some((one, at) => one.path !== changed[at]?.path))
     state.put(quotasKey, storedQuotasCodec.encode({ quotas: changed }));
-  const { path, migration } = to;
-  return write(
+  const { path, migration } = update;
+  return writeMounts(
     state,
     all.map((mount) => (mount === moved ? { ...mount, path, movedFrom, migration, isMoving: true } : mount)),
   );
 }
 
-function change(state: WritableState, id: string, changed: (mount: MountRecord) => MountRecord): undefined {
+function updateMount(state: WritableState, id: string, changed: (mount: MountRecord) => MountRecord): undefined {
   const { all } = readMountTable(state);
-  return write(
+  return writeMounts(
     state,
     all.map((mount) => (mount.id === id ? changed(mount) : mount)),
   );
 }
 
-function write(state: WritableState, mounts: readonly MountRecord[]): undefined {
+function writeMounts(state: WritableState, mounts: readonly MountRecord[]): undefined {
   state.put(mountsKey, storedMountsCodec.encode({ mounts: mounts.toSorted((a, b) => (a.path < b.path ? -1 : 1)) }));
 }

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { describe, expect, it } from 'vitest';
 import { systemEngine } from './trial-system.fixture.ts';
 import { autopilotQuorumMax } from './limits.ts';
 
 const path = 'storage/raft/autopilot/configuration';
-const system = (): TriedEngine => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });
-type Given = { readonly [name: string]: unknown };
+const system = (): EngineHarness => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });
+type Settings = { readonly [name: string]: unknown };
 
 const defaults = {
   cleanup_dead_servers: false,
@@ -18,7 +18,7 @@ const defaults = {
 };
 
 describe('invalid settings', () => {
-  it.each<[Given, string]>([
+  it.each<[Settings, string]>([
     [{ cleanup_dead_servers: 'perhaps' }, 'cleanup_dead_servers must be true or false'],
     [{ cleanup_dead_servers: true }, 'min_quorum must be at least 3 when cleanup_dead_servers is set, not 0'],
     [{ cleanup_dead_servers: true, min_quorum: 2 }, 'min_quorum must be at least 3'],
@@ -49,7 +49,7 @@ describe('invalid settings', () => {
 });
 
 describe('valid settings', () => {
-  it.each<[Given, Given]>([
+  it.each<[Settings, Settings]>([
     [{ min_quorum: autopilotQuorumMax }, { min_quorum: autopilotQuorumMax }],
     [{ max_trailing_logs: 1 }, { max_trailing_logs: 1 }],
     [{ dead_server_last_contact_threshold: '60' }, { dead_server_last_contact_threshold: '1m0s' }],

@@ -1,9 +1,9 @@
-import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField } from '@lockstep/contract/fields';
-import { goDuration } from '@lockstep/contract/duration';
+import { formatGoDuration } from '@lockstep/contract/duration';
 import type { JsonObject } from '@lockstep/contract/json';
-import { readAutopilot } from './cluster-state.ts';
+import { readAutopilotSettings } from './cluster-state.ts';
 import type { AutopilotSettings, SystemFact } from './facts.generated.ts';
 import { autopilotKey } from './keys.ts';
 import {
@@ -13,9 +13,9 @@ import {
   autopilotQuorumMinForCleanup,
 } from './limits.ts';
 
-const route = routesOf<SystemFact>();
+const route = createRouteFactory<SystemFact>();
 
-interface GivenSettings {
+interface SettingsRequest {
   readonly cleanup_dead_servers: boolean | undefined;
   readonly dead_server_last_contact_threshold: number | undefined;
   readonly last_contact_threshold: number | undefined;
@@ -32,7 +32,7 @@ export const autopilotRoutes: readonly Route<SystemFact>[] = [
     path: 'storage/raft/autopilot/configuration',
     summary: 'Read the autopilot configuration',
     fields: {},
-    handle: (call) => ({ reply: { data: settingsReply(readAutopilot(call.state)) } }),
+    handle: (call) => ({ reply: { data: formatSettings(readAutopilotSettings(call.state)) } }),
   }),
   route({
     operation: 'write',
@@ -41,9 +41,16 @@ export const autopilotRoutes: readonly Route<SystemFact>[] = [
     needsSudo: true,
     fields: {
       cleanup_dead_servers: booleanField({ description: 'Remove dead members automatically' }),
-      dead_server_last_contact_threshold: durationField({ description: 'Time without contact after which a member is considered dead' }),
-      last_contact_threshold: durationField({ description: 'Time without contact after which a member is considered unhealthy' }),
-      max_trailing_logs: integerField({ description: 'Maximum number of log entries that a healthy member may lag behind', min: 1 }),
+      dead_server_last_contact_threshold: durationField({
+        description: 'Time without contact after which a member is considered dead',
+      }),
+      last_contact_threshold: durationField({
+        description: 'Time without contact after which a member is considered unhealthy',
+      }),
+      max_trailing_logs: integerField({
+        description: 'Maximum number of log entries that a healthy member may lag behind',
+        min: 1,
+      }),
       min_quorum: integerField({ description: 'Minimum number of voters to keep', max: autopilotQuorumMax }),
       server_stabilization_time: durationField({
         description: 'Time that a learner must stay healthy before it is promoted',
@@ -54,10 +61,10 @@ export const autopilotRoutes: readonly Route<SystemFact>[] = [
   }),
 ];
 
-function configure(call: Call, given: GivenSettings): Decision<SystemFact> {
+function configure(call: Call, given: SettingsRequest): Decision<SystemFact> {
   if (given.disable_upgrade_migration !== undefined)
     throw fieldError('disable_upgrade_migration', 'is not supported: there is no upgrade migration');
-  const before = readAutopilot(call.state);
+  const before = readAutopilotSettings(call.state);
   const after: AutopilotSettings = {
     cleansUpDeadServers: given.cleanup_dead_servers ?? before.cleansUpDeadServers,
     deadServerLastContactSeconds: given.dead_server_last_contact_threshold ?? before.deadServerLastContactSeconds,
@@ -66,26 +73,29 @@ function configure(call: Call, given: GivenSettings): Decision<SystemFact> {
     minQuorum: given.min_quorum ?? before.minQuorum,
     serverStabilizationSeconds: given.server_stabilization_time ?? before.serverStabilizationSeconds,
   };
-  requireSound(after);
+  validateSettings(after);
   if (Object.values(given).every((value) => value === undefined)) return { reply: {} };
   return {
     facts: [{ type: 'autopilotConfigured', ...after }],
     // Prevents lost updates when different settings are changed concurrently.
-    expects: [unchanged(call.state, autopilotKey)],
+    expects: [expectUnchanged(call.state, autopilotKey)],
     reply: {},
   };
 }
 
-function requireSound(settings: AutopilotSettings): void {
+function validateSettings(settings: AutopilotSettings): void {
   const { cleansUpDeadServers, deadServerLastContactSeconds, lastContactSeconds, minQuorum } = settings;
   if (lastContactSeconds < autopilotContactSecondsMin)
-    throw fieldError('last_contact_threshold', `must be at least ${goDuration(autopilotContactSecondsMin)}`);
+    throw fieldError('last_contact_threshold', `must be at least ${formatGoDuration(autopilotContactSecondsMin)}`);
   if (deadServerLastContactSeconds < autopilotDeadSecondsMin)
-    throw fieldError('dead_server_last_contact_threshold', `must be at least ${goDuration(autopilotDeadSecondsMin)}`);
+    throw fieldError(
+      'dead_server_last_contact_threshold',
+      `must be at least ${formatGoDuration(autopilotDeadSecondsMin)}`,
+    );
   if (deadServerLastContactSeconds < lastContactSeconds)
     throw fieldError(
       'dead_server_last_contact_threshold',
-      `must be at least last_contact_threshold, which is ${goDuration(lastContactSeconds)}`,
+      `must be at least last_contact_threshold, which is ${formatGoDuration(lastContactSeconds)}`,
     );
   if (cleansUpDeadServers && minQuorum < autopilotQuorumMinForCleanup)
     throw fieldError(
@@ -95,13 +105,13 @@ function requireSound(settings: AutopilotSettings): void {
 }
 
 /** Formats the settings as in Vault's response. */
-function settingsReply(settings: AutopilotSettings): JsonObject {
+function formatSettings(settings: AutopilotSettings): JsonObject {
   return {
     cleanup_dead_servers: settings.cleansUpDeadServers,
-    dead_server_last_contact_threshold: goDuration(settings.deadServerLastContactSeconds),
-    last_contact_threshold: goDuration(settings.lastContactSeconds),
+    dead_server_last_contact_threshold: formatGoDuration(settings.deadServerLastContactSeconds),
+    last_contact_threshold: formatGoDuration(settings.lastContactSeconds),
     max_trailing_logs: settings.maxTrailingLogs,
     min_quorum: settings.minQuorum,
-    server_stabilization_time: goDuration(settings.serverStabilizationSeconds),
+    server_stabilization_time: formatGoDuration(settings.serverStabilizationSeconds),
   };
 }

@@ -1,5 +1,5 @@
-import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { plainMount } from './facts.ts';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { mountDefaults } from './facts.ts';
 import { type MountRecord, mountTunedCodec } from './facts.generated.ts';
 import { tokenSettingsKey } from './keys.ts';
 
@@ -11,7 +11,7 @@ const builtIn = {
   maxLeaseTtlSeconds: 0,
   createdMs: 0,
   isListed: false,
-  ...plainMount,
+  ...mountDefaults,
 } as const;
 
 const cubbyholeRecord: MountRecord = {
@@ -50,7 +50,7 @@ export const tokenMountRecord: MountRecord = {
 };
 
 /** Returns the mounts that every cluster has. They appear in listings, as in Vault, but not in the mount table. */
-export function builtInMounts(state: Pick<ReadableState, 'get'>): readonly MountRecord[] {
+export function listBuiltInMounts(state: Pick<ReadableState, 'get'>): readonly MountRecord[] {
   return [cubbyholeRecord, identityRecord, systemMountRecord, readTokenMount(state)];
 }
 
@@ -60,4 +60,6 @@ export function readTokenMount(state: Pick<ReadableState, 'get'>): MountRecord {
   return stored === undefined ? tokenMountRecord : parseTokenMount(stored);
 }
 
-const parseTokenMount = memoise((bytes): MountRecord => ({ ...tokenMountRecord, ...mountTunedCodec.decode(bytes) }));
+const parseTokenMount = memoizeParser(
+  (bytes): MountRecord => ({ ...tokenMountRecord, ...mountTunedCodec.decode(bytes) }),
+);

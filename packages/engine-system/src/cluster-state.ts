@@ -1,5 +1,5 @@
 import type { ReadableState } from '@lockstep/contract/state';
-import { authorityKey, autopilotKey, intentKey, inviteKey } from './keys.ts';
+import { clusterCaKey, autopilotKey, memberIntentKey, inviteKey } from './keys.ts';
 import {
   type AutopilotSettings,
   autopilotSettingsCodec,
@@ -11,8 +11,8 @@ import {
 } from './facts.generated.ts';
 
 /** Returns the cluster's CA, or undefined before the first invitation creates it. */
-export function readAuthority(state: Pick<ReadableState, 'get'>): ClusterCa | undefined {
-  const stored = state.get(authorityKey);
+export function readClusterCa(state: Pick<ReadableState, 'get'>): ClusterCa | undefined {
+  const stored = state.get(clusterCaKey);
   return stored === undefined ? undefined : clusterCaCodec.decode(stored);
 }
 
@@ -22,8 +22,11 @@ export function readInvite(state: Pick<ReadableState, 'get'>, id: string): Store
 }
 
 /** Returns whether a member should be a voter. Undefined means that it keeps its current role. */
-export function readIntent(state: Pick<ReadableState, 'get'>, node: number): { readonly isVoter: boolean } | undefined {
-  const stored = state.get(intentKey(node));
+export function readMemberIntent(
+  state: Pick<ReadableState, 'get'>,
+  node: number,
+): { readonly isVoter: boolean } | undefined {
+  const stored = state.get(memberIntentKey(node));
   return stored === undefined ? undefined : memberIntentCodec.decode(stored);
 }
 
@@ -37,7 +40,7 @@ export const autopilotDefaults: AutopilotSettings = {
   serverStabilizationSeconds: 10,
 };
 
-export function readAutopilot(state: Pick<ReadableState, 'get'>): AutopilotSettings {
+export function readAutopilotSettings(state: Pick<ReadableState, 'get'>): AutopilotSettings {
   const stored = state.get(autopilotKey);
   return stored === undefined ? autopilotDefaults : autopilotSettingsCodec.decode(stored);
 }

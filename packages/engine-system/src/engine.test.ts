@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { systemEngine } from './trial-system.fixture.ts';
 import { mountsMax } from './limits.ts';
 import { mountsKey } from './keys.ts';
-import { mountAt, mountOf, readMountTable } from './mount-table.ts';
+import { findMountByPath, findMountById, readMountTable } from './mount-table.ts';
 import { storedMountsCodec, systemFacts } from './facts.generated.ts';
 
 const system = () => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });
@@ -58,21 +58,18 @@ test.each([
   expect(engine.state.size).toBe(0);
 });
 
-test.each(['secret', 'secret/inner', 'team'])(
-  'rejects the overlapping mount path %s',
-  async (path) => {
-    const engine = system();
-    await engine.request('write', 'mounts/secret', kv);
-    await engine.request('write', 'mounts/team/kv', kv);
-    await expect(engine.request('write', `mounts/${path}`, kv)).rejects.toThrow(/path is already in use at/);
-  },
-);
+test.each(['secret', 'secret/inner', 'team'])('rejects the overlapping mount path %s', async (path) => {
+  const engine = system();
+  await engine.request('write', 'mounts/secret', kv);
+  await engine.request('write', 'mounts/team/kv', kv);
+  await expect(engine.request('write', `mounts/${path}`, kv)).rejects.toThrow(/path is already in use at/);
+});
 
 test('resolves only paths within a mount to that mount', async () => {
   const engine = system();
   await engine.request('write', 'mounts/team/kv', kv);
-  const at = (path: string) => mountAt(engine.state.readable, path)?.view.path;
-  expect(['team/kv', 'team/kv/data/x', 'team/kvx/data', 'team', 'other'].map(at)).toEqual([
+  const findPath = (path: string) => findMountByPath(engine.state.readable, path)?.view.path;
+  expect(['team/kv', 'team/kv/data/x', 'team/kvx/data', 'team', 'other'].map(findPath)).toEqual([
     'team/kv/',
     'team/kv/',
     undefined,
@@ -84,11 +81,11 @@ test('resolves only paths within a mount to that mount', async () => {
 test('a closing mount is unreachable but reserves its path until it is disabled', async () => {
   const engine = system();
   await engine.request('write', 'mounts/pki', { type: 'pki' });
-  const id = mountAt(engine.state.readable, 'pki')?.view.id ?? '';
-  expect(mountOf(engine.state.readable, id)?.kind).toBe('pki');
+  const id = findMountByPath(engine.state.readable, 'pki')?.view.id ?? '';
+  expect(findMountById(engine.state.readable, id)?.kind).toBe('pki');
   await engine.request('delete', 'mounts/pki');
-  expect(mountAt(engine.state.readable, 'pki')).toBeUndefined();
-  expect(mountOf(engine.state.readable, id)?.kind).toBe('pki');
+  expect(findMountByPath(engine.state.readable, 'pki')).toBeUndefined();
+  expect(findMountById(engine.state.readable, id)?.kind).toBe('pki');
   expect((await engine.request('read', 'mounts')).data).toMatchObject({ 'pki/': { closing: true } });
   await expect(engine.request('write', 'mounts/pki', { type: 'pki' })).rejects.toThrow(
     'path is already in use at pki/',
@@ -96,7 +93,7 @@ test('a closing mount is unreachable but reserves its path until it is disabled'
   engine.record({ facts: [systemFacts.encode({ type: 'mountDisabled', id })], reply: {} });
   expect((await engine.request('read', 'mounts')).data).not.toHaveProperty('pki/');
   await engine.request('write', 'mounts/pki', { type: 'pki' });
-  expect(mountAt(engine.state.readable, 'pki')?.view.id).not.toBe(id);
+  expect(findMountByPath(engine.state.readable, 'pki')?.view.id).not.toBe(id);
 });
 
 test('tuning preserves omitted settings', async () => {
@@ -107,7 +104,7 @@ test('tuning preserves omitted settings', async () => {
     config: { max_lease_ttl: '87600h' },
   });
   await engine.request('write', 'mounts/pki/tune', { default_lease_ttl: '1h' });
-  expect(mountAt(engine.state.readable, 'pki')?.view).toMatchObject({
+  expect(findMountByPath(engine.state.readable, 'pki')?.view).toMatchObject({
     defaultLeaseTtlSeconds: 3600,
     maxLeaseTtlSeconds: 87_600 * 3600,
   });

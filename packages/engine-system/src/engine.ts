@@ -5,26 +5,26 @@ import {
   type Engine,
   type EngineClass,
   type Route,
-  routesOf,
+  createRouteFactory,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { apply } from './apply.ts';
 import { autopilotRoutes } from './autopilot-routes.ts';
-import { builtInMounts } from './built-in-mounts.ts';
-import type { MountGone, OfferedEngine } from './change-mounts.ts';
+import { listBuiltInMounts } from './built-in-mounts.ts';
+import type { UnmountWaiter, AvailableEngine } from './change-mounts.ts';
 import { type MountRecord, type SystemFact, systemFacts } from './facts.generated.ts';
-import { mountReply, mountsReply } from './mount-replies.ts';
-import { mountRoutes } from './mount-routes.ts';
+import { formatMount, formatMounts } from './mount-replies.ts';
+import { createMountRoutes } from './mount-routes.ts';
 import { quotaRoutes } from './quotas/routes.ts';
 import { shareBackupRoutes } from './share-backup.ts';
-import { classOf, mountRecordAt, readMountTable } from './mount-table.ts';
+import { getMountClass, findMountRecordByPath, readMountTable } from './mount-table.ts';
 import { versionRoutes } from './version-history.ts';
 
-const route = routesOf<SystemFact>();
+const route = createRouteFactory<SystemFact>();
 
-const forClients: readonly Route<SystemFact>[] = [
+const uiMountRoutes: readonly Route<SystemFact>[] = [
   route({
     operation: 'read',
     path: 'internal/ui/mounts',
@@ -34,8 +34,8 @@ const forClients: readonly Route<SystemFact>[] = [
     handle: async (call) => ({
       reply: {
         data: {
-          auth: mountsReply(await known(call, 'auth')),
-          secret: mountsReply(await known(call, 'secret')),
+          auth: formatMounts(await listVisibleMounts(call, 'auth')),
+          secret: formatMounts(await listVisibleMounts(call, 'secret')),
         },
       },
     }),
@@ -48,24 +48,25 @@ const forClients: readonly Route<SystemFact>[] = [
     isPublic: true,
     handle: (call, fields) => {
       const mount =
-        mountRecordAt(call.state, fields.path) ??
-        builtInMounts(call.state).find(({ path }) => `${fields.path}/`.startsWith(path));
+        findMountRecordByPath(call.state, fields.path) ??
+        listBuiltInMounts(call.state).find(({ path }) => `${fields.path}/`.startsWith(path));
       // Never return 404: clients interpret it as KV v1.
-      if (mount === undefined || call.caller?.mayUseBelow(mount.path) !== true)
+      if (mount === undefined || call.caller?.hasAccessUnder(mount.path) !== true)
         throw new LockstepError(
           'denied',
           `preflight capability check returned 403, please ensure client's policies grant access to path "${fields.path}/"`,
         );
-      return { reply: { data: { ...mountReply(mount), path: mount.path } } };
+      return { reply: { data: { ...formatMount(mount), path: mount.path } } };
     },
   }),
 ];
 
 /** Lists the mounts in which the caller has any capability, and those with `listing_visibility` set to `unauth`. */
-function known(call: Call, of: EngineClass): Promise<readonly MountRecord[]> {
+function listVisibleMounts(call: Call, engineClass: EngineClass): Promise<readonly MountRecord[]> {
   return filterYielding(
-    [...builtInMounts(call.state), ...readMountTable(call.state).mounts],
-    (mount) => classOf(mount) === of && (mount.isListed || call.caller?.mayUseBelow(mount.path) === true),
+    [...listBuiltInMounts(call.state), ...readMountTable(call.state).mounts],
+    (mount) =>
+      getMountClass(mount) === engineClass && (mount.isListed || call.caller?.hasAccessUnder(mount.path) === true),
   );
 }
 
@@ -75,14 +76,17 @@ function known(call: Call, of: EngineClass): Promise<readonly MountRecord[]> {
  * @param available - Engines that can be mounted.
  * @param waitForUnmount - Awaited by a request that disables a mount.
  */
-export function systemEngineOf(offered: readonly OfferedEngine[], gone: MountGone = async () => undefined): Engine {
+export function createSystemEngine(
+  offered: readonly AvailableEngine[],
+  waitForUnmount: UnmountWaiter = async () => undefined,
+): Engine {
   return defineEngine<SystemFact>({
     kind: 'system',
     description: 'mounts and cluster configuration',
     facts: systemFacts,
     routes: [
-      ...mountRoutes(offered, gone),
-      ...forClients,
+      ...createMountRoutes(offered, waitForUnmount),
+      ...uiMountRoutes,
       ...autopilotRoutes,
       ...quotaRoutes,
       ...shareBackupRoutes,

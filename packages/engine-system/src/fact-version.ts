@@ -1,4 +1,4 @@
-import { counterValue, readCounter } from '@lockstep/contract/counter';
+import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
 import { systemFacts } from './facts.generated.ts';
 import { factVersionKey } from './keys.ts';
@@ -21,5 +21,5 @@ export function raiseFactVersion(version: number): Buffer {
 }
 
 export function encodeFactVersion(version: number): Uint8Array {
-  return counterValue(version);
+  return encodeCounter(version);
 }

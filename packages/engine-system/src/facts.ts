@@ -1,17 +1,17 @@
 import type { MountRecord } from './facts.generated.ts';
 
 /** Vault mount settings that are stored only for clients to read back. Built-in engines ignore the header lists. */
-export type StatedSettings = Pick<MountRecord, 'isHidden' | 'requestHeaders' | 'responseHeaders'>;
+export type MountCompatibilitySettings = Pick<MountRecord, 'isHidden' | 'requestHeaders' | 'responseHeaders'>;
 
 /** An auth mount's user lockout settings. A value of 0 selects Vault's default. */
-export type LockoutSettings = Pick<
+export type StoredLockoutSettings = Pick<
   MountRecord,
   'lockoutThreshold' | 'lockoutSeconds' | 'lockoutResetSeconds' | 'isLockoutOff'
 >;
 
 /** Defaults for the optional settings of a `MountRecord`. */
-export const plainMount: LockoutSettings &
-  StatedSettings &
+export const mountDefaults: StoredLockoutSettings &
+  MountCompatibilitySettings &
   Pick<MountRecord, 'isClosing' | 'tokenKind' | 'movedFrom' | 'migration' | 'isMoving' | 'isLocal' | 'isSealWrapped'> =
   {
     isClosing: false,

@@ -15,16 +15,16 @@ export const pluginsKey = 'plugins';
 export const quotaSettingsKey = 'quota-settings';
 /** Key of the encrypted key shares. Present only if a rekey requested a backup. */
 export const shareBackupKey = 'share-backup';
-export const disabledPrefix = 'disabled/';
+export const disabledMountPrefix = 'disabled/';
 /** Key prefix of recently unmounted mounts, which are retained for late revocations. */
-export const leftPrefix = 'left/';
+export const detachedMountPrefix = 'left/';
 
 /** Key of the cluster's CA. */
-export const authorityKey = 'cluster/authority';
+export const clusterCaKey = 'cluster/authority';
 /** Key of the autopilot settings. The defaults apply if it is absent. */
 export const autopilotKey = 'cluster/autopilot';
 export const invitePrefix = 'cluster/invite/';
-export const intentPrefix = 'cluster/intent/';
+export const memberIntentPrefix = 'cluster/intent/';
 
 /** Returns the key of an invitation, whether used or unused. */
 export function inviteKey(id: string): string {
@@ -32,15 +32,15 @@ export function inviteKey(id: string): string {
 }
 
 /** Returns the key of a member's desired role (voter or non-voter). */
-export function intentKey(node: number): string {
-  return `${intentPrefix}${node}`;
+export function memberIntentKey(node: number): string {
+  return `${memberIntentPrefix}${node}`;
 }
 
-export function leftKey(id: string): string {
-  return `${leftPrefix}${id}`;
+export function detachedMountKey(id: string): string {
+  return `${detachedMountPrefix}${id}`;
 }
 
 /** Returns the marker key of a disabled mount whose data the sweeper has not deleted yet. */
-export function disabledKey(id: string): string {
-  return `${disabledPrefix}${id}`;
+export function disabledMountKey(id: string): string {
+  return `${disabledMountPrefix}${id}`;
 }

@@ -31,13 +31,13 @@ export const autopilotQuorumMax = 256;
 /**
  * Maximum audit chain heads retained per node. Each restart begins one chain per device, so this covers months of logs.
  */
-export const chainsKept = 128;
+export const auditChainsPerNodeMax = 128;
 /** Maximum number of nodes in a `sys/audit-heads` response. Far more than any real cluster has had. */
-export const toldNodesMax = 1_000;
+export const auditHeadNodesMax = 1_000;
 /** Maximum number of audited headers. Every request is checked for them. */
-export const shownHeadersMax = 100;
+export const auditedHeadersMax = 100;
 /** Maximum number of audit devices. Every audit line is written to each. */
-export const devicesMax = 16;
+export const auditDevicesMax = 16;
 /** Maximum plugin catalog entries, counting each version separately. The catalog is stored as one value. */
 export const pluginsMax = 200;
 /** Maximum number of arguments, and of environment variables, per plugin. */
@@ -45,7 +45,7 @@ export const pluginSettingsMax = 64;
 /** Maximum length of a plugin argument or environment variable. */
 export const pluginSettingLengthMax = 4_096;
 /** Maximum entries in `sys/version-history`. The oldest are dropped. */
-export const versionsRememberedMax = 200;
+export const versionHistoryMax = 200;
 /** Maximum names in each of a mount's two header lists. It is small because all mounts share one stored value. */
 export const mountHeadersMax = 16;
 /** Maximum length of a name in a mount's header lists. */

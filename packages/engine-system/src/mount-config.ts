@@ -2,10 +2,10 @@ import { parseDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { LockoutSettings, StatedSettings } from './facts.ts';
+import type { StoredLockoutSettings, MountCompatibilitySettings } from './facts.ts';
 import type { MountRecord } from './facts.generated.ts';
 import { defaultTtlSeconds, mountHeaderLengthMax, mountHeadersMax } from './limits.ts';
-import { lockoutKinds, parseLockout } from './mount-lockout.ts';
+import { lockoutAuthMethods, parseLockout } from './mount-lockout.ts';
 
 export interface MountConfig {
   readonly defaultLeaseTtlSeconds: number | undefined;
@@ -13,17 +13,17 @@ export interface MountConfig {
   readonly isListed: boolean | undefined;
   readonly tokenKind: string | undefined;
   /** The lockout settings that the request specified. */
-  readonly lockout: Partial<LockoutSettings>;
-  readonly stated: Partial<StatedSettings>;
+  readonly lockout: Partial<StoredLockoutSettings>;
+  readonly compatibility: Partial<MountCompatibilitySettings>;
 }
 
 export const headersField: FieldSpec<readonly string[] | undefined> = listField({
-  description: 'Stored but has no effect: built-in engines always use their protocols\' headers',
+  description: "Stored but has no effect: built-in engines always use their protocols' headers",
   max: mountHeadersMax,
   elementMax: mountHeaderLengthMax,
 });
 
-const known: readonly string[] = [
+const supportedSettings: readonly string[] = [
   'default_lease_ttl',
   'max_lease_ttl',
   'listing_visibility',
@@ -49,7 +49,7 @@ const ignoredAtDefault: { readonly [name: string]: readonly unknown[] } = {
  */
 export function parseMountConfig(raw: JsonObject): MountConfig {
   for (const [name, value] of Object.entries(raw)) {
-    if (known.includes(name) || value === null || value === undefined) continue;
+    if (supportedSettings.includes(name) || value === null || value === undefined) continue;
     const isDefault =
       ignoredAtDefault[name]?.includes(value) === true || (Array.isArray(value) && value.every((one) => one === ''));
     if (!isDefault) throw new LockstepError('invalid-input', `${name} is not supported for mounts`);
@@ -63,14 +63,14 @@ export function parseMountConfig(raw: JsonObject): MountConfig {
   return {
     defaultLeaseTtlSeconds: ttl('default_lease_ttl'),
     maxLeaseTtlSeconds: ttl('max_lease_ttl'),
-    isListed: visibility(raw['listing_visibility']),
-    tokenKind: tokenKind(raw['token_type']),
+    isListed: parseVisibility(raw['listing_visibility']),
+    tokenKind: parseTokenType(raw['token_type']),
     lockout: parseLockout(raw['user_lockout_config']),
-    stated: parseStated(raw),
+    compatibility: parseCompatibilitySettings(raw),
   };
 }
 
-function parseStated(raw: JsonObject): Partial<StatedSettings> {
+function parseCompatibilitySettings(raw: JsonObject): Partial<MountCompatibilitySettings> {
   const headers = (name: string): readonly string[] | undefined =>
     raw[name] === undefined || raw[name] === null ? undefined : headersField.parse(name, raw[name]);
   const requestHeaders = headers('passthrough_request_headers');
@@ -84,27 +84,27 @@ function parseStated(raw: JsonObject): Partial<StatedSettings> {
 }
 
 /** Throws `invalid-input` if a setting does not apply to this type of mount. */
-export function requireFit(mount: Pick<MountRecord, 'kind' | 'path'>, config: MountConfig): void {
+export function requireApplicableSettings(mount: Pick<MountRecord, 'kind' | 'path'>, config: MountConfig): void {
   const isAuth = mount.path.startsWith('auth/');
   if (config.tokenKind !== undefined && !isAuth)
     throw new LockstepError('invalid-input', "'token_type' can only be modified on auth mounts");
   if (mount.kind === 'token' && (config.tokenKind ?? 'default-service') !== 'default-service')
     throw new LockstepError('invalid-input', "'token_type' cannot be set for the token auth mount");
-  if (Object.keys(config.lockout).length > 0 && (!isAuth || !lockoutKinds.includes(mount.kind)))
+  if (Object.keys(config.lockout).length > 0 && (!isAuth || !lockoutAuthMethods.includes(mount.kind)))
     throw new LockstepError(
       'invalid-input',
       `tuning of user lockout configuration for auth type "${mount.kind}" not allowed`,
     );
 }
 
-function tokenKind(given: JsonObject[string]): string | undefined {
+function parseTokenType(given: JsonObject[string]): string | undefined {
   if (given === undefined || given === null || given === '') return undefined;
   if (typeof given === 'string' && tokenKinds.includes(given)) return given;
   throw new LockstepError('invalid-input', `token_type must be one of ${tokenKinds.join(', ')}`);
 }
 
 /** Throws `invalid-input` if the default TTL exceeds the maximum. A maximum of 0 means the system maximum. */
-export function requireTtlOrder(mount: {
+export function validateMountTtls(mount: {
   readonly defaultLeaseTtlSeconds: number;
   readonly maxLeaseTtlSeconds: number;
 }): void {
@@ -112,7 +112,7 @@ export function requireTtlOrder(mount: {
     throw new LockstepError('invalid-input', 'default_lease_ttl must not be longer than max_lease_ttl');
 }
 
-function visibility(given: JsonObject[string]): boolean | undefined {
+function parseVisibility(given: JsonObject[string]): boolean | undefined {
   if (given === undefined || given === null) return undefined;
   if (given === 'unauth') return true;
   if (given === '' || given === 'hidden') return false;

@@ -5,7 +5,7 @@ import { mountPathLengthMax } from './limits.ts';
 /** Paths reserved for the system. */
 const reserved: readonly string[] = ['sys/', 'auth/', 'cubbyhole/', 'identity/', 'audit/', 'root/'];
 /** The token auth method is always mounted. */
-const reservedLogins: readonly string[] = ['auth/token/'];
+const reservedAuthPaths: readonly string[] = ['auth/token/'];
 
 /** Returns a mount path with a trailing slash. Throws `invalid-input` if it is malformed. */
 export function requireMountPath(path: string): string {
@@ -38,10 +38,10 @@ export function requireFreePath(table: MountTable, path: string): void {
     return folded.startsWith(foldedOther) || foldedOther.startsWith(folded);
   };
   const mount = table.all.find((one) => overlaps(one.path));
-  const taken = mount?.path ?? (path.startsWith('auth/') ? reservedLogins : reserved).find(overlaps);
+  const taken = mount?.path ?? (path.startsWith('auth/') ? reservedAuthPaths : reserved).find(overlaps);
   if (taken === undefined) return;
   const hint = 'the previous mount is closing: it is removed once all its leases are revoked';
   // Scripts match on this message, so it must be the same as Vault's.
-  const words = `path is already in use at ${taken.replace(/^auth\/(?=.)/, '')}`;
-  throw new LockstepError('invalid-input', words, mount?.isClosing === true ? { hint } : {});
+  const message = `path is already in use at ${taken.replace(/^auth\/(?=.)/, '')}`;
+  throw new LockstepError('invalid-input', message, mount?.isClosing === true ? { hint } : {});
 }

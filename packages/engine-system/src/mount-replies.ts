@@ -1,12 +1,12 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { MountRecord } from './facts.generated.ts';
 import { defaultTtlSeconds } from './limits.ts';
-import { lockoutReply } from './mount-lockout.ts';
-import { classOf } from './mount-table.ts';
+import { formatLockoutSettings } from './mount-lockout.ts';
+import { getMountClass } from './mount-table.ts';
 
 /** Formats a mount with all the fields that Vault's clients expect. */
-export function mountReply(mount: MountRecord): JsonObject {
-  const lockout = lockoutReply(mount);
+export function formatMount(mount: MountRecord): JsonObject {
+  const lockout = formatLockoutSettings(mount);
   return {
     uuid: mount.uuid,
     type: mount.kind,
@@ -16,8 +16,8 @@ export function mountReply(mount: MountRecord): JsonObject {
       default_lease_ttl: mount.defaultLeaseTtlSeconds,
       max_lease_ttl: mount.maxLeaseTtlSeconds,
       force_no_cache: false,
-      ...optionalSettings(mount),
-      ...(classOf(mount) === 'auth' ? { token_type: mount.tokenKind || 'default-service' } : {}),
+      ...formatOptionalSettings(mount),
+      ...(getMountClass(mount) === 'auth' ? { token_type: mount.tokenKind || 'default-service' } : {}),
       ...(lockout === undefined ? {} : { user_lockout_config: lockout }),
     },
     options:
@@ -36,21 +36,21 @@ export function mountReply(mount: MountRecord): JsonObject {
 }
 
 /** Formats a mount's effective settings for a read of its `tune` endpoint. */
-export function tuneReply(mount: MountRecord): JsonObject {
-  const { options } = mountReply(mount);
+export function formatMountTuning(mount: MountRecord): JsonObject {
+  const { options } = formatMount(mount);
   return {
     default_lease_ttl: mount.defaultLeaseTtlSeconds || defaultTtlSeconds,
     max_lease_ttl: mount.maxLeaseTtlSeconds || defaultTtlSeconds,
     description: mount.description,
     force_no_cache: false,
-    ...optionalSettings(mount),
-    ...(classOf(mount) === 'auth' ? { token_type: mount.tokenKind || 'default-service' } : {}),
-    ...lockoutReply(mount),
+    ...formatOptionalSettings(mount),
+    ...(getMountClass(mount) === 'auth' ? { token_type: mount.tokenKind || 'default-service' } : {}),
+    ...formatLockoutSettings(mount),
     ...(mount.options.length === 0 ? {} : { options }),
   };
 }
 
-function optionalSettings({ isListed, isHidden, requestHeaders, responseHeaders }: MountRecord): JsonObject {
+function formatOptionalSettings({ isListed, isHidden, requestHeaders, responseHeaders }: MountRecord): JsonObject {
   return {
     ...(isListed || isHidden ? { listing_visibility: isListed ? 'unauth' : 'hidden' } : {}),
     ...(requestHeaders.length === 0 ? {} : { passthrough_request_headers: requestHeaders }),
@@ -58,11 +58,11 @@ function optionalSettings({ isListed, isHidden, requestHeaders, responseHeaders 
   };
 }
 
-export function mountsReply(mounts: readonly MountRecord[]): JsonObject {
-  return Object.fromEntries(mounts.map((mount) => [shownPath(mount), mountReply(mount)]));
+export function formatMounts(mounts: readonly MountRecord[]): JsonObject {
+  return Object.fromEntries(mounts.map((mount) => [getDisplayPath(mount), formatMount(mount)]));
 }
 
 /** Returns the path used in mount listings, which omits the `auth/` prefix. */
-function shownPath({ path }: MountRecord): string {
+function getDisplayPath({ path }: MountRecord): string {
   return path.startsWith('auth/') ? path.slice('auth/'.length) : path;
 }

@@ -1,11 +1,11 @@
 import type { EngineClass, MountView } from '@lockstep/contract/engine';
-import { tokenKindOf } from '@lockstep/contract/token-terms';
+import { parseTokenKind } from '@lockstep/contract/token-terms';
 import { MountId, NamespaceId } from '@lockstep/contract/ids';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { leftKey, mountsKey } from './keys.ts';
-import { kvVersion } from './kv-version.ts';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { detachedMountKey, mountsKey } from './keys.ts';
+import { getKvVersion } from './kv-version.ts';
 import { defaultTtlSeconds } from './limits.ts';
-import { lockoutOf } from './mount-lockout.ts';
+import { resolveLockout } from './mount-lockout.ts';
 import { type MountRecord, storedDetachedMountCodec, storedMountsCodec } from './facts.generated.ts';
 
 /** The parsed mount table, indexed by path and by id. */
@@ -22,7 +22,7 @@ type TableState = Pick<ReadableState, 'get'>;
 
 const emptyTable: MountTable = { mounts: [], all: [], byPath: new Map(), byId: new Map() };
 
-const parseTable = memoise((bytes): MountTable => {
+const parseTable = memoizeParser((bytes): MountTable => {
   const { mounts: all } = storedMountsCodec.decode(bytes);
   const mounts = all.filter((mount) => !mount.isClosing);
   return {
@@ -40,11 +40,11 @@ export function readMountTable(state: TableState): MountTable {
 }
 
 /** Returns `auth` for mounts under `auth/`, and `secret` for all others. */
-export function classOf(mount: Pick<MountRecord, 'path'>): EngineClass {
+export function getMountClass(mount: Pick<MountRecord, 'path'>): EngineClass {
   return mount.path.startsWith('auth/') ? 'auth' : 'secret';
 }
 
-export interface FoundMount {
+export interface MountEntry {
   readonly class: EngineClass;
   /** Kind of the engine that serves the mount. */
   readonly kind: string;
@@ -52,12 +52,12 @@ export interface FoundMount {
 }
 
 /** Returns the active mount that contains a request path, such as `pki/issue/web` or `pki`. Mounts never overlap. */
-export function mountAt(state: TableState, path: string): FoundMount | undefined {
-  const mount = mountRecordAt(state, path);
-  return mount === undefined ? undefined : foundMount(mount);
+export function findMountByPath(state: TableState, path: string): MountEntry | undefined {
+  const mount = findMountRecordByPath(state, path);
+  return mount === undefined ? undefined : resolveMount(mount);
 }
 
-export function mountRecordAt(state: TableState, path: string): MountRecord | undefined {
+export function findMountRecordByPath(state: TableState, path: string): MountRecord | undefined {
   const { byPath } = readMountTable(state);
   let end = path.indexOf('/');
   for (;;) {
@@ -68,38 +68,41 @@ export function mountRecordAt(state: TableState, path: string): MountRecord | un
 }
 
 /** Returns the active or closing mount with this id, or undefined once it is removed. */
-export function mountOf(state: TableState, id: string): FoundMount | undefined {
+export function findMountById(state: TableState, id: string): MountEntry | undefined {
   const mount = readMountTable(state).byId.get(id);
-  return mount === undefined ? undefined : foundMount(mount);
+  return mount === undefined ? undefined : resolveMount(mount);
 }
 
 /**
  * Returns a recently unmounted mount. It is hidden from clients, but can still revoke credentials that were created
  * late.
  */
-export function leftMountOf(state: TableState, id: string): (FoundMount & { readonly leftMs: number }) | undefined {
-  const stored = state.get(leftKey(id));
+export function findDetachedMount(
+  state: TableState,
+  id: string,
+): (MountEntry & { readonly leftMs: number }) | undefined {
+  const stored = state.get(detachedMountKey(id));
   if (stored === undefined) return undefined;
-  const { mount, detachedMs: leftMs } = parseLeft(stored);
-  return mount === undefined ? undefined : { ...foundMount(mount), leftMs };
+  const { mount, detachedMs: leftMs } = parseDetachedMount(stored);
+  return mount === undefined ? undefined : { ...resolveMount(mount), leftMs };
 }
 
-const parseLeft = memoise(storedDetachedMountCodec.decode);
+const parseDetachedMount = memoizeParser(storedDetachedMountCodec.decode);
 
-function foundMount(mount: MountRecord): FoundMount {
-  return { class: classOf(mount), kind: engineKind(mount), view: viewOf(mount) };
+function resolveMount(mount: MountRecord): MountEntry {
+  return { class: getMountClass(mount), kind: getEngineKind(mount), view: getMountView(mount) };
 }
 
 /** Returns the kind of engine that serves a mount. The type `kv` maps to `kv-v1` unless its `version` option is 2. */
-export function engineKind(mount: MountRecord): string {
-  return mount.kind === 'kv' && kvVersion(mount.options) === 1 ? 'kv-v1' : mount.kind;
+export function getEngineKind(mount: MountRecord): string {
+  return mount.kind === 'kv' && getKvVersion(mount.options) === 1 ? 'kv-v1' : mount.kind;
 }
 
 const views = new WeakMap<MountRecord, MountView>();
 
-function viewOf(mount: MountRecord): MountView {
-  const known = views.get(mount);
-  if (known !== undefined) return known;
+function getMountView(mount: MountRecord): MountView {
+  const cached = views.get(mount);
+  if (cached !== undefined) return cached;
   const view = {
     id: MountId(mount.id),
     namespace: NamespaceId(mount.namespace),
@@ -108,7 +111,9 @@ function viewOf(mount: MountRecord): MountView {
     options: Object.fromEntries(mount.options.map(({ key, value }) => [key, value])),
     defaultLeaseTtlSeconds: mount.defaultLeaseTtlSeconds || defaultTtlSeconds,
     maxLeaseTtlSeconds: mount.maxLeaseTtlSeconds || defaultTtlSeconds,
-    ...(classOf(mount) === 'auth' ? { lockout: lockoutOf(mount), tokenKind: tokenKindOf(mount.tokenKind) } : {}),
+    ...(getMountClass(mount) === 'auth'
+      ? { lockout: resolveLockout(mount), tokenKind: parseTokenKind(mount.tokenKind) }
+      : {}),
   };
   views.set(mount, view);
   return view;

@@ -4,18 +4,18 @@ import { describe, expect, it } from 'vitest';
 import type { Operation } from '@lockstep/contract/engine';
 import { LogIndex, TimeMs } from '@lockstep/contract/ids';
 import { MemoryState } from '@lockstep/contract/memory-state';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { systemEngine } from './trial-system.fixture.ts';
 import { raiseFactVersion, readFactVersion } from './fact-version.ts';
-import { plainMount } from './facts.ts';
+import { mountDefaults } from './facts.ts';
 import { type MountRecord, type SystemFact, systemFacts } from './facts.generated.ts';
 import { descriptionLengthMax, mountPathLengthMax } from './limits.ts';
 import { tokenMountRecord } from './built-in-mounts.ts';
-import { mountAt, readMountTable } from './mount-table.ts';
+import { findMountByPath, readMountTable } from './mount-table.ts';
 
-const system = (): TriedEngine => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });
+const system = (): EngineHarness => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });
 const kv = { type: 'kv-v2' };
-async function withMounts(...paths: readonly string[]): Promise<TriedEngine> {
+async function withMounts(...paths: readonly string[]): Promise<EngineHarness> {
   const tried = system();
   for (const path of paths) await tried.request('write', `mounts/${path}`, kv);
   return tried;
@@ -80,8 +80,8 @@ describe('validation', () => {
     ['read', 'internal/ui/mounts/none/x', {}, 'denied', 'preflight capability check returned 403'],
   ])('%s %s %j', async (operation, path, body, code, says) => {
     const tried = system();
-    const refused = { code, message: expect.stringContaining(says) };
-    await expect(tried.request(operation, path, body)).rejects.toMatchObject(refused);
+    const expectedError = { code, message: expect.stringContaining(says) };
+    await expect(tried.request(operation, path, body)).rejects.toMatchObject(expectedError);
     expect(tried.state.size).toBe(0);
   });
 
@@ -176,7 +176,7 @@ describe('client compatibility', () => {
       external_entropy_access: false,
       options: null,
     });
-    expect(mountAt(tried.state.readable, 'pki_int/issue/web')?.view.maxLeaseTtlSeconds).toBe(175_200 * 3600);
+    expect(findMountByPath(tried.state.readable, 'pki_int/issue/web')?.view.maxLeaseTtlSeconds).toBe(175_200 * 3600);
   });
 });
 
@@ -189,7 +189,10 @@ describe('auth methods', () => {
     expect(data['approle/']).toMatchObject({ type: 'approle', accessor: expect.stringMatching(/^auth_approle_/) });
     const secrets = ['cubbyhole/', 'identity/', 'sys/', 'approle/'];
     expect(Object.keys((await tried.request('read', 'mounts')).data ?? {})).toEqual(secrets);
-    expect(mountAt(tried.state.readable, 'auth/approle/login')).toMatchObject({ class: 'auth', kind: 'approle' });
+    expect(findMountByPath(tried.state.readable, 'auth/approle/login')).toMatchObject({
+      class: 'auth',
+      kind: 'approle',
+    });
     expect((await tried.request('read', 'mounts/auth/approle/tune')).data).toMatchObject({ max_lease_ttl: 3600 });
     await tried.request('write', 'auth/approle/tune', { description: 'ours' });
     expect((await tried.request('read', 'auth/approle')).data).toMatchObject({ description: 'ours' });
@@ -235,17 +238,17 @@ describe('apply and lookup', () => {
       createdMs: fc.nat(9),
       ...settings,
     })
-    .map((record) => ({ ...plainMount, ...record }));
+    .map((record) => ({ ...mountDefaults, ...record }));
   const fact: fc.Arbitrary<SystemFact> = fc.oneof(
     mount.map((record): SystemFact => ({ type: 'mountEnabled', ...record })),
     id.map((each): SystemFact => ({ type: 'mountDisabled', id: each })),
-    fc.record({ id, ...settings }).map((record): SystemFact => ({ type: 'mountTuned', ...plainMount, ...record })),
+    fc.record({ id, ...settings }).map((record): SystemFact => ({ type: 'mountTuned', ...mountDefaults, ...record })),
     fc.record({ id, path: anyPath }).map(({ id: each, path }): SystemFact => {
       return { type: 'mountMoved', id: each, path: `${path}/`, migration: 'm' };
     }),
     fc.nat(3).map((version): SystemFact => ({ type: 'factVersionRaised', version })),
   );
-  const fold = (facts: readonly SystemFact[]): MemoryState => {
+  const applyAll = (facts: readonly SystemFact[]): MemoryState => {
     const state = new MemoryState();
     facts.forEach((each, at) =>
       state.transact(at + 1, (writable) =>
@@ -262,21 +265,21 @@ describe('apply and lookup', () => {
   it('apply is deterministic for any fact sequence', () => {
     fc.assert(
       fc.property(fc.array(fact, { maxLength: 15 }), (facts) => {
-        expect(fold(facts).entries()).toEqual(fold(facts).entries());
+        expect(applyAll(facts).entries()).toEqual(applyAll(facts).entries());
       }),
     );
   });
 
   it('a mount matches exactly the paths under it', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(anyPath, { maxLength: 5 }), anyPath, async (paths, asked) => {
+      fc.asyncProperty(fc.array(anyPath, { maxLength: 5 }), anyPath, async (paths, requestPath) => {
         const tried = system();
         // Overlapping paths are rejected, so read back the mounts that were created.
         for (const path of paths) await tried.request('write', `mounts/${path}`, kv).catch(() => undefined);
         const table = readMountTable(tried.state.readable).mounts.map((each) => each.path);
-        const expected = table.filter((path) => `${asked}/`.startsWith(path));
+        const expected = table.filter((path) => `${requestPath}/`.startsWith(path));
         expect(expected.length).toBeLessThan(2);
-        expect(mountAt(tried.state.readable, asked)?.view.path).toBe(expected[0]);
+        expect(findMountByPath(tried.state.readable, requestPath)?.view.path).toBe(expected[0]);
       }),
       { numRuns: 50 },
     );
@@ -284,7 +287,8 @@ describe('apply and lookup', () => {
 });
 
 describe('before an upgrade to fact version 3 is finished', () => {
-  const older = (): TriedEngine => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/', factVersion: 2 });
+  const older = (): EngineHarness =>
+    tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/', factVersion: 2 });
 
   it.each([
     ['mounts/a', { ...kv, local: true }],

@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
@@ -6,10 +6,10 @@ import { generateUuid } from '@lockstep/contract/uuid';
 import type { SystemFact } from './facts.generated.ts';
 import { mountsKey } from './keys.ts';
 import { requireFreePath, requireMountPath, trimTrailingSlashes } from './mount-path.ts';
-import { builtInMounts } from './built-in-mounts.ts';
+import { listBuiltInMounts } from './built-in-mounts.ts';
 import { readMountTable } from './mount-table.ts';
 
-const route = routesOf<SystemFact>();
+const route = createRouteFactory<SystemFact>();
 
 /**
  * Moves a mount to another path. Its data is keyed by mount id, so one fact is enough. As in Vault, the leader then
@@ -20,12 +20,12 @@ function moveMount(call: Call, asked: { readonly from: string; readonly to: stri
   if (asked.from === '' || asked.to === '')
     throw new LockstepError('invalid-input', "both 'from' and 'to' path must be specified as a string");
   const [from, to] = [requireMountPath(asked.from), requireMountPath(asked.to)];
-  const isBuiltIn = (path: string): boolean => builtInMounts(call.state).some((mount) => mount.path === path);
+  const isBuiltIn = (path: string): boolean => listBuiltInMounts(call.state).some((mount) => mount.path === path);
   if (isBuiltIn(from)) throw new LockstepError('invalid-input', `cannot remount "${from}"`);
-  const isLogin = from.startsWith('auth/');
-  if (isLogin && !to.startsWith('auth/'))
+  const isAuth = from.startsWith('auth/');
+  if (isAuth && !to.startsWith('auth/'))
     throw new LockstepError('invalid-input', `cannot remount auth mount to non-auth mount "${to}"`);
-  if (isBuiltIn(to) || (!isLogin && to.startsWith('auth/')) || to === 'auth/')
+  if (isBuiltIn(to) || (!isAuth && to.startsWith('auth/')) || to === 'auth/')
     throw new LockstepError('invalid-input', `cannot remount to destination ${to}`);
   const table = readMountTable(call.state);
   const mount = table.byPath.get(from);
@@ -39,7 +39,7 @@ function moveMount(call: Call, asked: { readonly from: string; readonly to: stri
   const migration = generateUuid(call.random);
   return {
     facts: [{ type: 'mountMoved', id: mount.id, path: to, migration }],
-    expects: [unchanged(call.state, mountsKey)],
+    expects: [expectUnchanged(call.state, mountsKey)],
     reply: {
       data: { migration_id: migration },
       warnings: [
@@ -50,7 +50,7 @@ function moveMount(call: Call, asked: { readonly from: string; readonly to: stri
 }
 
 /** Returns the status of a remount. Only the latest remount of each mount is recorded. */
-function moveStatus(call: Call, migration: string): Decision<SystemFact> {
+function readRemountStatus(call: Call, migration: string): Decision<SystemFact> {
   const mount = readMountTable(call.state).all.find((one) => one.migration !== '' && one.migration === migration);
   if (mount === undefined) throw new LockstepError('not-found', '');
   const { movedFrom, path, isMoving } = mount;
@@ -59,7 +59,7 @@ function moveStatus(call: Call, migration: string): Decision<SystemFact> {
   return { reply: { data: { migration_id: migration, migration_info: info } } };
 }
 
-export const moveRoutes: readonly Route<SystemFact>[] = [
+export const remountRoutes: readonly Route<SystemFact>[] = [
   route({
     operation: 'write',
     path: 'remount',
@@ -76,6 +76,6 @@ export const moveRoutes: readonly Route<SystemFact>[] = [
     path: 'remount/status/:migration_id',
     summary: 'Read the status of a remount',
     fields: { migration_id: textField({ description: 'Migration id returned by sys/remount', required: true }) },
-    handle: (call, fields) => moveStatus(call, fields.migration_id),
+    handle: (call, fields) => readRemountStatus(call, fields.migration_id),
   }),
 ];

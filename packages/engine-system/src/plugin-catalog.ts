@@ -1,4 +1,4 @@
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type RegisteredPlugin, type StoredPlugin, storedPluginsCodec, type SystemFact } from './facts.generated.ts';
 import { pluginsKey } from './keys.ts';
 
@@ -6,7 +6,7 @@ export interface CatalogedPlugin extends StoredPlugin {
   readonly registered: RegisteredPlugin;
 }
 
-const parse = memoise((bytes) =>
+const parse = memoizeParser((bytes) =>
   storedPluginsCodec
     .decode(bytes)
     .plugins.flatMap(({ registered, reloads }) => (registered === undefined ? [] : [{ registered, reloads }])),
@@ -21,15 +21,17 @@ const none: readonly CatalogedPlugin[] = [];
 
 type PluginFact = Extract<SystemFact, { readonly type: `plugin${string}` }>;
 
-export function changedPlugins(before: readonly CatalogedPlugin[], fact: PluginFact): readonly CatalogedPlugin[] {
+export function applyPluginFact(before: readonly CatalogedPlugin[], fact: PluginFact): readonly CatalogedPlugin[] {
   switch (fact.type) {
     case 'pluginRegistered': {
-      const reloads = before.find(({ registered }) => isSame(registered, fact))?.reloads ?? 0;
-      const others = before.filter(({ registered }) => !isSame(registered, fact));
-      return [...others, { registered: fact, reloads }].toSorted((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1));
+      const reloads = before.find(({ registered }) => isSamePlugin(registered, fact))?.reloads ?? 0;
+      const others = before.filter(({ registered }) => !isSamePlugin(registered, fact));
+      return [...others, { registered: fact, reloads }].toSorted((one, other) =>
+        sortKey(one) < sortKey(other) ? -1 : 1,
+      );
     }
     case 'pluginDeregistered':
-      return before.filter(({ registered }) => !isSame(registered, fact));
+      return before.filter(({ registered }) => !isSamePlugin(registered, fact));
     case 'pluginReloaded':
       return before.map((one) => (one.registered.name === fact.name ? { ...one, reloads: one.reloads + 1 } : one));
     default:
@@ -37,12 +39,12 @@ export function changedPlugins(before: readonly CatalogedPlugin[], fact: PluginF
   }
 }
 
-type Named = Pick<RegisteredPlugin, 'name' | 'version'>;
+type PluginId = Pick<RegisteredPlugin, 'name' | 'version'>;
 
-function isSame(one: Named, other: Named): boolean {
+function isSamePlugin(one: PluginId, other: PluginId): boolean {
   return one.name === other.name && one.version === other.version;
 }
 
-function keyOf({ registered }: CatalogedPlugin): string {
+function sortKey({ registered }: CatalogedPlugin): string {
   return `${registered.name} ${registered.version}`;
 }

@@ -1,14 +1,14 @@
-import { type Route, routesOf } from '@lockstep/contract/engine';
+import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { shareBackupCodec, type SystemFact } from './facts.generated.ts';
 import { shareBackupKey } from './keys.ts';
 
-const route = routesOf<SystemFact>();
+const route = createRouteFactory<SystemFact>();
 
 /** Vault's and OpenBao's backup paths. Lockstep has one set of shares, so they all refer to the same backup. */
-const places = ['rekey/backup', 'rekey/recovery-key-backup', 'rotate/root/backup', 'rotate/recovery/backup'];
+const backupPaths = ['rekey/backup', 'rekey/recovery-key-backup', 'rotate/root/backup', 'rotate/recovery/backup'];
 
-export const shareBackupRoutes: readonly Route<SystemFact>[] = places.flatMap((path) => [
+export const shareBackupRoutes: readonly Route<SystemFact>[] = backupPaths.flatMap((path) => [
   route({
     operation: 'read',
     path,
@@ -19,7 +19,11 @@ export const shareBackupRoutes: readonly Route<SystemFact>[] = places.flatMap((p
       const stored = state.get(shareBackupKey);
       if (stored === undefined) throw new LockstepError('invalid-input', 'no backed-up keys found');
       const { nonce, shares } = shareBackupCodec.decode(stored);
-      return { reply: { data: { nonce, keys: by(shares, 'hex'), keys_base64: by(shares, 'base64') } } };
+      return {
+        reply: {
+          data: { nonce, keys: groupByFingerprint(shares, 'hex'), keys_base64: groupByFingerprint(shares, 'base64') },
+        },
+      };
     },
   }),
   route({
@@ -36,12 +40,12 @@ export const shareBackupRoutes: readonly Route<SystemFact>[] = places.flatMap((p
 ]);
 
 /** Groups shares by PGP fingerprint. Several shares may be encrypted with the same key. */
-function by(
+function groupByFingerprint(
   shares: readonly { readonly fingerprint: string; readonly encrypted: Uint8Array }[],
   encoding: 'hex' | 'base64',
 ): { readonly [fingerprint: string]: readonly string[] } {
-  const found: { [fingerprint: string]: string[] } = {};
+  const groups: { [fingerprint: string]: string[] } = {};
   for (const { fingerprint, encrypted } of shares)
-    (found[fingerprint] ??= []).push(Buffer.from(encrypted).toString(encoding));
-  return found;
+    (groups[fingerprint] ??= []).push(Buffer.from(encrypted).toString(encoding));
+  return groups;
 }

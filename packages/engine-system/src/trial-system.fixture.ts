@@ -1,8 +1,8 @@
 import type { Engine } from '@lockstep/contract/engine';
-import { systemEngineOf } from './engine.ts';
+import { createSystemEngine } from './engine.ts';
 
 /** A system engine for tests that can mount kv, pki and approle. */
-export const systemEngine: Engine = systemEngineOf([
+export const systemEngine: Engine = createSystemEngine([
   { class: 'secret', kind: 'kv' },
   { class: 'secret', kind: 'pki' },
   { class: 'auth', kind: 'approle' },

@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, it } from 'vitest';
 import { apply } from './apply.ts';
-import { versionsRememberedMax } from './limits.ts';
+import { versionHistoryMax } from './limits.ts';
 import { systemEngine } from './trial-system.fixture.ts';
-import { versionLedFact } from './version-history.ts';
+import { buildVersionHistoryFact } from './version-history.ts';
 
 it('records when each version first became leader, and its predecessor', async () => {
   const tried = tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });
@@ -24,8 +24,8 @@ it('records when each version first became leader, and its predecessor', async (
       '1.10.0': { build_date: '', previous_version: '1.2.0', timestamp_installed: '1970-01-01T00:01:00.000Z' },
     },
   });
-  expect(versionLedFact(tried.state.readable, '1.2.0')).toBeUndefined();
-  expect(versionLedFact(tried.state.readable, '2.0.0')).toBeDefined();
-  for (let i = 0; i < versionsRememberedMax; i++) lead(`3.${i}.0`, 180);
-  expect((await tried.request('list', 'version-history')).data?.['keys']).toHaveLength(versionsRememberedMax);
+  expect(buildVersionHistoryFact(tried.state.readable, '1.2.0')).toBeUndefined();
+  expect(buildVersionHistoryFact(tried.state.readable, '2.0.0')).toBeDefined();
+  for (let i = 0; i < versionHistoryMax; i++) lead(`3.${i}.0`, 180);
+  expect((await tried.request('list', 'version-history')).data?.['keys']).toHaveLength(versionHistoryMax);
 });

@@ -1,9 +1,9 @@
-import { type Route, routesOf } from '@lockstep/contract/engine';
+import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { type LeaderVersion, leaderVersionsCodec, type SystemFact, systemFacts } from './facts.generated.ts';
 import { versionsKey } from './keys.ts';
-import { versionsRememberedMax } from './limits.ts';
+import { versionHistoryMax } from './limits.ts';
 
 /** Returns the version history, oldest first. */
 function readVersions(state: Pick<ReadableState, 'get'>): readonly LeaderVersion[] {
@@ -12,19 +12,19 @@ function readVersions(state: Pick<ReadableState, 'get'>): readonly LeaderVersion
 }
 
 /** Encodes the fact that adds the leader's version to the history. Returns undefined if it is already recorded. */
-export function versionLedFact(state: Pick<ReadableState, 'get'>, version: string): Buffer | undefined {
-  if (readVersions(state).some((known) => known.version === version)) return undefined;
+export function buildVersionHistoryFact(state: Pick<ReadableState, 'get'>, version: string): Buffer | undefined {
+  if (readVersions(state).some((recorded) => recorded.version === version)) return undefined;
   return systemFacts.encode({ type: 'leaderVersionRecorded', version });
 }
 
 /** Appends a version to the history unless it is already recorded. */
-export function rememberVersion(state: WritableState, led: LeaderVersion): undefined {
-  const known = readVersions(state);
-  if (known.some(({ version }) => version === led.version)) return;
-  state.put(versionsKey, leaderVersionsCodec.encode({ versions: [...known, led].slice(-versionsRememberedMax) }));
+export function appendVersionHistory(state: WritableState, entry: LeaderVersion): undefined {
+  const recorded = readVersions(state);
+  if (recorded.some(({ version }) => version === entry.version)) return;
+  state.put(versionsKey, leaderVersionsCodec.encode({ versions: [...recorded, entry].slice(-versionHistoryMax) }));
 }
 
-const route = routesOf<SystemFact>();
+const route = createRouteFactory<SystemFact>();
 
 export const versionRoutes: readonly Route<SystemFact>[] = [
   route({

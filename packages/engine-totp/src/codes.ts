@@ -1,18 +1,18 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
-import { goDuration } from '@lockstep/contract/duration';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import { formatGoDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import { predatesRollback } from '@lockstep/contract/rollback';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
-import { failuresKey, totpKeyKey, usedKey } from './keys.ts';
+import { failuresKey, totpRecordKey, usedCodesKey } from './keys.ts';
 import { failuresMax, lockoutMsFirst, lockoutMsMax } from './limits.ts';
-import { readFailures, readKey, readUsed } from './records.ts';
+import { readFailures, readKey, readUsedCounters } from './records.ts';
 
 /** Computes the code for time step `counter` (RFC 6238, RFC 4226 §5.3). */
-export function codeAt({ secret, algorithm, digits }: TotpKey, counter: number): string {
-  const moving = Buffer.alloc(8);
-  moving.writeBigUInt64BE(BigInt(counter));
-  const mac = createHmac(algorithm.toLowerCase(), secret).update(moving).digest();
+export function computeTotpCode({ secret, algorithm, digits }: TotpKey, counter: number): string {
+  const movingFactor = Buffer.alloc(8);
+  movingFactor.writeBigUInt64BE(BigInt(counter));
+  const mac = createHmac(algorithm.toLowerCase(), secret).update(movingFactor).digest();
   const at = (mac.at(-1) ?? 0) & 15;
   return String((mac.readUInt32BE(at) & 0x7fff_ffff) % 10 ** digits).padStart(digits, '0');
 }
@@ -28,10 +28,10 @@ export function readCode(call: Call, { name }: { readonly name: string }): Decis
   const seconds = Math.floor(call.now / 1_000);
   const counter = Math.floor(seconds / key.periodSeconds);
   const data = {
-    code: codeAt(key, counter),
+    code: computeTotpCode(key, counter),
     expire_time: (counter + 1) * key.periodSeconds,
     generated: seconds,
-    period: goDuration(key.periodSeconds),
+    period: formatGoDuration(key.periodSeconds),
   };
   return { reply: { data } };
 }
@@ -50,13 +50,17 @@ export function checkCode(call: Call, asked: { readonly name: string; readonly c
       `too many wrong codes for key "${name}"; try again in ${Math.ceil((lockedUntilMs - call.now) / 1_000)}s`,
     );
   // Valid and wrong codes both depend on the count, so that concurrent guesses are decided one at a time.
-  const expects = [failuresKey, usedKey, totpKeyKey].map((keyOf) => unchanged(call.state, keyOf(name)));
+  const expects = [failuresKey, usedCodesKey, totpRecordKey].map((buildKey) =>
+    expectUnchanged(call.state, buildKey(name)),
+  );
   const now = Math.floor(call.now / 1_000 / key.periodSeconds);
   const periods = Array.from({ length: 2 * key.skew + 1 }, (_, at) => now - key.skew + at);
-  const counter = periods.find((period) => timingSafeEqual(Buffer.from(codeAt(key, period)), Buffer.from(code)));
+  const counter = periods.find((period) =>
+    timingSafeEqual(Buffer.from(computeTotpCode(key, period)), Buffer.from(code)),
+  );
   if (counter === undefined)
-    return { facts: failureFacts(call, name, count + 1), expects, reply: { data: { valid: false } } };
-  if (readUsed(call.state, name).includes(counter) || wasValidBeforeRollback(call, name, key, counter))
+    return { facts: buildFailureFacts(call, name, count + 1), expects, reply: { data: { valid: false } } };
+  if (readUsedCounters(call.state, name).includes(counter) || wasValidBeforeRollback(call, name, key, counter))
     throw new LockstepError('invalid-input', 'code already used; wait until the next time period');
   return {
     facts: [{ type: 'codeUsed', name, counter }],
@@ -65,7 +69,7 @@ export function checkCode(call: Call, asked: { readonly name: string; readonly c
   };
 }
 
-function failureFacts(call: Call, name: string, count: number): readonly TotpFact[] {
+function buildFailureFacts(call: Call, name: string, count: number): readonly TotpFact[] {
   if (call.factVersion < 4) return [];
   const lockoutMs = Math.min(lockoutMsFirst * 2 ** (count - failuresMax), lockoutMsMax);
   return [{ type: 'codeRejected', name, count, lockedUntilMs: count < failuresMax ? 0 : call.now + lockoutMs }];
@@ -74,5 +78,5 @@ function failureFacts(call: Call, name: string, count: number): readonly TotpFac
 /** Reports whether a restore or recovery may have lost the use of the code for time step `counter`. */
 function wasValidBeforeRollback(call: Call, name: string, key: TotpKey, counter: number): boolean {
   const validFromMs = (counter - key.skew) * key.periodSeconds * 1_000;
-  return validFromMs < call.cluster.rollback().timeMs && predatesRollback(call, totpKeyKey(name));
+  return validFromMs < call.cluster.rollback().timeMs && predatesRollback(call, totpRecordKey(name));
 }

@@ -1,20 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import type { Operation } from '@lockstep/contract/engine';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import fc from 'fast-check';
 import { decodeQR } from 'qr/decode.js';
 import { inflateSync } from 'node:zlib';
 import { expect, it, test } from 'vitest';
 import { decodeBase32, encodeBase32 } from './base32.ts';
-import { codeAt } from './codes.ts';
+import { computeTotpCode } from './codes.ts';
 import { totp } from './engine.ts';
 import { barcodePixelsMax, keyBytesMax, periodSecondsMax } from './limits.ts';
 
 type Body = { readonly [name: string]: unknown };
 const ada = { issuer: 'Acme', account_name: 'ada@example.com' };
-const mount = (): TriedEngine => tryEngine(totp, { random: randomBytes });
+const mount = (): EngineHarness => tryEngine(totp, { random: randomBytes });
 
-function textOf(member: unknown): string {
+function asString(member: unknown): string {
   return typeof member === 'string' ? member : '';
 }
 
@@ -27,12 +27,12 @@ test.each([
   [2_000_000_000, '69279037', '90698825', '38618901'],
   [20_000_000_000, '65353130', '77737706', '47863826'],
 ])('matches the RFC 6238 test vectors at time %i', (seconds, ...codes) => {
-  const made = [
+  const actual = [
     ['SHA1', 20],
     ['SHA256', 32],
     ['SHA512', 64],
   ].map(([algorithm, length]) =>
-    codeAt(
+    computeTotpCode(
       {
         secret: Buffer.from('1234567890'.repeat(7).slice(0, Number(length))),
         algorithm: String(algorithm),
@@ -45,7 +45,7 @@ test.each([
       Math.floor(seconds / 30),
     ),
   );
-  expect(made).toEqual(codes);
+  expect(actual).toEqual(codes);
 });
 
 it.each<[Operation, string, Body, string]>([
@@ -75,23 +75,23 @@ it.each<[Operation, string, Body, string]>([
   const engine = mount();
   await engine.request('write', 'keys/known', { key: 'JBSWY3DPEHPK3PXP' });
   const before = engine.state.entries();
-  const refused = { code: 'invalid-input', message: expect.stringContaining(says) };
-  await expect(engine.request(operation, path, body)).rejects.toMatchObject(refused);
+  const expectedError = { code: 'invalid-input', message: expect.stringContaining(says) };
+  await expect(engine.request(operation, path, body)).rejects.toMatchObject(expectedError);
   expect(engine.state.entries()).toEqual(before);
 });
 
 test('accepts a code once, within one period of skew', async () => {
   const engine = mount();
   await engine.request('write', 'keys/ada', { generate: true, ...ada });
-  const shown = async (): Promise<string> => textOf((await engine.request('read', 'code/ada')).data?.['code']);
+  const readCode = async (): Promise<string> => asString((await engine.request('read', 'code/ada')).data?.['code']);
   const check = async (code: string) => (await engine.request('write', 'code/ada', { code })).data;
-  const first = await shown();
+  const first = await readCode();
   engine.advance(30_000);
-  const second = await shown();
+  const second = await readCode();
   expect(await check(first)).toEqual({ valid: true });
   await expect(check(first)).rejects.toThrow('code already used');
   expect(await check(second)).toEqual({ valid: true });
-  const third = await shown().then(async () => (engine.advance(60_000), await shown()));
+  const third = await readCode().then(async () => (engine.advance(60_000), await readCode()));
   engine.advance(60_000);
   expect(await check(third)).toEqual({ valid: false });
 });
@@ -99,7 +99,7 @@ test('accepts a code once, within one period of skew', async () => {
 test('the QR code encodes the URL, and importing the URL gives the same codes', async () => {
   const engine = mount();
   const { data } = await engine.request('write', 'keys/a', { generate: true, ...ada, algorithm: 'SHA256', digits: 8 });
-  expect(readBarcode(Buffer.from(textOf(data?.['barcode']), 'base64'))).toBe(data?.['url']);
+  expect(readBarcode(Buffer.from(asString(data?.['barcode']), 'base64'))).toBe(data?.['url']);
   await engine.request('write', 'keys/b', { url: data?.['url'] });
   expect((await engine.request('read', 'keys/b')).data).toEqual((await engine.request('read', 'keys/a')).data);
   expect((await engine.request('read', 'code/b')).data).toEqual((await engine.request('read', 'code/a')).data);
@@ -153,7 +153,7 @@ test('keys are listed in pages', async () => {
   expect((await engine.request('list', 'keys', { after: 'a', limit: -1 })).data).toEqual({ keys: ['b', 'c'] });
 });
 
-async function guessable(factVersion = 4) {
+async function setUpKey(factVersion = 4) {
   const engine = tryEngine(totp, { random: randomBytes, factVersion, startMs: 1_800_000_000_000 });
   await engine.request('write', 'keys/a', { key: 'JBSWY3DPEHPK3PXP' });
   const current = async () => (await engine.request('read', 'code/a')).data?.['code'];
@@ -162,7 +162,7 @@ async function guessable(factVersion = 4) {
 }
 
 test('five wrong codes lock a key, each further one doubles the delay, and a valid code resets the count', async () => {
-  const { engine, current, check } = await guessable();
+  const { engine, current, check } = await setUpKey();
   for (let n = 0; n < 4; n++) expect(await check('000000')).toBe(false);
   for (const seconds of [30, 60, 120, 240, 480, 960, 1920, 3600, 3600]) {
     expect(await check('000000')).toBe(false);
@@ -175,13 +175,13 @@ test('five wrong codes lock a key, each further one doubles the delay, and a val
 });
 
 test('concurrent guesses cannot share one attempt', async () => {
-  const { engine, current } = await guessable();
+  const { engine, current } = await setUpKey();
   const codes = ['000000', '000001', await current()];
   const decisions = await Promise.all(codes.map((code) => engine.decide('write', 'code/a', { code })));
   expect(decisions.map((decision) => engine.record(decision).kind)).toEqual(['applied', 'conflict', 'conflict']);
 });
 
 test('a wrong code records nothing until the upgrade is finished', async () => {
-  const { engine } = await guessable(3);
+  const { engine } = await setUpKey(3);
   expect((await engine.decide('write', 'code/a', { code: '000000' })).facts).toEqual([]);
 });

@@ -1,17 +1,17 @@
 // Routes of the TOTP engine (RFC 6238). As in Vault, it generates codes for external accounts and validates codes from
 // authenticator apps.
-import { defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { apply } from './apply.ts';
 import { checkCode, readCode } from './codes.ts';
 import { type TotpFact, totpFacts } from './facts.generated.ts';
 import { keyPrefix } from './keys.ts';
-import { listedMax } from './limits.ts';
+import { listKeysMax } from './limits.ts';
 import { readKey } from './records.ts';
 import { keyFields, nameField, writeKey } from './write-key.ts';
 
-const route = routesOf<TotpFact>();
+const route = createRouteFactory<TotpFact>();
 const name = { name: nameField };
 
 export const totp: Engine = defineEngine<TotpFact>({
@@ -25,7 +25,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       summary: 'List the keys',
       fields: listPageFields,
       handle: async (call, page) => ({
-        reply: { data: { keys: await listPage(call.state, keyPrefix, page, listedMax) } },
+        reply: { data: { keys: await listPage(call.state, keyPrefix, page, listKeysMax) } },
       }),
     }),
     route({

@@ -1,11 +1,11 @@
 export const keyPrefix = 'key/';
 
-export function totpKeyKey(name: string): string {
+export function totpRecordKey(name: string): string {
   return `${keyPrefix}${name}`;
 }
 
 /** Returns the state key of a TOTP key's recently used time steps. */
-export function usedKey(name: string): string {
+export function usedCodesKey(name: string): string {
   return `used/${name}`;
 }
 

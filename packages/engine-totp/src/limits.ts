@@ -9,7 +9,7 @@ export const periodSecondsMax = 3_600;
 /** Maximum width and height of a QR code image, enough for a large screen. */
 export const barcodePixelsMax = 1_000;
 /** Maximum keys in a list response. Longer lists must be paginated, because a truncated list would look complete. */
-export const listedMax = 20_000;
+export const listKeysMax = 20_000;
 /** Number of consecutive wrong codes that locks a key, as in Vault's login MFA. */
 export const failuresMax = 5;
 /** Duration of the first lockout: one default period. Each further wrong code doubles it. */

@@ -1,17 +1,17 @@
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Failures, failuresCodec, type TotpKey, totpKeyCodec, usedCodesCodec } from './facts.generated.ts';
-import { failuresKey, totpKeyKey, usedKey } from './keys.ts';
+import { failuresKey, totpRecordKey, usedCodesKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
-const parseKey = memoise((bytes) => totpKeyCodec.decode(bytes));
+const parseKey = memoizeParser((bytes) => totpKeyCodec.decode(bytes));
 
 export function readKey(state: PointState, name: string): TotpKey | undefined {
-  const stored = state.get(totpKeyKey(name));
+  const stored = state.get(totpRecordKey(name));
   return stored === undefined ? undefined : parseKey(stored);
 }
 
-export function readUsed(state: PointState, name: string): readonly number[] {
-  const stored = state.get(usedKey(name));
+export function readUsedCounters(state: PointState, name: string): readonly number[] {
+  const stored = state.get(usedCodesKey(name));
   return stored === undefined ? [] : usedCodesCodec.decode(stored).counters;
 }
 

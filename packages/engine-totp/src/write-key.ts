@@ -1,19 +1,19 @@
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
   durationField,
-  type FieldsOf,
+  type FieldSpecs,
   type FieldSpec,
   integerField,
   textField,
 } from '@lockstep/contract/fields';
-import { barcode } from './barcode.ts';
+import { renderQrCodePng } from './barcode.ts';
 import { decodeBase32, encodeBase32 } from './base32.ts';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
-import { usedKey } from './keys.ts';
+import { usedCodesKey } from './keys.ts';
 import { barcodePixelsMax, keyBytesMax, nameLengthMax, periodSecondsMax, urlLengthMax } from './limits.ts';
-import { readKey, readUsed } from './records.ts';
+import { readKey, readUsedCounters } from './records.ts';
 
 export interface KeyRequest {
   readonly name: string;
@@ -36,13 +36,17 @@ export const nameField: FieldSpec<string> = textField({
   max: nameLengthMax,
 });
 const anyInteger = { min: Number.MIN_SAFE_INTEGER };
-export const keyFields: FieldsOf<KeyRequest> = {
+export const keyFields: FieldSpecs<KeyRequest> = {
   name: nameField,
   generate: booleanField({ description: 'Generate the key instead of importing one', default: false }),
   exported: booleanField({ description: 'Return the URL and QR code of a generated key', default: true }),
   key_size: integerField({ description: 'Size of a generated key in bytes', default: 20, ...anyInteger }),
   qr_size: integerField({ description: 'Size of the QR code in pixels; 0 omits it', default: 200, ...anyInteger }),
-  url: textField({ description: 'An otpauth://totp/ URL to import instead of the individual fields', default: '', max: urlLengthMax }),
+  url: textField({
+    description: 'An otpauth://totp/ URL to import instead of the individual fields',
+    default: '',
+    max: urlLengthMax,
+  }),
   key: textField({ description: 'Base32-encoded key to import', default: '', max: urlLengthMax }),
   issuer: textField({ description: 'Name of the issuing organization', default: '', max: nameLengthMax }),
   account_name: textField({ description: 'Name of the account', default: '', max: nameLengthMax }),
@@ -52,76 +56,82 @@ export const keyFields: FieldsOf<KeyRequest> = {
   skew: integerField({ description: 'Allowed clock skew in periods: 0 or 1', default: 1 }),
 };
 
-type Parameters = Pick<KeyRequest, 'key' | 'issuer' | 'account_name' | 'algorithm' | 'digits' | 'period'>;
+type KeyParameters = Pick<KeyRequest, 'key' | 'issuer' | 'account_name' | 'algorithm' | 'digits' | 'period'>;
 
-function refuse(rule: string): never {
+function throwInvalidInput(rule: string): never {
   throw new LockstepError('invalid-input', rule);
 }
 
 /** Generates or imports a key, replacing any key with the same name. */
 export function writeKey(call: Call, asked: KeyRequest): Decision<TotpFact> {
   if (!/^\w([\w.@-]*\w)?$/.test(asked.name))
-    refuse('name may contain letters, digits, "_", and between them ".", "@" and "-"');
+    throwInvalidInput('name may contain letters, digits, "_", and between them ".", "@" and "-"');
   const made = asked.generate ? generated(call, asked) : undefined;
-  const parameters = asked.url === '' ? asked : ofUrl(asked);
-  const key = { ...requireParameters(parameters, asked.skew), secret: made ?? secretOf(parameters.key) };
+  const parameters = asked.url === '' ? asked : parseOtpauthUrl(asked);
+  const key = { ...requireParameters(parameters, asked.skew), secret: made ?? decodeSecret(parameters.key) };
   const fact: TotpFact = { type: 'keyWritten', name: asked.name, ...key };
   if (made === undefined || !asked.exported) {
-    const expects = [unchanged(call.state, usedKey(asked.name))];
-    return { facts: [fact, ...stillUsed(call, asked.name, key)], expects, reply: {} };
+    const expects = [expectUnchanged(call.state, usedCodesKey(asked.name))];
+    return { facts: [fact, ...preserveUsedCodes(call, asked.name, key)], expects, reply: {} };
   }
-  const url = urlOf(key);
-  if (url.length > urlLengthMax) refuse(`issuer and account_name must fit in a url of ${urlLengthMax} characters`);
-  const picture = asked.qr_size === 0 ? {} : { barcode: barcode(url, asked.qr_size).toString('base64') };
-  return { facts: [fact], reply: { data: { ...picture, url } }, isSecret: true };
+  const url = buildOtpauthUrl(key);
+  if (url.length > urlLengthMax)
+    throwInvalidInput(`issuer and account_name must fit in a url of ${urlLengthMax} characters`);
+  const image = asked.qr_size === 0 ? {} : { barcode: renderQrCodePng(url, asked.qr_size).toString('base64') };
+  return { facts: [fact], reply: { data: { ...image, url } }, isSecret: true };
 }
 
 /** Writing the same key again must not make its used codes valid again. */
-function stillUsed({ state }: Call, name: string, key: TotpKey): readonly TotpFact[] {
+function preserveUsedCodes({ state }: Call, name: string, key: TotpKey): readonly TotpFact[] {
   const before = readKey(state, name);
   if (before?.periodSeconds !== key.periodSeconds || Buffer.compare(before.secret, key.secret) !== 0) return [];
-  return readUsed(state, name).map((counter) => ({ type: 'codeUsed', name, counter }));
+  return readUsedCounters(state, name).map((counter) => ({ type: 'codeUsed', name, counter }));
 }
 
 function generated(call: Call, asked: KeyRequest): Buffer {
-  if (asked.key !== '') refuse('a key should not be passed if generate is true');
-  if (asked.url !== '') refuse('a url should not be passed if generate is true');
-  if (asked.account_name === '') refuse('the account_name value is required for generated keys');
-  if (asked.issuer === '') refuse('the issuer value is required for generated keys');
-  if (asked.key_size < 1) refuse('the key_size value must be greater than zero');
-  if (asked.key_size > keyBytesMax) refuse(`the key_size value must be at most ${keyBytesMax}`);
-  if (asked.qr_size < 0) refuse('the qr_size value must be greater than or equal to zero');
-  if (asked.qr_size > barcodePixelsMax) refuse(`the qr_size value must be at most ${barcodePixelsMax}`);
+  if (asked.key !== '') throwInvalidInput('a key should not be passed if generate is true');
+  if (asked.url !== '') throwInvalidInput('a url should not be passed if generate is true');
+  if (asked.account_name === '') throwInvalidInput('the account_name value is required for generated keys');
+  if (asked.issuer === '') throwInvalidInput('the issuer value is required for generated keys');
+  if (asked.key_size < 1) throwInvalidInput('the key_size value must be greater than zero');
+  if (asked.key_size > keyBytesMax) throwInvalidInput(`the key_size value must be at most ${keyBytesMax}`);
+  if (asked.qr_size < 0) throwInvalidInput('the qr_size value must be greater than or equal to zero');
+  if (asked.qr_size > barcodePixelsMax) throwInvalidInput(`the qr_size value must be at most ${barcodePixelsMax}`);
   return call.random(asked.key_size);
 }
 
-function secretOf(text: string): Buffer {
-  if (text === '') refuse('the key value is required');
+function decodeSecret(text: string): Buffer {
+  if (text === '') throwInvalidInput('the key value is required');
   const secret = decodeBase32(text);
-  return secret === undefined || secret.length === 0 ? refuse('invalid key value: it must be base32') : secret;
+  return secret === undefined || secret.length === 0
+    ? throwInvalidInput('invalid key value: it must be base32')
+    : secret;
 }
 
-function requireParameters(given: Parameters, skew: number): Omit<TotpKey, 'secret'> {
+function requireParameters(given: KeyParameters, skew: number): Omit<TotpKey, 'secret'> {
   const algorithm = given.algorithm.toUpperCase();
-  if (!['SHA1', 'SHA256', 'SHA512'].includes(algorithm)) refuse('the algorithm value is not valid');
-  if (given.digits !== 6 && given.digits !== 8) refuse('the digits value can only be 6 or 8');
-  if (given.period < 1) refuse('the period value must be greater than zero');
-  if (given.period > periodSecondsMax) refuse(`the period value must be at most ${periodSecondsMax} seconds`);
-  if (skew !== 0 && skew !== 1) refuse('the skew value must be 0 or 1');
+  if (!['SHA1', 'SHA256', 'SHA512'].includes(algorithm)) throwInvalidInput('the algorithm value is not valid');
+  if (given.digits !== 6 && given.digits !== 8) throwInvalidInput('the digits value can only be 6 or 8');
+  if (given.period < 1) throwInvalidInput('the period value must be greater than zero');
+  if (given.period > periodSecondsMax)
+    throwInvalidInput(`the period value must be at most ${periodSecondsMax} seconds`);
+  if (skew !== 0 && skew !== 1) throwInvalidInput('the skew value must be 0 or 1');
   const { issuer, account_name: accountName, digits, period: periodSeconds } = given;
   return { issuer, accountName, algorithm, digits, periodSeconds, skew };
 }
 
 /** Parses an `otpauth://` URL. The algorithm, digits and period default to the request's values. */
-function ofUrl(asked: KeyRequest): Parameters {
+function parseOtpauthUrl(asked: KeyRequest): KeyParameters {
   const url = URL.parse(asked.url);
   if (url === null || url.protocol !== 'otpauth:' || url.host !== 'totp')
-    refuse('the url must begin with otpauth://totp/');
-  const label = labelOf(url);
+    throwInvalidInput('the url must begin with otpauth://totp/');
+  const label = parseLabel(url);
   const number = (name: 'digits' | 'period'): number => {
     const text = url.searchParams.get(name);
     if (text === null) return asked[name];
-    return /^\d{1,6}$/.test(text) ? Number(text) : refuse(`an error occurred while parsing ${name} value in url`);
+    return /^\d{1,6}$/.test(text)
+      ? Number(text)
+      : throwInvalidInput(`an error occurred while parsing ${name} value in url`);
   };
   return {
     key: url.searchParams.get('secret') ?? '',
@@ -134,18 +144,18 @@ function ofUrl(asked: KeyRequest): Parameters {
 }
 
 /** Parses the URL's label, which is `issuer:account` or only `account`. */
-function labelOf({ pathname }: URL): { readonly issuer: string; readonly accountName: string } {
+function parseLabel({ pathname }: URL): { readonly issuer: string; readonly accountName: string } {
   let label: string;
   try {
     label = decodeURIComponent(pathname.slice(1));
   } catch {
-    return refuse('the url has a label that cannot be decoded');
+    return throwInvalidInput('the url has a label that cannot be decoded');
   }
   const colon = label.indexOf(':');
   return { issuer: label.slice(0, Math.max(colon, 0)), accountName: label.slice(colon + 1).trim() };
 }
 
-function urlOf({ issuer, accountName, algorithm, digits, periodSeconds, secret }: TotpKey): string {
+function buildOtpauthUrl({ issuer, accountName, algorithm, digits, periodSeconds, secret }: TotpKey): string {
   const parameters = { algorithm, digits, issuer, period: periodSeconds, secret: encodeBase32(secret) };
   const query = Object.entries(parameters).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
   return `otpauth://totp/${encodeURIComponent(issuer)}:${encodeURIComponent(accountName)}?${query.join('&')}`;

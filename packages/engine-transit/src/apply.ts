@@ -7,8 +7,8 @@ import {
   mountSettingsCodec,
   type TransitFact,
 } from './facts.generated.ts';
-import { mountSettingsKey, settingsKey, versionKey, wrappingKeyKey } from './keys.ts';
-import { firstVersion, readSettings, readVersion } from './records.ts';
+import { mountSettingsKey, settingsKey, versionKey, wrappingKeyStateKey } from './keys.ts';
+import { getOldestVersion, readSettings, readVersion } from './records.ts';
 
 export function apply(state: WritableState, fact: TransitFact): JsonObject | undefined {
   switch (fact.type) {
@@ -38,7 +38,7 @@ export function apply(state: WritableState, fact: TransitFact): JsonObject | und
       state.put(mountSettingsKey, mountSettingsCodec.encode(fact));
       return undefined;
     case 'wrappingKeyGenerated':
-      state.put(wrappingKeyKey, fact.pkcs8);
+      state.put(wrappingKeyStateKey, fact.pkcs8);
       return undefined;
     default:
       return fact satisfies never;
@@ -59,5 +59,5 @@ function removeVersions(state: WritableState, name: string, below: number): void
   const settings = readSettings(state, name);
   if (settings === undefined) return;
   const end = Math.min(below, settings.latestVersion + 1);
-  for (let number = firstVersion(settings); number < end; number++) state.delete(versionKey(name, number));
+  for (let number = getOldestVersion(settings); number < end; number++) state.delete(versionKey(name, number));
 }

@@ -8,15 +8,15 @@ import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import { decodeBase64 } from './base64.ts';
 import { requireKeySize } from './create-key.ts';
 import type { KeySettings, KeyVersion, NumberedVersion } from './facts.generated.ts';
-import { type Material, privateMaterial, requireTypeOf } from './import-key.ts';
-import { mapInTurns } from './in-turns.ts';
-import { requireAutoRotate } from './key-rules.ts';
-import { findKeyType, isOwnType, type KeyType, keyTypeOfNumber } from './key-types.ts';
+import { type KeyMaterial, parsePrivateKeyMaterial, requireMatchingKeyType } from './import-key.ts';
+import { mapWithDeadline } from './in-turns.ts';
+import { validateAutoRotatePeriod } from './key-rules.ts';
+import { findKeyType, isLockstepOnlyType, type KeyType, findKeyTypeByNumber } from './key-types.ts';
 import { keyVersionsMax, restoredVersionMax } from './limits.ts';
-import { mlDsaMaterial, seedBytes } from './ml-dsa.ts';
-import { publicKeyText } from './read-key.ts';
-import { firstVersion } from './records.ts';
-import { ed25519KeyOf, privateKeyOf, typeOf } from './usable-key.ts';
+import { buildMlDsaMaterial, mlDsaSeedBytes } from './ml-dsa.ts';
+import { formatPublicKey } from './read-key.ts';
+import { getOldestVersion } from './records.ts';
+import { loadEd25519Key, loadPrivateKey, getKeyType } from './usable-key.ts';
 
 export interface KeyBackup {
   readonly name: string;
@@ -24,7 +24,7 @@ export interface KeyBackup {
   readonly versions: readonly NumberedVersion[];
 }
 
-type Read = { readonly [name: string]: unknown };
+type UnknownObject = { readonly [name: string]: unknown };
 
 declare global {
   /** JSON source text access, which V8 implements but TypeScript does not declare yet. */
@@ -39,15 +39,15 @@ const refuse = (rule: string): never => {
 };
 
 export async function encodeBackup(signal: AbortSignal, { name, settings, versions }: KeyBackup): Promise<string> {
-  const type = typeOf(settings);
+  const type = getKeyType(settings);
   const written = new Map(
-    await mapInTurns(signal, versions, (version) => [version.number, versionJson(type, version)] as const),
+    await mapWithDeadline(signal, versions, (version) => [version.number, encodeVersion(type, version)] as const),
   );
   const current = [...written].filter(([number]) => number >= settings.minDecryptionVersion);
   // The archive is indexed by version number minus `minAvailableVersion`.
   const archived = Array.from(
     { length: settings.latestVersion + 1 - settings.minAvailableVersion },
-    (_, at) => written.get(at + settings.minAvailableVersion) ?? noVersion,
+    (_, at) => written.get(at + settings.minAvailableVersion) ?? emptyVersion,
   );
   const policy = {
     name,
@@ -80,7 +80,7 @@ export async function encodeBackup(signal: AbortSignal, { name, settings, versio
   return Buffer.from(JSON.stringify({ policy, archived_keys: { keys: archived } })).toString('base64');
 }
 
-const noVersion = {
+const emptyVersion = {
   key: null,
   hmac_key: null,
   time: '0001-01-01T00:00:00Z',
@@ -96,24 +96,24 @@ const noVersion = {
   external_key_ref: '',
 };
 
-function versionJson(type: KeyType, version: KeyVersion): object {
-  const hasNumbers = (type.family === 'ec' || type.family === 'rsa') && !isOwnType(type);
-  const key = hasNumbers ? privateKeyOf(type, version) : undefined;
+function encodeVersion(type: KeyType, version: KeyVersion): object {
+  const hasNumbers = (type.family === 'ec' || type.family === 'rsa') && !isLockstepOnlyType(type);
+  const key = hasNumbers ? loadPrivateKey(type, version) : undefined;
   if (key === undefined && version.secret.length === 0) refuse('is not possible: a version has only a public key');
   return {
-    ...noVersion,
+    ...emptyVersion,
     ...(key === undefined ? { key: base64(version.secret) } : {}),
     hmac_key: base64(version.hmacKey),
     time: iso(version.createdMs),
-    ...(key === undefined ? {} : numbersOf(key)),
-    public_key: version.publicKey.length > 0 && type.family !== 'rsa' ? publicKeyText(type, version.publicKey) : '',
+    ...(key === undefined ? {} : encodeKeyComponents(key)),
+    public_key: version.publicKey.length > 0 && type.family !== 'rsa' ? formatPublicKey(type, version.publicKey) : '',
     convergent_version: version.convergentVersion,
     creation_time: Math.floor(version.createdMs / 1_000),
     certificate_chain: version.certificateChain.length === 0 ? null : version.certificateChain.map(base64),
   };
 }
 
-function numbersOf(key: KeyObject): object {
+function encodeKeyComponents(key: KeyObject): object {
   const jwk = key.export({ format: 'jwk' });
   const big = (text: string | undefined): unknown =>
     JSON.rawJSON(BigInt(`0x${Buffer.from(text ?? '', 'base64url').toString('hex') || '0'}`).toString());
@@ -131,11 +131,11 @@ const iso = (ms: number): string => new Date(ms).toISOString();
  * unsupported.
  */
 export async function decodeBackup(signal: AbortSignal, text: string): Promise<KeyBackup> {
-  const { policy, archived_keys: archive } = objectOf(parsed(text), 'must hold a JSON object');
-  const key = objectOf(policy, 'has no policy');
-  const type = typeOfBackup(key);
-  const settings = settingsOf(key, type);
-  const first = firstVersion(settings);
+  const { policy, archived_keys: archive } = requireObject(parseBackupJson(text), 'must hold a JSON object');
+  const key = requireObject(policy, 'has no policy');
+  const type = parseKeyType(key);
+  const settings = parseSettings(key, type);
+  const first = getOldestVersion(settings);
   if (settings.latestVersion < first || settings.latestVersion - first >= keyVersionsMax)
     refuse(`must have 1 to ${keyVersionsMax} versions`);
   const { latestVersion, minDecryptionVersion, minEncryptionVersion } = settings;
@@ -143,16 +143,16 @@ export async function decodeBackup(signal: AbortSignal, text: string): Promise<K
   if (Math.max(minDecryptionVersion, minEncryptionVersion) > latestVersion)
     refuse('has a minimum version above its latest');
   const archived = isObject(archive) && Array.isArray(archive['keys']) ? archive['keys'] : [];
-  const current = objectOf(key['keys'], 'has no keys');
+  const current = requireObject(key['keys'], 'has no keys');
   const numbers = Array.from({ length: latestVersion + 1 - first }, (_, at) => first + at);
-  const versions = await mapInTurns(signal, numbers, (number) => {
+  const versions = await mapWithDeadline(signal, numbers, (number) => {
     const found: unknown = current[String(number)] ?? archived[number - settings.minAvailableVersion];
-    return { number, ...versionOf(type, objectOf(found, `lacks version ${number}`)) };
+    return { number, ...parseVersion(type, requireObject(found, `lacks version ${number}`)) };
   });
   return { name: typeof key['name'] === 'string' ? key['name'] : '', settings, versions };
 }
 
-function parsed(text: string): unknown {
+function parseBackupJson(text: string): unknown {
   const bytes = decodeBase64(text.trim()) ?? refuse('must be base64');
   try {
     return JSON.parse(bytes.toString('utf8'), (_key, value, { source }) =>
@@ -165,21 +165,21 @@ function parsed(text: string): unknown {
   }
 }
 
-function objectOf(value: unknown, rule: string): Read {
+function requireObject(value: unknown, rule: string): UnknownObject {
   return isObject(value) ? value : refuse(rule);
 }
 
-function typeOfBackup(key: Read): KeyType {
-  const number = numberOf(key['type']);
+function parseKeyType(key: UnknownObject): KeyType {
+  const number = parseNumber(key['type']);
   // Type 11 is HMAC in Vault but XChaCha20 in OpenBao. Only HMAC keys have a `key_size`.
-  const type = number === 11 && numberOf(key['key_size']) > 0 ? findKeyType('hmac') : keyTypeOfNumber(number);
+  const type = number === 11 && parseNumber(key['key_size']) > 0 ? findKeyType('hmac') : findKeyTypeByNumber(number);
   return type ?? refuse(`has an unsupported key type (${number})`);
 }
 
-function settingsOf(key: Read, type: KeyType): KeySettings {
+function parseSettings(key: UnknownObject, type: KeyType): KeySettings {
   const isDerived = key['derived'] === true;
   const isConvergent = key['convergent_encryption'] === true;
-  if (isDerived && (numberOf(key['kdf']) !== 1 || !type.canDerive))
+  if (isDerived && (parseNumber(key['kdf']) !== 1 || !type.canDerive))
     refuse('uses an unsupported key derivation mode');
   if (isConvergent && (!isDerived || !type.canEncrypt)) refuse('has a convergent key without derivation');
   if ((key['version_template'] ?? '') !== '') refuse('has a version_template, which is not supported');
@@ -190,26 +190,26 @@ function settingsOf(key: Read, type: KeyType): KeySettings {
     isExportable: key['exportable'] === true,
     allowsBackup: key['allow_plaintext_backup'] === true,
     allowsDeletion: key['deletion_allowed'] === true,
-    minEncryptionVersion: numberOf(key['min_encryption_version']),
-    minDecryptionVersion: Math.max(numberOf(key['min_decryption_version']), 1),
-    minAvailableVersion: numberOf(key['min_available_version']),
-    latestVersion: numberOf(key['latest_version']),
-    autoRotateSeconds: requireAutoRotate(secondsOf(key['auto_rotate_period'])),
+    minEncryptionVersion: parseNumber(key['min_encryption_version']),
+    minDecryptionVersion: Math.max(parseNumber(key['min_decryption_version']), 1),
+    minAvailableVersion: parseNumber(key['min_available_version']),
+    latestVersion: parseNumber(key['latest_version']),
+    autoRotateSeconds: validateAutoRotatePeriod(parseDurationSeconds(key['auto_rotate_period'])),
     isImported: key['Imported'] === true,
     mayRotateImported: key['AllowImportedKeyRotation'] === true,
     isSoftDeleted: key['soft_deleted'] === true,
-    hmacKeyBytes: type.family === 'hmac' ? requireKeySize(type, numberOf(key['key_size'])) : 0,
-    backup: copiedOf(key['backup_info']),
+    hmacKeyBytes: type.family === 'hmac' ? requireKeySize(type, parseNumber(key['key_size'])) : 0,
+    backup: parseBackupInfo(key['backup_info']),
     restore: undefined,
   };
 }
 
-function copiedOf(value: unknown): KeySettings['backup'] {
+function parseBackupInfo(value: unknown): KeySettings['backup'] {
   if (!isObject(value)) return undefined;
-  return { atMs: timeOf(value['time']), version: numberOf(value['version']) };
+  return { atMs: parseTime(value['time']), version: parseNumber(value['version']) };
 }
 
-function numberOf(value: unknown): number {
+function parseNumber(value: unknown): number {
   if (value === undefined || value === null) return 0;
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0
     ? value
@@ -217,41 +217,41 @@ function numberOf(value: unknown): number {
 }
 
 /** Converts a Go duration (int64 nanoseconds) to seconds. Values above 104 days arrive as a bigint. */
-function secondsOf(value: unknown): number {
+function parseDurationSeconds(value: unknown): number {
   if (typeof value === 'bigint' && value < 2n ** 63n) return Number(value / 1_000_000_000n);
-  return Math.floor(numberOf(value) / 1e9);
+  return Math.floor(parseNumber(value) / 1e9);
 }
 
-function timeOf(value: unknown): number {
+function parseTime(value: unknown): number {
   const ms = typeof value === 'string' ? Date.parse(value) : Number.NaN;
   return Number.isSafeInteger(ms) && ms >= 0 ? ms : 0;
 }
 
-function versionOf(type: KeyType, read: Read): KeyVersion {
-  const hmacKey = bytesOf(read['hmac_key']);
+function parseVersion(type: KeyType, json: UnknownObject): KeyVersion {
+  const hmacKey = parseBytes(json['hmac_key']);
   if (hmacKey.length === 0) refuse('has a version without its HMAC key');
-  const convergent = numberOf(read['convergent_version']);
-  const chain = read['certificate_chain'];
+  const convergent = parseNumber(json['convergent_version']);
+  const chain = json['certificate_chain'];
   return {
-    ...materialOf(type, read),
-    createdMs: timeOf(read['time']),
+    ...parseKeyMaterial(type, json),
+    createdMs: parseTime(json['time']),
     hmacKey,
     convergentVersion: convergent,
-    certificateChain: Array.isArray(chain) ? chain.map(bytesOf) : [],
+    certificateChain: Array.isArray(chain) ? chain.map(parseBytes) : [],
   };
 }
 
-function bytesOf(value: unknown): Buffer {
+function parseBytes(value: unknown): Buffer {
   return typeof value === 'string' ? (decodeBase64(value) ?? refuse('has bytes that are not base64')) : Buffer.alloc(0);
 }
 
 const curveBytes: { readonly [label: string]: number } = { 'P-256': 32, 'P-384': 48, 'P-521': 66 };
 
-function materialOf(type: KeyType, read: Read): Material {
-  const secret = bytesOf(read['key']);
+function parseKeyMaterial(type: KeyType, json: UnknownObject): KeyMaterial {
+  const secret = parseBytes(json['key']);
   const none = Buffer.alloc(0);
-  const matching = (material: Material): Material =>
-    publicKeyText(type, material.publicKey) === read['public_key'] ? material : refuse('has a key that is not valid');
+  const requireMatchingPublicKey = (material: KeyMaterial): KeyMaterial =>
+    formatPublicKey(type, material.publicKey) === json['public_key'] ? material : refuse('has a key that is not valid');
   switch (type.family) {
     case 'aead':
       return secret.length === type.bytes ? { secret, publicKey: none } : refuse('has a key of the wrong length');
@@ -259,30 +259,33 @@ function materialOf(type: KeyType, read: Read): Material {
       return secret.length > 0 ? { secret, publicKey: none } : refuse('has a version without its key');
     case 'ed25519': {
       if (secret.length !== 64) refuse('has an Ed25519 key that is not 64 bytes long');
-      const publicKey = extractPublicKey(ed25519KeyOf(secret.subarray(0, 32))).export({ format: 'der', type: 'spki' });
+      const publicKey = extractPublicKey(loadEd25519Key(secret.subarray(0, 32))).export({
+        format: 'der',
+        type: 'spki',
+      });
       return publicKey.subarray(-32).equals(secret.subarray(32))
         ? { secret, publicKey }
         : refuse('has a key that is not valid');
     }
     case 'mldsa':
       // Vault uses these type numbers for other keys, which have no matching public key.
-      if (secret.length !== seedBytes) refuse('has a key of the wrong length');
-      return matching(mlDsaMaterial(type, secret));
+      if (secret.length !== mlDsaSeedBytes) refuse('has a key of the wrong length');
+      return requireMatchingPublicKey(buildMlDsaMaterial(type, secret));
     case 'raw':
-      return matching(privateMaterial(type, secret));
+      return requireMatchingPublicKey(parsePrivateKeyMaterial(type, secret));
     case 'ec': {
-      if (isOwnType(type)) return matching(privateMaterial(type, secret));
+      if (isLockstepOnlyType(type)) return requireMatchingPublicKey(parsePrivateKeyMaterial(type, secret));
       const size = curveBytes[type.label] ?? 0;
-      const part = (name: string): string => numberText(read[name], size);
-      return ofJwk(type, { kty: 'EC', crv: type.label, x: part('ec_x'), y: part('ec_y'), d: part('ec_d') });
+      const part = (name: string): string => encodeJwkInteger(json[name], size);
+      return importJwk(type, { kty: 'EC', crv: type.label, x: part('ec_x'), y: part('ec_y'), d: part('ec_d') });
     }
     case 'rsa': {
-      const { N, E, D, Primes, Precomputed } = objectOf(read['rsa_key'], 'has a version without its RSA key');
+      const { N, E, D, Primes, Precomputed } = requireObject(json['rsa_key'], 'has a version without its RSA key');
       const [p, q] =
         Array.isArray(Primes) && Primes.length === 2 ? Primes : refuse('has an RSA key without two primes');
-      const { Dp, Dq, Qinv } = objectOf(Precomputed, 'has an RSA key without its precomputed numbers');
-      const [n, e, d, dp, dq, qi] = [N, E, D, Dp, Dq, Qinv].map((number) => numberText(number, 0));
-      return ofJwk(type, { kty: 'RSA', n, e, d, p: numberText(p, 0), q: numberText(q, 0), dp, dq, qi });
+      const { Dp, Dq, Qinv } = requireObject(Precomputed, 'has an RSA key without its precomputed numbers');
+      const [n, e, d, dp, dq, qi] = [N, E, D, Dp, Dq, Qinv].map((number) => encodeJwkInteger(number, 0));
+      return importJwk(type, { kty: 'RSA', n, e, d, p: encodeJwkInteger(p, 0), q: encodeJwkInteger(q, 0), dp, dq, qi });
     }
     default:
       return type satisfies never;
@@ -290,17 +293,20 @@ function materialOf(type: KeyType, read: Read): Material {
 }
 
 /** Encodes an integer as big-endian base64url, zero-padded to at least `size` bytes. */
-function numberText(value: unknown, size: number): string {
-  const number = typeof value === 'bigint' || typeof value === 'number' ? value : refuse('has a key with a missing numeric component');
+function encodeJwkInteger(value: unknown, size: number): string {
+  const number =
+    typeof value === 'bigint' || typeof value === 'number'
+      ? value
+      : refuse('has a key with a missing numeric component');
   const hex = number.toString(16);
   const whole = hex.length % 2 === 0 ? hex : `0${hex}`;
   return Buffer.from(whole.padStart(size * 2, '0'), 'hex').toString('base64url');
 }
 
-function ofJwk(type: KeyType, jwk: { readonly [name: string]: string | undefined }): Material {
+function importJwk(type: KeyType, jwk: { readonly [name: string]: string | undefined }): KeyMaterial {
   try {
     const key = parseUntrustedPrivateKey({ jwk }, 'backup');
-    requireTypeOf(key, type);
+    requireMatchingKeyType(key, type);
     return {
       secret: key.export({ format: 'der', type: 'pkcs8' }),
       publicKey: extractPublicKey(key).export({ format: 'der', type: 'spki' }),

@@ -1,18 +1,18 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldsOf, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import { decodeBackup, encodeBackup } from './backup-format.ts';
 import { requireKey } from './configure-key.ts';
 import { requireKeyName } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
-import { requireMatchingHalves } from './import-key.ts';
+import { requireConsistentKeyPair } from './import-key.ts';
 import { inputField } from './input-fields.ts';
-import { requireTypeInForce } from './key-rules.ts';
+import { requireKeyTypeEnabled } from './key-rules.ts';
 import { settingsKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
-import { keptVersions } from './read-key.ts';
-import { firstVersion, readSettings } from './records.ts';
-import { requireNotDeleted, typeOf } from './usable-key.ts';
+import { readKeyVersions } from './read-key.ts';
+import { getOldestVersion, readSettings } from './records.ts';
+import { requireNotDeleted, getKeyType } from './usable-key.ts';
 
 /** Returns a plaintext backup of all versions of a key and records the backup's time in the key's settings. */
 export async function backupKey(call: Call, { name }: { readonly name: string }): Promise<Decision<TransitFact>> {
@@ -20,12 +20,12 @@ export async function backupKey(call: Call, { name }: { readonly name: string })
   requireNotDeleted(settings);
   if (!settings.isExportable) throw new LockstepError('invalid-input', 'exporting is disallowed on the policy');
   if (!settings.allowsBackup) throw new LockstepError('invalid-input', 'plaintext backup is disallowed on the policy');
-  const told = { ...settings, backup: { atMs: call.now, version: settings.latestVersion } };
-  const versions = keptVersions(call, name, { ...settings, oldest: firstVersion(settings) });
+  const updatedSettings = { ...settings, backup: { atMs: call.now, version: settings.latestVersion } };
+  const versions = readKeyVersions(call, name, { ...settings, oldest: getOldestVersion(settings) });
   return {
-    facts: [{ type: 'keyConfigured', name, ...told }],
+    facts: [{ type: 'keyConfigured', name, ...updatedSettings }],
     expects,
-    reply: { data: { backup: await encodeBackup(call.signal, { name, settings: told, versions }) } },
+    reply: { data: { backup: await encodeBackup(call.signal, { name, settings: updatedSettings, versions }) } },
     isSecret: true,
   };
 }
@@ -35,8 +35,12 @@ export interface RestoreRequest {
   readonly backup: string | undefined;
   readonly force: boolean;
 }
-export const restoreFields: FieldsOf<RestoreRequest> = {
-  name: textField({ description: 'Name of the restored key; defaults to the name in the backup', default: '', max: nameLengthMax }),
+export const restoreFields: FieldSpecs<RestoreRequest> = {
+  name: textField({
+    description: 'Name of the restored key; defaults to the name in the backup',
+    default: '',
+    max: nameLengthMax,
+  }),
   backup: inputField('Key backup from Lockstep, Vault or OpenBao'),
   force: booleanField({ description: 'Overwrite an existing key with the same name', default: false }),
 };
@@ -45,12 +49,12 @@ export async function restoreKey(call: Call, asked: RestoreRequest): Promise<Dec
   if (asked.backup === undefined || asked.backup === '')
     throw new LockstepError('invalid-input', "'backup' must be supplied");
   const { settings, versions, ...backup } = await decodeBackup(call.signal, asked.backup);
-  requireTypeInForce(call, typeOf(settings));
+  requireKeyTypeEnabled(call, getKeyType(settings));
   const name = requireKeyName(asked.name === '' ? backup.name : asked.name);
   const isTaken = readSettings(call.state, name) !== undefined;
   if (isTaken && !asked.force) throw new LockstepError('invalid-input', `key "${name}" already exists`);
   // Checking every version could exceed the request deadline. Older versions are checked each time they sign.
-  for (const latest of versions.slice(-1)) await requireMatchingHalves(call, typeOf(settings), latest);
+  for (const latest of versions.slice(-1)) await requireConsistentKeyPair(call, getKeyType(settings), latest);
   const restored = { ...settings, restore: { atMs: call.now, version: settings.latestVersion } };
   return {
     facts: [{ type: 'keyCreated', name, ...restored, versions }],

@@ -2,7 +2,7 @@ import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   type Fields,
-  type FieldsOf,
+  type FieldSpecs,
   type FieldSpec,
   type FieldValues,
   integerField,
@@ -11,7 +11,7 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { mapInTurns } from './in-turns.ts';
+import { mapWithDeadline } from './in-turns.ts';
 import { nameField } from './input-fields.ts';
 import { batchItemsMax } from './limits.ts';
 
@@ -42,7 +42,7 @@ export interface BatchRequest {
   readonly batch_input: Batch | undefined;
   readonly partial_failure_response_code: number;
 }
-export const batchFields: FieldsOf<BatchRequest> = {
+export const batchFields: FieldSpecs<BatchRequest> = {
   name: nameField,
   batch_input: batchField,
   partial_failure_response_code: integerField({
@@ -53,18 +53,18 @@ export const batchFields: FieldsOf<BatchRequest> = {
 };
 
 export const referenceField: FieldSpec<string> = textField({
-  description: 'Client-supplied string that is echoed in the item\'s result',
+  description: "Client-supplied string that is echoed in the item's result",
   default: '',
 });
 
-export interface BatchWork<S extends Fields> {
+export interface BatchOptions<S extends Fields> {
   /** The request's abort signal. Processing stops once it is aborted. */
   readonly signal: AbortSignal;
   readonly items: Batch;
   readonly fields: S;
-  readonly one: (item: FieldValues<S>) => JsonObject | Promise<JsonObject>;
+  readonly processItem: (item: FieldValues<S>) => JsonObject | Promise<JsonObject>;
   /** Additional fields to include in the result of a failed item. */
-  readonly failed?: JsonObject;
+  readonly failureFields?: JsonObject;
 }
 
 export interface BatchResults {
@@ -73,22 +73,22 @@ export interface BatchResults {
 }
 
 /** Processes a batch in order. An invalid item produces an error in its own result and does not stop the batch. */
-export async function runBatch<S extends Fields>(work: BatchWork<S>): Promise<BatchResults> {
+export async function runBatch<S extends Fields>(work: BatchOptions<S>): Promise<BatchResults> {
   let failures = 0;
-  const results = await mapInTurns(work.signal, work.items, async (item): Promise<JsonObject> => {
+  const results = await mapWithDeadline(work.signal, work.items, async (item): Promise<JsonObject> => {
     const reference = typeof item['reference'] === 'string' ? item['reference'] : '';
     try {
-      return { ...(await work.one(parseFields(work.fields, item).values)), reference };
+      return { ...(await work.processItem(parseFields(work.fields, item).values)), reference };
     } catch (fault) {
-      if (!(fault instanceof LockstepError) || !isItemsOwn(fault)) throw fault;
+      if (!(fault instanceof LockstepError) || !isItemError(fault)) throw fault;
       failures += 1;
-      return { ...work.failed, error: fault.message, reference };
+      return { ...work.failureFields, error: fault.message, reference };
     }
   });
   return { results, failures };
 }
 
-function isItemsOwn({ code }: LockstepError): boolean {
+function isItemError({ code }: LockstepError): boolean {
   return code === 'invalid-input' || code === 'failed-precondition';
 }
 
@@ -96,7 +96,7 @@ function isItemsOwn({ code }: LockstepError): boolean {
  * Builds a batch response as Vault does: status 400 if any item failed, or `failureCode` if it is set and some items
  * succeeded.
  */
-export function batchReply({ results, failures }: BatchResults, failureCode: number): Reply {
+export function buildBatchReply({ results, failures }: BatchResults, failureCode: number): Reply {
   const data = { batch_results: results };
   if (failures === 0) return { data };
   const status = failures < results.length && failureCode >= 200 ? failureCode : 400;

@@ -1,15 +1,15 @@
 import { constants, publicEncrypt } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldsOf, textField } from '@lockstep/contract/fields';
+import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import { wrapKey } from './ciphers.ts';
-import { askedVersions } from './export-key.ts';
+import { selectExportVersions } from './export-key.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireWrappingHash } from './import-key.ts';
 import type { KeyType } from './key-types.ts';
-import { mlDsaPkcs8 } from './ml-dsa.ts';
-import { byVersion } from './read-key.ts';
-import { privateKeyOf, publicKeyOf, requireUsableKey, versionForNew } from './usable-key.ts';
+import { encodeMlDsaPkcs8 } from './ml-dsa.ts';
+import { mapByVersion } from './read-key.ts';
+import { loadPrivateKey, loadPublicKey, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 import { exportVersionField } from './input-fields.ts';
 
 export interface ByokExportRequest {
@@ -18,9 +18,9 @@ export interface ByokExportRequest {
   readonly version: string;
   readonly hash: string;
 }
-export const byokExportFields: FieldsOf<ByokExportRequest> = {
+export const byokExportFields: FieldSpecs<ByokExportRequest> = {
   destination: textField({
-    description: 'Name of the RSA key in this mount that holds the destination\'s wrapping key',
+    description: "Name of the RSA key in this mount that holds the destination's wrapping key",
     required: true,
   }),
   source: textField({ description: 'Name of the key to export', required: true }),
@@ -35,21 +35,29 @@ export async function byokExport(call: Call, asked: ByokExportRequest): Promise<
   if (!source.settings.isExportable) throw new LockstepError('invalid-input', 'key is not exportable');
   if (destination.type.family !== 'rsa')
     throw new LockstepError('invalid-input', `key wrapping is not supported for key type ${destination.type.name}`);
-  const key = publicKeyOf(versionForNew(destination, 0).version);
+  const key = loadPublicKey(selectEncryptionVersion(destination, 0).version);
   const oaepHash = requireWrappingHash(asked.hash);
-  const wrapped = (version: KeyVersion): string => {
-    const inner = call.random(32);
-    const head = publicEncrypt({ key, padding: constants.RSA_PKCS1_OAEP_PADDING, oaepHash }, inner);
-    return Buffer.concat([head, wrapKey(material(source.type, version), inner)]).toString('base64');
+  const wrapVersion = (version: KeyVersion): string => {
+    const ephemeralKey = call.random(32);
+    const encryptedEphemeralKey = publicEncrypt(
+      { key, padding: constants.RSA_PKCS1_OAEP_PADDING, oaepHash },
+      ephemeralKey,
+    );
+    return Buffer.concat([
+      encryptedEphemeralKey,
+      wrapKey(exportKeyMaterial(source.type, version), ephemeralKey),
+    ]).toString('base64');
   };
-  const versions = askedVersions(call, { name: asked.source, version: asked.version }, source.settings);
-  const keys = await byVersion(call, versions, wrapped);
+  const versions = selectExportVersions(call, { name: asked.source, version: asked.version }, source.settings);
+  const keys = await mapByVersion(call, versions, wrapVersion);
   return { reply: { data: { keys, name: asked.source, type: source.type.name } } };
 }
 
-function material(type: KeyType, version: KeyVersion): Buffer {
+function exportKeyMaterial(type: KeyType, version: KeyVersion): Buffer {
   if (type.family === 'aead' || type.family === 'hmac') return Buffer.from(version.secret);
-  const key = privateKeyOf(type, version);
+  const key = loadPrivateKey(type, version);
   if (key === undefined) throw new LockstepError('invalid-input', 'a version has only a public key');
-  return type.family === 'mldsa' ? mlDsaPkcs8(type, version.secret) : key.export({ format: 'der', type: 'pkcs8' });
+  return type.family === 'mldsa'
+    ? encodeMlDsaPkcs8(type, version.secret)
+    : key.export({ format: 'der', type: 'pkcs8' });
 }

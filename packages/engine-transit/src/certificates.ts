@@ -1,23 +1,29 @@
 // Routes that create a CSR for a signing key and store the resulting certificate chain.
-import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { bitString, type Der, encode, oid, sequence } from '@lockstep/x509/der';
-import { pem, pemBlocks } from '@lockstep/x509/pem';
-import { signatureAlgorithm } from '@lockstep/x509/sign-der';
+import { pem, parsePemBlocks } from '@lockstep/x509/pem';
+import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
 import { verifyCsr } from '@lockstep/x509/verify-csr';
-import { csrInfo } from '@lockstep/x509/write-csr';
+import { encodeCsrInfo } from '@lockstep/x509/write-csr';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { keyVersionField, nameField } from './input-fields.ts';
 import type { KeyType } from './key-types.ts';
 import { settingsKey } from './keys.ts';
 import { chainLengthMax } from './limits.ts';
-import { runWork } from './run-work.ts';
-import { plainScheme } from './signature-work.ts';
-import { type ChosenVersion, privateKeyOf, publicKeyOf, requireUsableKey, versionForNew } from './usable-key.ts';
+import { runCryptoOperation } from './run-work.ts';
+import { x509SignatureScheme } from './signature-work.ts';
+import {
+  type SelectedKeyVersion,
+  loadPrivateKey,
+  loadPublicKey,
+  requireUsableKey,
+  selectEncryptionVersion,
+} from './usable-key.ts';
 
-const route = routesOf<TransitFact>();
+const route = createRouteFactory<TransitFact>();
 const keyFields = { name: nameField, version: keyVersionField };
 
 export const certificateRoutes: readonly Route<TransitFact>[] = [
@@ -60,52 +66,55 @@ function refuse(rule: string): never {
   throw new LockstepError('invalid-input', rule);
 }
 
-function requireSigningVersion(call: Call, asked: KeyRequest): ChosenVersion & { readonly type: KeyType } {
+function requireSigningVersion(call: Call, asked: KeyRequest): SelectedKeyVersion & { readonly type: KeyType } {
   const key = requireUsableKey(call, asked.name, `key with provided name '${asked.name}' not found`);
   if (!key.type.canSign) refuse(`key type '${key.type.name}' does not support signing`);
   if (key.settings.isDerived) refuse('operation not supported on keys with derivation enabled');
-  return { type: key.type, ...versionForNew(key, asked.version) };
+  return { type: key.type, ...selectEncryptionVersion(key, asked.version) };
 }
 
 async function createCsr(call: Call, asked: KeyRequest & { readonly csr: string }): Promise<Decision<TransitFact>> {
   const { type, version } = requireSigningVersion(call, asked);
-  const key = privateKeyOf(type, version) ?? refuse('this version has only a public key, which cannot sign');
+  const key = loadPrivateKey(type, version) ?? refuse('this version has only a public key, which cannot sign');
   const template = asked.csr === '' ? undefined : verifyCsr(asked.csr);
-  const input = csrInfo({
+  const input = encodeCsrInfo({
     subject: template?.subject ?? sequence(),
     publicKey: { spki: Buffer.from(version.publicKey) },
     extensions: template?.extensions.map(({ der }) => der) ?? [],
   });
-  const { der, hash } = algorithmOf(type, version);
-  const work = { ...plainScheme, key, input, hash: hash ?? undefined };
+  const { der, hash } = getCsrAlgorithm(type, version);
+  const work = { ...x509SignatureScheme, key, input, hash: hash ?? undefined };
   const signature =
-    (await runWork(call, 'makeSignature', work, Number.POSITIVE_INFINITY)) ?? refuse('the key cannot sign');
+    (await runCryptoOperation(call, 'makeSignature', work, Number.POSITIVE_INFINITY)) ?? refuse('the key cannot sign');
   const csr = `${pem('CERTIFICATE REQUEST', encode(sequence(input, der, bitString(signature))))}\n`;
   return { reply: { data: { csr, name: asked.name, type: type.name } } };
 }
 
-function algorithmOf(type: KeyType, { secret }: KeyVersion): { readonly der: Der; readonly hash: string | null } {
+function getCsrAlgorithm(type: KeyType, { secret }: KeyVersion): { readonly der: Der; readonly hash: string | null } {
   if ('oid' in type) return { der: sequence(oid(type.oid)), hash: null };
   const bits = 'bits' in type ? type.bits : 0;
   // brainpoolP512r1 uses SHA-512, like P-521.
-  return signatureAlgorithm({ type: type.family, bits: bits === 512 ? 521 : bits, pkcs8: secret });
+  return selectSignatureAlgorithm({ type: type.family, bits: bits === 512 ? 521 : bits, pkcs8: secret });
 }
 
 function setCertificate(call: Call, asked: KeyRequest & { readonly certificate_chain: string }): Decision<TransitFact> {
   const { name, certificate_chain } = asked;
   const { type, number, version } = requireSigningVersion(call, asked);
-  const chain = pemBlocks(certificate_chain, 'certificate_chain').map(({ der }) =>
+  const chain = parsePemBlocks(certificate_chain, 'certificate_chain').map(({ der }) =>
     parseUntrustedCertificate(der, 'certificate_chain'),
   );
   const [leaf, ...issuers] = chain;
   if (leaf === undefined) refuse('could not decode a PEM block in the certificate chain');
   if (issuers.some(({ ca }) => !ca)) refuse('only the first certificate of the chain may be a leaf');
-  const own = publicKeyOf(version);
-  if (leaf.publicKey.asymmetricKeyType !== own.asymmetricKeyType || !leaf.publicKey.equals(own))
+  const versionPublicKey = loadPublicKey(version);
+  if (
+    leaf.publicKey.asymmetricKeyType !== versionPublicKey.asymmetricKeyType ||
+    !leaf.publicKey.equals(versionPublicKey)
+  )
     refuse('the first certificate is not for this version of the key');
   return {
     facts: [{ type: 'versionWritten', name, number, ...version, certificateChain: chain.map(({ raw }) => raw) }],
-    expects: [unchanged(call.state, settingsKey(name))],
+    expects: [expectUnchanged(call.state, settingsKey(name))],
     reply: { data: { certificate_chain, name, type: type.name } },
   };
 }

@@ -15,19 +15,19 @@ const tagBytes = 16;
 
 export type AeadKey = Buffer | KeyObject;
 
-export function nonceBytes(name: AeadName): number {
+export function getNonceLength(name: AeadName): number {
   return ciphers[name].nonceBytes;
 }
 
-export interface Sealing {
+export interface AeadOptions {
   readonly name: AeadName;
   readonly key: AeadKey;
   readonly associatedData: Buffer;
 }
 
-export function seal(plaintext: Buffer, nonce: Buffer, { name, key, associatedData }: Sealing): Buffer {
-  const inner = innerKey(name, key, nonce);
-  const cipher = createCipheriv(cipherOf(name), inner.key, inner.nonce, { authTagLength: tagBytes });
+export function seal(plaintext: Buffer, nonce: Buffer, { name, key, associatedData }: AeadOptions): Buffer {
+  const inner = resolveKeyAndNonce(name, key, nonce);
+  const cipher = createCipheriv(getNodeCipher(name), inner.key, inner.nonce, { authTagLength: tagBytes });
   cipher.setAAD(associatedData, { plaintextLength: plaintext.length });
   const body = cipher.update(plaintext);
   const end = cipher.final();
@@ -37,11 +37,11 @@ export function seal(plaintext: Buffer, nonce: Buffer, { name, key, associatedDa
 /**
  * Decrypts an AEAD message. Returns `short` if it cannot hold a nonce and a tag, or undefined if authentication fails.
  */
-export function open(sealed: Buffer, { name, key, associatedData }: Sealing): Buffer | 'short' | undefined {
-  const size = nonceBytes(name);
+export function open(sealed: Buffer, { name, key, associatedData }: AeadOptions): Buffer | 'short' | undefined {
+  const size = getNonceLength(name);
   if (sealed.length < size + tagBytes) return 'short';
-  const inner = innerKey(name, key, sealed.subarray(0, size));
-  const decipher = createDecipheriv(cipherOf(name), inner.key, inner.nonce, { authTagLength: tagBytes });
+  const inner = resolveKeyAndNonce(name, key, sealed.subarray(0, size));
+  const decipher = createDecipheriv(getNodeCipher(name), inner.key, inner.nonce, { authTagLength: tagBytes });
   const body = sealed.subarray(size, -tagBytes);
   decipher.setAAD(associatedData, { plaintextLength: body.length });
   decipher.setAuthTag(sealed.subarray(-tagBytes));
@@ -55,7 +55,7 @@ export function open(sealed: Buffer, { name, key, associatedData }: Sealing): Bu
 }
 
 // Node.js declares separate overloads for these ciphers although their APIs are identical, hence the cast.
-function cipherOf(name: AeadName): 'chacha20-poly1305' {
+function getNodeCipher(name: AeadName): 'chacha20-poly1305' {
   return ciphers[name].node as 'chacha20-poly1305';
 }
 
@@ -63,7 +63,11 @@ function cipherOf(name: AeadName): 'chacha20-poly1305' {
  * Returns the key and nonce to pass to Node.js. XChaCha20 is ChaCha20 with a subkey derived from the first 16 nonce
  * bytes (draft-irtf-cfrg-xchacha §2.3).
  */
-function innerKey(name: AeadName, key: AeadKey, nonce: Buffer): { readonly key: AeadKey; readonly nonce: Buffer } {
+function resolveKeyAndNonce(
+  name: AeadName,
+  key: AeadKey,
+  nonce: Buffer,
+): { readonly key: AeadKey; readonly nonce: Buffer } {
   if (name !== 'xchacha20-poly1305') return { key, nonce };
   return {
     key: hChaCha20(Buffer.isBuffer(key) ? key : key.export(), nonce.subarray(0, 16)),

@@ -1,39 +1,39 @@
 // Handlers that configure, rotate, trim and delete transit keys.
-import { type Call, type Decision, type Expect, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
-import { requireAutoRotate } from './key-rules.ts';
+import { validateAutoRotatePeriod } from './key-rules.ts';
 import { settingsKey } from './keys.ts';
 import { keyVersionsMax } from './limits.ts';
-import { newVersion } from './new-version.ts';
-import { keptVersions, keyReply } from './read-key.ts';
-import { firstVersion, readSettings } from './records.ts';
-import { requireNotDeleted, typeOf } from './usable-key.ts';
+import { generateKeyVersion } from './new-version.ts';
+import { readKeyVersions, formatKeyMetadata } from './read-key.ts';
+import { getOldestVersion, readSettings } from './records.ts';
+import { requireNotDeleted, getKeyType } from './usable-key.ts';
 
 interface FoundKey {
   readonly name: string;
   readonly settings: KeySettings;
-  readonly expects: readonly Expect[];
+  readonly expects: readonly Expectation[];
 }
 
-export function requireKey(call: Call, name: string, missing: string): FoundKey {
+export function requireKey(call: Call, name: string, notFoundMessage: string): FoundKey {
   const settings = readSettings(call.state, name);
-  if (settings === undefined) throw new LockstepError('invalid-input', missing);
-  return { name, settings, expects: [unchanged(call.state, settingsKey(name))] };
+  if (settings === undefined) throw new LockstepError('invalid-input', notFoundMessage);
+  return { name, settings, expects: [expectUnchanged(call.state, settingsKey(name))] };
 }
 
 /** Records the new settings and responds with the updated key metadata. */
-async function configured(
+async function updateSettings(
   call: Call,
   { name, expects }: FoundKey,
   settings: KeySettings,
 ): Promise<Decision<TransitFact>> {
-  const oldest = Math.max(firstVersion(settings), settings.minDecryptionVersion);
-  const versions = keptVersions(call, name, { ...settings, oldest });
+  const oldest = Math.max(getOldestVersion(settings), settings.minDecryptionVersion);
+  const versions = readKeyVersions(call, name, { ...settings, oldest });
   return {
     facts: [{ type: 'keyConfigured', name, ...settings }],
     expects,
-    reply: { data: await keyReply(call, { name, settings, versions, context: '' }) },
+    reply: { data: await formatKeyMetadata(call, { name, settings, versions, context: '' }) },
   };
 }
 
@@ -54,8 +54,8 @@ export interface ConfigRequest {
 export async function configureKey(call: Call, asked: ConfigRequest): Promise<Decision<TransitFact>> {
   const key = requireKey(call, asked.name, `no existing key named ${asked.name} could be found`);
   const { settings } = key;
-  const minDecryptionVersion = minVersion('decryption', asked.min_decryption_version, settings) || 1;
-  const minEncryptionVersion = minVersion('encryption', asked.min_encryption_version, settings);
+  const minDecryptionVersion = resolveMinVersion('decryption', asked.min_decryption_version, settings) || 1;
+  const minEncryptionVersion = resolveMinVersion('encryption', asked.min_encryption_version, settings);
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
@@ -67,24 +67,29 @@ export async function configureKey(call: Call, asked: ConfigRequest): Promise<De
     refuse('min encryption version should not be less than min available version');
   if (minDecryptionVersion < settings.minAvailableVersion)
     refuse('min decryption version should not be less then min available version');
-  return await configured(call, key, {
+  return await updateSettings(call, key, {
     ...settings,
     minDecryptionVersion,
     minEncryptionVersion,
     allowsDeletion: asked.deletion_allowed ?? settings.allowsDeletion,
     isExportable: settings.isExportable || asked.exportable === true,
     allowsBackup: settings.allowsBackup || asked.allow_plaintext_backup === true,
-    autoRotateSeconds: requireAutoRotate(asked.auto_rotate_period ?? settings.autoRotateSeconds),
+    autoRotateSeconds: validateAutoRotatePeriod(asked.auto_rotate_period ?? settings.autoRotateSeconds),
   });
 }
 
-function minVersion(what: 'encryption' | 'decryption', asked: number | undefined, settings: KeySettings): number {
-  if (asked === undefined) return what === 'encryption' ? settings.minEncryptionVersion : settings.minDecryptionVersion;
-  if (asked < 0) throw new LockstepError('invalid-input', `min ${what} version cannot be negative`);
+function resolveMinVersion(
+  operation: 'encryption' | 'decryption',
+  asked: number | undefined,
+  settings: KeySettings,
+): number {
+  if (asked === undefined)
+    return operation === 'encryption' ? settings.minEncryptionVersion : settings.minDecryptionVersion;
+  if (asked < 0) throw new LockstepError('invalid-input', `min ${operation} version cannot be negative`);
   if (asked > settings.latestVersion)
     throw new LockstepError(
       'invalid-input',
-      `cannot set min ${what} version of ${asked}, latest key version is ${settings.latestVersion}`,
+      `cannot set min ${operation} version of ${asked}, latest key version is ${settings.latestVersion}`,
     );
   return asked;
 }
@@ -109,12 +114,12 @@ export async function trimKey(
     refuse('minimum available version cannot be greater than minmum encryption version');
   if (min > settings.minDecryptionVersion)
     refuse('minimum available version cannot be greater than minimum decryption version');
-  return await configured(call, key, { ...settings, minAvailableVersion: min });
+  return await updateSettings(call, key, { ...settings, minAvailableVersion: min });
 }
 
 export async function softDeleteKey(call: Call, name: string, isSoftDeleted: boolean): Promise<Decision<TransitFact>> {
   const key = requireKey(call, name, 'key not found');
-  return await configured(call, key, { ...key.settings, isSoftDeleted });
+  return await updateSettings(call, key, { ...key.settings, isSoftDeleted });
 }
 
 export function deleteKey(call: Call, { name }: { readonly name: string }): Decision<TransitFact> {
@@ -134,25 +139,25 @@ export async function rotateKey(call: Call, { name }: { readonly name: string })
   if (key.settings.isImported && !key.settings.mayRotateImported)
     throw new LockstepError('invalid-input', `imported key ${name} does not allow rotation within Lockstep`);
   const { settings } = key;
-  const next = await nextVersion(call, settings);
+  const next = await generateNextVersion(call, settings);
   const after = { ...settings, latestVersion: next.number };
-  const oldest = Math.max(firstVersion(settings), settings.minDecryptionVersion);
-  const versions = [...keptVersions(call, name, { ...settings, oldest }), next];
+  const oldest = Math.max(getOldestVersion(settings), settings.minDecryptionVersion);
+  const versions = [...readKeyVersions(call, name, { ...settings, oldest }), next];
   return {
     facts: [{ type: 'versionWritten', name, ...next }],
     expects: key.expects,
-    reply: { data: await keyReply(call, { name, settings: after, versions, context: '' }) },
+    reply: { data: await formatKeyMetadata(call, { name, settings: after, versions, context: '' }) },
   };
 }
 
-async function nextVersion(call: Call, settings: KeySettings): Promise<NumberedVersion> {
+async function generateNextVersion(call: Call, settings: KeySettings): Promise<NumberedVersion> {
   requireNotDeleted(settings);
-  requireRoom(settings);
-  return { number: settings.latestVersion + 1, ...(await newVersion(call, typeOf(settings), settings)) };
+  requireVersionCapacity(settings);
+  return { number: settings.latestVersion + 1, ...(await generateKeyVersion(call, getKeyType(settings), settings)) };
 }
 
-export function requireRoom(settings: KeySettings): void {
-  if (settings.latestVersion + 1 - firstVersion(settings) >= keyVersionsMax)
+export function requireVersionCapacity(settings: KeySettings): void {
+  if (settings.latestVersion + 1 - getOldestVersion(settings) >= keyVersionsMax)
     throw new LockstepError(
       'failed-precondition',
       `a key can have at most ${keyVersionsMax} versions; trim unused versions`,
@@ -167,6 +172,6 @@ export async function rotateDueKey(call: Call, key: string): Promise<Decision<Tr
     settings !== undefined &&
     !settings.isSoftDeleted &&
     (!settings.isImported || settings.mayRotateImported) &&
-    settings.latestVersion + 1 - firstVersion(settings) < keyVersionsMax;
+    settings.latestVersion + 1 - getOldestVersion(settings) < keyVersionsMax;
   return mayRotate ? await rotateKey(call, { name }) : { reply: {} };
 }

@@ -1,7 +1,7 @@
 // Convergent encryption produces the same ciphertext for the same plaintext and context, which allows equality lookups.
 // The nonce is an HMAC of the plaintext, under a key derived together with the encryption key.
 import type { KeyVersion } from './facts.generated.ts';
-import { derive, hmacOf } from './usable-key.ts';
+import { deriveContextKey, computeHmac } from './usable-key.ts';
 
 /** Version of Vault's convergent encryption scheme that new keys use. */
 export const convergentVersion = 3;
@@ -12,16 +12,16 @@ export interface ConvergentInput {
   readonly associatedData: Buffer;
 }
 
-export function convergentNonce(
+export function deriveConvergentNonce(
   version: KeyVersion,
   bytes: { readonly key: number; readonly nonce: number },
   { plaintext, context, associatedData }: ConvergentInput,
 ): Buffer {
   const isOlder = version.convergentVersion < convergentVersion;
-  const key = isOlder ? context : derive(version.secret, context, bytes.key + 32).subarray(bytes.key);
+  const key = isOlder ? context : deriveContextKey(version.secret, context, bytes.key + 32).subarray(bytes.key);
   // Vault derives the nonce from the plaintext only, so messages that differ only in associated data share a nonce,
   // which leaks GCM's authentication key. Mixing in the associated data stays compatible, because decryption reads the
   // nonce from the ciphertext.
-  const own = associatedData.length === 0 ? key : hmacOf('sha256', key, associatedData);
-  return hmacOf('sha256', own, plaintext).subarray(0, bytes.nonce);
+  const nonceKey = associatedData.length === 0 ? key : computeHmac('sha256', key, associatedData);
+  return computeHmac('sha256', nonceKey, plaintext).subarray(0, bytes.nonce);
 }

@@ -3,13 +3,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
 import { settingsKey } from './keys.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
-import { refuseExternalKey, requireAutoRotate, requireTypeInForce } from './key-rules.ts';
-import { keyReply, readKeyReply } from './read-key.ts';
+import { refuseExternalKey, validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
+import { formatKeyMetadata, readKeyMetadata } from './read-key.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin, nameLengthMax } from './limits.ts';
-import { newVersion } from './new-version.ts';
+import { generateKeyVersion } from './new-version.ts';
 import type { UsableKey } from './usable-key.ts';
 
-export interface CreateRequest {
+export interface CreateKeyRequest {
   readonly name: string;
   readonly type: string;
   readonly derived: boolean;
@@ -23,22 +23,22 @@ export interface CreateRequest {
 }
 
 /** Creates a key. As in Vault, an existing key is returned unchanged regardless of the requested settings. */
-export async function createKey(call: Call, asked: CreateRequest): Promise<Decision<TransitFact>> {
+export async function createKey(call: Call, asked: CreateKeyRequest): Promise<Decision<TransitFact>> {
   refuseExternalKey(asked.external_key_ref);
   const type = requireKeyType(asked.type);
-  const known = await readKeyReply(call, asked);
-  if (known !== undefined) return { reply: { data: known } };
-  requireTypeInForce(call, type);
-  const { decision, versions, settings } = await createdKey(call, asked.name, {
-    ...newSettings({ type, isDerived: asked.derived, isConvergent: asked.convergent_encryption }),
+  const existing = await readKeyMetadata(call, asked);
+  if (existing !== undefined) return { reply: { data: existing } };
+  requireKeyTypeEnabled(call, type);
+  const { decision, versions, settings } = await prepareNewKey(call, asked.name, {
+    ...createDefaultSettings({ type, isDerived: asked.derived, isConvergent: asked.convergent_encryption }),
     isExportable: asked.exportable,
     allowsBackup: asked.allow_plaintext_backup,
-    autoRotateSeconds: requireAutoRotate(asked.auto_rotate_period),
+    autoRotateSeconds: validateAutoRotatePeriod(asked.auto_rotate_period),
     hmacKeyBytes: requireKeySize(type, asked.key_size),
   });
   return {
     ...decision,
-    reply: { data: await keyReply(call, { name: asked.name, settings, versions, context: asked.context }) },
+    reply: { data: await formatKeyMetadata(call, { name: asked.name, settings, versions, context: asked.context }) },
   };
 }
 
@@ -62,7 +62,7 @@ export function requireKeySize(type: KeyType, bytes: number): number {
 }
 
 /** Returns the settings for a new key: one version, with export, backup and deletion disabled. */
-export function newSettings(kind: {
+export function createDefaultSettings(kind: {
   readonly type: KeyType;
   readonly isDerived: boolean;
   readonly isConvergent: boolean;
@@ -106,10 +106,10 @@ interface CreatedKey {
 }
 
 /** Generates a key's first version and the facts that store it. The current request can use the key immediately. */
-export async function createdKey(call: Call, name: string, settings: KeySettings): Promise<CreatedKey> {
+export async function prepareNewKey(call: Call, name: string, settings: KeySettings): Promise<CreatedKey> {
   requireKeyName(name);
   const type = requireKeyType(settings.keyType);
-  const version = await newVersion(call, type, settings);
+  const version = await generateKeyVersion(call, type, settings);
   const versions = [{ number: 1, ...version }];
   return {
     key: { name, type, settings, version: (number) => (number === 1 ? version : undefined) },
@@ -127,6 +127,9 @@ export function requireKeyName(name: string): string {
   if (name.length > nameLengthMax)
     throw new LockstepError('invalid-input', `name must be at most ${nameLengthMax} characters long`);
   if (!/^\w([\w.-]*\w)?$/.test(name))
-    throw new LockstepError('invalid-input', 'name may contain letters, digits and "_", and also "." and "-" except at either end');
+    throw new LockstepError(
+      'invalid-input',
+      'name may contain letters, digits and "_", and also "." and "-" except at either end',
+    );
   return name;
 }

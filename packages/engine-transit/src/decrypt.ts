@@ -1,32 +1,32 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { FieldsOf } from '@lockstep/contract/fields';
+import type { FieldSpecs } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
-import { batchFields, batchReply, type BatchRequest, referenceField, runBatch } from './batches.ts';
+import { batchFields, buildBatchReply, type BatchRequest, referenceField, runBatch } from './batches.ts';
 import { open } from './ciphers.ts';
-import { refuseAssociatedData, requireEncryption, sealedReply } from './encrypt.ts';
+import { refuseAssociatedData, requireEncryption, encryptPlaintext } from './encrypt.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { associatedDataField, contextField, inputField, keyVersionField } from './input-fields.ts';
-import { runWork } from './run-work.ts';
+import { runCryptoOperation } from './run-work.ts';
 import {
-  type ChosenVersion,
-  derive,
-  privateKeyOf,
+  type SelectedKeyVersion,
+  deriveContextKey,
+  loadPrivateKey,
   requireContext,
   requireUsableKey,
-  symmetricKeyOf,
+  loadSymmetricKey,
   type UsableKey,
-  versionOfText,
+  selectDecryptionVersion,
 } from './usable-key.ts';
-import { bytesIn, parseVersionedText } from './versioned-text.ts';
+import { decodeVersionedPayload, parseVersionedText } from './versioned-text.ts';
 
 interface CiphertextItem {
   readonly ciphertext: string | undefined;
   readonly context: string;
   readonly associated_data: string;
 }
-const ciphertextFields: FieldsOf<CiphertextItem> = {
+const ciphertextFields: FieldSpecs<CiphertextItem> = {
   ciphertext: inputField('Ciphertext returned by the encrypt endpoint'),
   context: contextField,
   associated_data: associatedDataField,
@@ -36,21 +36,21 @@ interface RewrapItem extends CiphertextItem {
 }
 
 export interface DecryptRequest extends CiphertextItem, BatchRequest {}
-export const decryptFields: FieldsOf<DecryptRequest> = { ...ciphertextFields, ...batchFields };
+export const decryptFields: FieldSpecs<DecryptRequest> = { ...ciphertextFields, ...batchFields };
 export interface RewrapRequest extends RewrapItem, BatchRequest {}
-export const rewrapFields: FieldsOf<RewrapRequest> = { ...decryptFields, key_version: keyVersionField };
+export const rewrapFields: FieldSpecs<RewrapRequest> = { ...decryptFields, key_version: keyVersionField };
 
 export async function decrypt(call: Call, asked: DecryptRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, asked.name);
-  const one = async (item: CiphertextItem): Promise<JsonObject> => ({
-    plaintext: (await decrypted(call, key, item)).toString('base64'),
+  const processItem = async (item: CiphertextItem): Promise<JsonObject> => ({
+    plaintext: (await decryptItem(call, key, item)).toString('base64'),
   });
   const { batch_input: items, partial_failure_response_code: failureCode } = asked;
-  if (items === undefined) return { reply: { data: await one(asked) } };
+  if (items === undefined) return { reply: { data: await processItem(asked) } };
   const fields = { ...ciphertextFields, reference: referenceField };
   return {
-    reply: batchReply(
-      await runBatch({ signal: call.signal, items, fields, one, failed: { plaintext: '' } }),
+    reply: buildBatchReply(
+      await runBatch({ signal: call.signal, items, fields, processItem, failureFields: { plaintext: '' } }),
       failureCode,
     ),
   };
@@ -59,31 +59,33 @@ export async function decrypt(call: Call, asked: DecryptRequest): Promise<Decisi
 /** Re-encrypts a ciphertext with the latest or requested key version, without revealing the plaintext. */
 export async function rewrap(call: Call, asked: RewrapRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, asked.name);
-  const one = async (item: RewrapItem): Promise<JsonObject> =>
-    sealedReply(call, key, { ...item, plaintext: await decrypted(call, key, item) });
-  if (asked.batch_input === undefined) return { reply: { data: await one(asked) } };
+  const processItem = async (item: RewrapItem): Promise<JsonObject> =>
+    encryptPlaintext(call, key, { ...item, plaintext: await decryptItem(call, key, item) });
+  if (asked.batch_input === undefined) return { reply: { data: await processItem(asked) } };
   const fields = { ...ciphertextFields, key_version: keyVersionField, reference: referenceField };
-  const { results } = await runBatch({ signal: call.signal, items: asked.batch_input, fields, one });
+  const { results } = await runBatch({ signal: call.signal, items: asked.batch_input, fields, processItem });
   return { reply: { data: { batch_results: results } } };
 }
 
-async function decrypted(call: Call, key: UsableKey, item: CiphertextItem): Promise<Buffer> {
+async function decryptItem(call: Call, key: UsableKey, item: CiphertextItem): Promise<Buffer> {
   requireEncryption(key);
   if (item.ciphertext === undefined || item.ciphertext === '')
     throw new LockstepError('invalid-input', 'missing ciphertext to decrypt');
   const context = requireBase64(item.context);
   const associatedData = requireBase64(item.associated_data);
   const parsed = parseVersionedText(item.ciphertext, 'ciphertext');
-  const { version } = versionOfText(key, parsed.version, 'ciphertext');
+  const { version } = selectDecryptionVersion(key, parsed.version, 'ciphertext');
   requireContext(key.settings, context);
-  const sealed = bytesIn(parsed, 'ciphertext');
+  const sealed = decodeVersionedPayload(parsed, 'ciphertext');
   const { type, settings } = key;
   if (type.family === 'rsa') {
     refuseAssociatedData(type.name, associatedData);
     return await openRsa(call, type, { version, sealed });
   }
   if (type.family !== 'aead') throw new Error(`invariant broken: no cipher for key type ${type.name}`);
-  const secret = settings.isDerived ? derive(version.secret, context, type.bytes) : symmetricKeyOf(version.secret);
+  const secret = settings.isDerived
+    ? deriveContextKey(version.secret, context, type.bytes)
+    : loadSymmetricKey(version.secret);
   const plaintext = open(sealed, { name: type.name, key: secret, associatedData });
   if (plaintext === 'short') throw new LockstepError('invalid-input', 'invalid ciphertext length');
   if (plaintext === undefined) throw new LockstepError('invalid-input', 'cipher: message authentication failed');
@@ -93,12 +95,17 @@ async function decrypted(call: Call, key: UsableKey, item: CiphertextItem): Prom
 async function openRsa(
   call: Call,
   type: UsableKey['type'] & { readonly family: 'rsa' },
-  { version, sealed }: { readonly version: ChosenVersion['version']; readonly sealed: Buffer },
+  { version, sealed }: { readonly version: SelectedKeyVersion['version']; readonly sealed: Buffer },
 ): Promise<Buffer> {
-  const key = privateKeyOf(type, version);
+  const key = loadPrivateKey(type, version);
   if (key === undefined)
     throw new LockstepError('invalid-input', 'this version has only a public key, which cannot decrypt');
-  const plaintext = await runWork(call, 'decryptRsa', { key, hash: 'sha256', ciphertext: sealed }, type.microseconds);
+  const plaintext = await runCryptoOperation(
+    call,
+    'decryptRsa',
+    { key, hash: 'sha256', ciphertext: sealed },
+    type.microseconds,
+  );
   if (plaintext === undefined) throw new LockstepError('invalid-input', 'failed to RSA decrypt the ciphertext');
   return Buffer.from(plaintext);
 }

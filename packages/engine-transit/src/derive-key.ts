@@ -1,16 +1,16 @@
 // Key agreement: both parties derive the same symmetric key from their own private key and the other's public key.
 import { diffieHellman, type KeyObject } from 'node:crypto';
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldsOf, textField } from '@lockstep/contract/fields';
-import { newSettings, requireKeyName, requireKeyType } from './create-key.ts';
+import { type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { createDefaultSettings, requireKeyName, requireKeyType } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
-import { importedVersion, privateMaterial, requirePublicKey } from './import-key.ts';
+import { buildImportedVersion, parsePrivateKeyMaterial, requirePublicKey } from './import-key.ts';
 import { keyVersionField, nameField } from './input-fields.ts';
-import { canAgree } from './key-types.ts';
+import { supportsKeyAgreement } from './key-types.ts';
 import { settingsKey } from './keys.ts';
 import { readSettings } from './records.ts';
-import { derive, privateKeyOf, requireUsableKey, versionForNew } from './usable-key.ts';
+import { deriveContextKey, loadPrivateKey, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 
 export interface DeriveRequest {
   readonly name: string;
@@ -20,13 +20,17 @@ export interface DeriveRequest {
   readonly derived_key_type: string;
   readonly key_derivation_algorithm: string;
 }
-export const deriveFields: FieldsOf<DeriveRequest> = {
+export const deriveFields: FieldSpecs<DeriveRequest> = {
   name: nameField,
   base_key_name: { ...nameField, description: 'An ECDSA, X25519 or X448 key of this mount' },
   base_key_version: keyVersionField,
   peer_public_key: textField({ description: "The other party's public key in PEM", required: true }),
   derived_key_type: textField({ description: 'A symmetric key type', default: 'aes256-gcm96' }),
-  key_derivation_algorithm: textField({ description: 'Key agreement algorithm; only ecdh is supported', default: 'ecdh', oneOf: ['ecdh'] }),
+  key_derivation_algorithm: textField({
+    description: 'Key agreement algorithm; only ecdh is supported',
+    default: 'ecdh',
+    oneOf: ['ecdh'],
+  }),
 };
 
 function refuse(rule: string): never {
@@ -43,23 +47,23 @@ export function deriveKey(call: Call, asked: DeriveRequest): Decision<TransitFac
   const type = requireKeyType(asked.derived_key_type);
   if (type.family !== 'aead') refuse(`a key of type ${type.name} cannot be derived`);
   const base = requireUsableKey(call, asked.base_key_name, 'base key not found');
-  if (!canAgree(base.type)) refuse(`base key type ${base.type.name} does not support key agreement`);
-  const { version } = versionForNew(base, asked.base_key_version);
-  const shared = sharedSecret({
-    privateKey: privateKeyOf(base.type, version) ?? refuse('this version of the base key has only a public key'),
+  if (!supportsKeyAgreement(base.type)) refuse(`base key type ${base.type.name} does not support key agreement`);
+  const { version } = selectEncryptionVersion(base, asked.base_key_version);
+  const shared = computeSharedSecret({
+    privateKey: loadPrivateKey(base.type, version) ?? refuse('this version of the base key has only a public key'),
     publicKey: requirePublicKey(base.type, asked.peer_public_key, 'peer_public_key'),
   });
-  const material = privateMaterial(type, derive(shared, Buffer.alloc(0), type.bytes));
-  const settings = { ...newSettings({ type, isDerived: false, isConvergent: false }), isImported: true };
-  const versions = [{ number: 1, ...importedVersion(call, type, material, false) }];
+  const material = parsePrivateKeyMaterial(type, deriveContextKey(shared, Buffer.alloc(0), type.bytes));
+  const settings = { ...createDefaultSettings({ type, isDerived: false, isConvergent: false }), isImported: true };
+  const versions = [{ number: 1, ...buildImportedVersion(call, type, material, false) }];
   return {
     facts: [{ type: 'keyCreated', name, ...settings, versions }],
-    expects: [{ kind: 'absent', key: settingsKey(name) }, unchanged(call.state, settingsKey(base.name))],
+    expects: [{ kind: 'absent', key: settingsKey(name) }, expectUnchanged(call.state, settingsKey(base.name))],
     reply: {},
   };
 }
 
-function sharedSecret(keys: { readonly privateKey: KeyObject; readonly publicKey: KeyObject }): Buffer {
+function computeSharedSecret(keys: { readonly privateKey: KeyObject; readonly publicKey: KeyObject }): Buffer {
   try {
     return diffieHellman(keys);
   } catch (cause) {

@@ -1,28 +1,28 @@
 import { constants, publicEncrypt } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldsOf, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
-import { batchFields, batchReply, type BatchRequest, referenceField, runBatch } from './batches.ts';
-import { nonceBytes, seal } from './ciphers.ts';
-import { convergentNonce } from './convergent.ts';
-import { createdKey, newSettings } from './create-key.ts';
+import { batchFields, buildBatchReply, type BatchRequest, referenceField, runBatch } from './batches.ts';
+import { getNonceLength, seal } from './ciphers.ts';
+import { deriveConvergentNonce } from './convergent.ts';
+import { prepareNewKey, createDefaultSettings } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { associatedDataField, contextField, inputField, keyVersionField } from './input-fields.ts';
 import { findKeyType } from './key-types.ts';
 import { readMountSettings } from './records.ts';
 import {
-  type ChosenVersion,
-  derive,
+  type SelectedKeyVersion,
+  deriveContextKey,
   findUsableKey,
-  publicKeyOf,
+  loadPublicKey,
   requireContext,
-  symmetricKeyOf,
+  loadSymmetricKey,
   type UsableKey,
-  versionForNew,
+  selectEncryptionVersion,
 } from './usable-key.ts';
-import { versionedText } from './versioned-text.ts';
+import { formatVersionedText } from './versioned-text.ts';
 
 interface PlaintextItem {
   readonly plaintext: string | undefined;
@@ -30,7 +30,7 @@ interface PlaintextItem {
   readonly associated_data: string;
   readonly key_version: number;
 }
-const plaintextFields: FieldsOf<PlaintextItem> = {
+const plaintextFields: FieldSpecs<PlaintextItem> = {
   plaintext: inputField('Base64-encoded plaintext'),
   context: contextField,
   associated_data: associatedDataField,
@@ -41,51 +41,54 @@ export interface EncryptRequest extends PlaintextItem, BatchRequest {
   readonly type: string;
   readonly convergent_encryption: boolean;
 }
-export const encryptFields: FieldsOf<EncryptRequest> = {
+export const encryptFields: FieldSpecs<EncryptRequest> = {
   ...plaintextFields,
   ...batchFields,
   type: textField({ description: 'Key type to create if the key does not exist', default: 'aes256-gcm96' }),
-  convergent_encryption: booleanField({ description: 'Enable convergent encryption if this request creates the key', default: false }),
+  convergent_encryption: booleanField({
+    description: 'Enable convergent encryption if this request creates the key',
+    default: false,
+  }),
 };
 
 /** Encrypts a plaintext or a batch. Creates the key if it does not exist, unless `disable_upsert` is set. */
 export async function encrypt(call: Call, asked: EncryptRequest): Promise<Decision<TransitFact>> {
-  const known = findUsableKey(call, asked.name);
-  const made = known === undefined ? await upsertedKey(call, asked) : undefined;
-  const key = known ?? made?.key;
+  const existing = findUsableKey(call, asked.name);
+  const made = existing === undefined ? await upsertKey(call, asked) : undefined;
+  const key = existing ?? made?.key;
   if (key === undefined) throw new LockstepError('invalid-input', 'encryption key not found');
-  const one = (item: PlaintextItem): JsonObject => encrypted(call, key, item);
+  const processItem = (item: PlaintextItem): JsonObject => encryptItem(call, key, item);
   const { batch_input: items, partial_failure_response_code: failureCode } = asked;
   const reply =
     items === undefined
-      ? { data: one(asked) }
-      : batchReply(
+      ? { data: processItem(asked) }
+      : buildBatchReply(
           await runBatch({
             signal: call.signal,
             items,
             fields: { ...plaintextFields, reference: referenceField },
-            one,
+            processItem,
           }),
           failureCode,
         );
   return { ...made?.decision, reply };
 }
 
-async function upsertedKey(call: Call, asked: EncryptRequest) {
+async function upsertKey(call: Call, asked: EncryptRequest) {
   if (readMountSettings(call.state).disableUpsert) throw new LockstepError('invalid-input', 'encryption key not found');
   const type = findKeyType(asked.type);
   if (type?.family !== 'aead')
     throw new LockstepError('invalid-input', `key type ${asked.type} not supported for this operation`);
   const context = asked.batch_input === undefined ? asked.context : asked.batch_input[0]?.['context'];
   const isDerived = typeof context === 'string' && context !== '';
-  const settings = newSettings({ type, isDerived, isConvergent: asked.convergent_encryption });
-  return await createdKey(call, asked.name, settings);
+  const settings = createDefaultSettings({ type, isDerived, isConvergent: asked.convergent_encryption });
+  return await prepareNewKey(call, asked.name, settings);
 }
 
-function encrypted(call: Call, key: UsableKey, item: PlaintextItem): JsonObject {
+function encryptItem(call: Call, key: UsableKey, item: PlaintextItem): JsonObject {
   if (item.plaintext === undefined) throw new LockstepError('invalid-input', 'missing plaintext to encrypt');
   const plaintext = requireBase64(item.plaintext);
-  return sealedReply(call, key, { ...item, plaintext });
+  return encryptPlaintext(call, key, { ...item, plaintext });
 }
 
 interface SealRequest {
@@ -95,14 +98,14 @@ interface SealRequest {
   readonly key_version: number;
 }
 
-export function sealedReply(call: Call, key: UsableKey, request: SealRequest): JsonObject {
+export function encryptPlaintext(call: Call, key: UsableKey, request: SealRequest): JsonObject {
   requireEncryption(key);
   const context = requireBase64(request.context);
   const associatedData = requireBase64(request.associated_data);
-  const chosen = versionForNew(key, request.key_version);
+  const chosen = selectEncryptionVersion(key, request.key_version);
   requireContext(key.settings, context);
   const sealed = sealWith(call, key, chosen, { plaintext: request.plaintext, context, associatedData });
-  return { ciphertext: versionedText(chosen.number, sealed), key_version: chosen.number };
+  return { ciphertext: formatVersionedText(chosen.number, sealed), key_version: chosen.number };
 }
 
 export function requireEncryption({ type }: UsableKey): void {
@@ -116,19 +119,21 @@ interface Input {
   readonly associatedData: Buffer;
 }
 
-function sealWith(call: Call, { type, settings }: UsableKey, { version }: ChosenVersion, input: Input): Buffer {
+function sealWith(call: Call, { type, settings }: UsableKey, { version }: SelectedKeyVersion, input: Input): Buffer {
   if (type.family === 'aead') {
     const { name, bytes } = type;
-    const key = settings.isDerived ? derive(version.secret, input.context, bytes) : symmetricKeyOf(version.secret);
+    const key = settings.isDerived
+      ? deriveContextKey(version.secret, input.context, bytes)
+      : loadSymmetricKey(version.secret);
     const nonce = settings.isConvergent
-      ? convergentNonce(version, { key: bytes, nonce: nonceBytes(name) }, input)
-      : call.random(nonceBytes(name));
+      ? deriveConvergentNonce(version, { key: bytes, nonce: getNonceLength(name) }, input)
+      : call.random(getNonceLength(name));
     return seal(input.plaintext, nonce, { name, key, associatedData: input.associatedData });
   }
   refuseAssociatedData(type.name, input.associatedData);
   try {
     return publicEncrypt(
-      { key: publicKeyOf(version), padding: constants.RSA_PKCS1_OAEP_PADDING, oaepHash: 'sha256' },
+      { key: loadPublicKey(version), padding: constants.RSA_PKCS1_OAEP_PADDING, oaepHash: 'sha256' },
       input.plaintext,
     );
   } catch (cause) {

@@ -1,7 +1,7 @@
 import { createHash, createPublicKey, generateKeyPairSync, randomBytes, sign, verify } from 'node:crypto';
 import type { Operation } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { describe, expect, it, test } from 'vitest';
 import { transit } from './engine.ts';
 import {
@@ -17,17 +17,17 @@ type Body = { readonly [name: string]: unknown };
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const hello = base64('hello');
 
-async function mount(...keys: readonly (readonly [string, Body])[]): Promise<TriedEngine> {
+async function mount(...keys: readonly (readonly [string, Body])[]): Promise<EngineHarness> {
   const engine = tryEngine(transit, { random: randomBytes });
   for (const [name, body] of keys) await engine.request('write', `keys/${name}`, body);
   return engine;
 }
 
-async function ask(engine: TriedEngine, path: string, body: Body = {}): Promise<JsonObject> {
+async function write(engine: EngineHarness, path: string, body: Body = {}): Promise<JsonObject> {
   return (await engine.request('write', path, body)).data ?? {};
 }
 
-function textOf(member: unknown): string {
+function asString(member: unknown): string {
   return typeof member === 'string' ? member : '';
 }
 
@@ -135,27 +135,29 @@ test.each(['aes128-gcm96', 'aes256-gcm96', 'chacha20-poly1305', 'xchacha20-poly1
   async (type) => {
     const engine = await mount(['app', { type }], ['other', { type }]);
     const before = engine.state.entries();
-    const { ciphertext } = await ask(engine, 'encrypt/app', { plaintext: hello });
-    expect(await ask(engine, 'decrypt/app', { ciphertext })).toEqual({ plaintext: hello });
-    await expect(ask(engine, 'decrypt/other', { ciphertext })).rejects.toMatchObject({ code: 'invalid-input' });
+    const { ciphertext } = await write(engine, 'encrypt/app', { plaintext: hello });
+    expect(await write(engine, 'decrypt/app', { ciphertext })).toEqual({ plaintext: hello });
+    await expect(write(engine, 'decrypt/other', { ciphertext })).rejects.toMatchObject({ code: 'invalid-input' });
     expect(engine.state.entries()).toEqual(before);
   },
 );
 
 test('requires the same associated data for decryption', async () => {
   const engine = await mount(['app', {}]);
-  const { ciphertext } = await ask(engine, 'encrypt/app', { plaintext: hello, associated_data: base64('row 1') });
-  expect(await ask(engine, 'decrypt/app', { ciphertext, associated_data: base64('row 1') })).toEqual({
+  const { ciphertext } = await write(engine, 'encrypt/app', { plaintext: hello, associated_data: base64('row 1') });
+  expect(await write(engine, 'decrypt/app', { ciphertext, associated_data: base64('row 1') })).toEqual({
     plaintext: hello,
   });
   for (const associated_data of [base64('row 2'), ''])
-    await expect(ask(engine, 'decrypt/app', { ciphertext, associated_data })).rejects.toThrow('authentication failed');
+    await expect(write(engine, 'decrypt/app', { ciphertext, associated_data })).rejects.toThrow(
+      'authentication failed',
+    );
 });
 
 describe('convergent encryption', () => {
   const derived = { derived: true, convergent_encryption: true };
-  const encrypt = async (engine: TriedEngine, more: Body): Promise<string> =>
-    textOf((await ask(engine, 'encrypt/app', { plaintext: hello, context: base64('a'), ...more }))['ciphertext']);
+  const encrypt = async (engine: EngineHarness, more: Body): Promise<string> =>
+    asString((await write(engine, 'encrypt/app', { plaintext: hello, context: base64('a'), ...more }))['ciphertext']);
 
   it('produces identical ciphertext only for identical input', async () => {
     const engine = await mount(['app', derived]);
@@ -172,7 +174,7 @@ describe('convergent encryption', () => {
       const text = await encrypt(engine, { associated_data: base64(row) });
       nonces.add(Buffer.from(text.slice('vault:v1:'.length), 'base64').subarray(0, 12).toString('hex'));
       expect(
-        await ask(engine, 'decrypt/app', { ciphertext: text, context: base64('a'), associated_data: base64(row) }),
+        await write(engine, 'decrypt/app', { ciphertext: text, context: base64('a'), associated_data: base64(row) }),
       ).toEqual({ plaintext: hello });
     }
     expect(nonces.size).toBe(4);
@@ -203,9 +205,9 @@ describe('a batch', () => {
   it('supports decrypt, rewrap, sign, verify and hmac', async () => {
     const engine = await mount(['app', {}], ['curve', { type: 'ecdsa-p256' }]);
     const results = async (path: string, batch_input: readonly object[]): Promise<readonly JsonObject[]> =>
-      (await ask(engine, path, { batch_input }))['batch_results'] as readonly JsonObject[];
+      (await write(engine, path, { batch_input }))['batch_results'] as readonly JsonObject[];
     const [sealed] = await results('encrypt/app', [{ plaintext: hello }]);
-    await ask(engine, 'keys/app/rotate');
+    await write(engine, 'keys/app/rotate');
     const [rewrapped] = await results('rewrap/app', [{ ciphertext: sealed?.['ciphertext'] }]);
     expect(rewrapped).toMatchObject({ ciphertext: expect.stringMatching(/^vault:v2:/), key_version: 2 });
     expect(await results('decrypt/app', [{ ciphertext: rewrapped?.['ciphertext'] }])).toEqual([
@@ -225,21 +227,21 @@ describe('a batch', () => {
 describe('versions', () => {
   it('respect the minimum version settings and are deleted by trim', async () => {
     const engine = await mount(['app', {}]);
-    const { ciphertext } = await ask(engine, 'encrypt/app', { plaintext: hello });
-    await ask(engine, 'keys/app/rotate');
-    expect(await ask(engine, 'encrypt/app', { plaintext: hello })).toMatchObject({ key_version: 2 });
-    expect(await ask(engine, 'encrypt/app', { plaintext: hello, key_version: 1 })).toMatchObject({ key_version: 1 });
-    await ask(engine, 'keys/app/config', { min_decryption_version: 2, min_encryption_version: 2 });
-    await expect(ask(engine, 'decrypt/app', { ciphertext })).rejects.toThrow('disallowed by policy (too old)');
-    await ask(engine, 'keys/app/config', { min_decryption_version: 1, min_encryption_version: 2 });
-    expect(await ask(engine, 'decrypt/app', { ciphertext })).toEqual({ plaintext: hello });
-    await ask(engine, 'keys/app/config', { min_decryption_version: 2 });
+    const { ciphertext } = await write(engine, 'encrypt/app', { plaintext: hello });
+    await write(engine, 'keys/app/rotate');
+    expect(await write(engine, 'encrypt/app', { plaintext: hello })).toMatchObject({ key_version: 2 });
+    expect(await write(engine, 'encrypt/app', { plaintext: hello, key_version: 1 })).toMatchObject({ key_version: 1 });
+    await write(engine, 'keys/app/config', { min_decryption_version: 2, min_encryption_version: 2 });
+    await expect(write(engine, 'decrypt/app', { ciphertext })).rejects.toThrow('disallowed by policy (too old)');
+    await write(engine, 'keys/app/config', { min_decryption_version: 1, min_encryption_version: 2 });
+    expect(await write(engine, 'decrypt/app', { ciphertext })).toEqual({ plaintext: hello });
+    await write(engine, 'keys/app/config', { min_decryption_version: 2 });
     const size = engine.state.size;
-    expect(await ask(engine, 'keys/app/trim', { min_available_version: 2 })).toMatchObject({
+    expect(await write(engine, 'keys/app/trim', { min_available_version: 2 })).toMatchObject({
       min_available_version: 2,
     });
     expect(engine.state.size).toBe(size - 1);
-    await expect(ask(engine, 'keys/app/config', { min_decryption_version: 1 })).rejects.toThrow(
+    await expect(write(engine, 'keys/app/config', { min_decryption_version: 1 })).rejects.toThrow(
       'min available version',
     );
   });
@@ -255,7 +257,7 @@ describe('versions', () => {
     engine.advance(24 * 3_600_000);
     await engine.runDue();
     expect((await engine.request('read', 'keys/app')).data).toMatchObject({ latest_version: 3 });
-    await ask(engine, 'keys/app/config', { auto_rotate_period: 0 });
+    await write(engine, 'keys/app/config', { auto_rotate_period: 0 });
     engine.advance(48 * 3_600_000);
     expect(await engine.runDue()).toEqual([]);
   });
@@ -264,38 +266,41 @@ describe('versions', () => {
 test('disables a soft-deleted key until it is restored, and removes all versions on deletion', async () => {
   const engine = await mount(['app', {}]);
   await engine.request('delete', 'keys/app/soft-delete');
-  await expect(ask(engine, 'encrypt/app', { plaintext: hello })).rejects.toThrow('refusing to use soft-deleted key');
-  await expect(ask(engine, 'keys/app/rotate')).rejects.toThrow('refusing to use soft-deleted key');
-  await ask(engine, 'keys/app/soft-delete-restore');
-  await ask(engine, 'keys/app/rotate');
-  await ask(engine, 'keys/app/config', { deletion_allowed: true });
+  await expect(write(engine, 'encrypt/app', { plaintext: hello })).rejects.toThrow('refusing to use soft-deleted key');
+  await expect(write(engine, 'keys/app/rotate')).rejects.toThrow('refusing to use soft-deleted key');
+  await write(engine, 'keys/app/soft-delete-restore');
+  await write(engine, 'keys/app/rotate');
+  await write(engine, 'keys/app/config', { deletion_allowed: true });
   await engine.request('delete', 'keys/app');
   expect(engine.state.size).toBe(0);
 });
 
 test('creates a missing key on encryption unless disable_upsert is set', async () => {
   const engine = await mount();
-  await ask(engine, 'encrypt/new', { plaintext: hello, context: base64('a') });
+  await write(engine, 'encrypt/new', { plaintext: hello, context: base64('a') });
   expect((await engine.request('read', 'keys/new')).data).toMatchObject({ type: 'aes256-gcm96', derived: true });
-  await ask(engine, 'config/keys', { disable_upsert: true });
-  await expect(ask(engine, 'encrypt/newer', { plaintext: hello })).rejects.toThrow('encryption key not found');
+  await write(engine, 'config/keys', { disable_upsert: true });
+  await expect(write(engine, 'encrypt/newer', { plaintext: hello })).rejects.toThrow('encryption key not found');
 });
 
 describe('signatures', () => {
-  const publicKeyIn = async (engine: TriedEngine): Promise<string> => {
+  const readPublicKey = async (engine: EngineHarness): Promise<string> => {
     const { data = {} } = await engine.request('read', 'keys/app');
     return (data['keys'] as { readonly 1: { readonly public_key: string } })[1].public_key;
   };
 
-  it.each(['ecdsa-p256', 'ecdsa-p384', 'ecdsa-p521', 'rsa-2048'])('from %s keys verify with node:crypto', async (type) => {
-    const engine = await mount(['app', { type }]);
-    const key = createPublicKey(await publicKeyIn(engine));
-    const { signature } = await ask(engine, 'sign/app/sha2-384', { input: hello, signature_algorithm: 'pkcs1v15' });
-    const bytes = Buffer.from(textOf(signature).slice('vault:v1:'.length), 'base64');
-    expect(verify('sha384', Buffer.from('hello'), key, bytes)).toBe(true);
-    const { signature: jws } = await ask(engine, 'sign/app', { input: hello, marshaling_algorithm: 'jws' });
-    expect(textOf(jws)).toMatch(/^vault:v1:[\w-]+$/);
-  });
+  it.each(['ecdsa-p256', 'ecdsa-p384', 'ecdsa-p521', 'rsa-2048'])(
+    'from %s keys verify with node:crypto',
+    async (type) => {
+      const engine = await mount(['app', { type }]);
+      const key = createPublicKey(await readPublicKey(engine));
+      const { signature } = await write(engine, 'sign/app/sha2-384', { input: hello, signature_algorithm: 'pkcs1v15' });
+      const bytes = Buffer.from(asString(signature).slice('vault:v1:'.length), 'base64');
+      expect(verify('sha384', Buffer.from('hello'), key, bytes)).toBe(true);
+      const { signature: jws } = await write(engine, 'sign/app', { input: hello, marshaling_algorithm: 'jws' });
+      expect(asString(jws)).toMatch(/^vault:v1:[\w-]+$/);
+    },
+  );
 
   it.each([
     ['ecdsa-p256', {}],
@@ -310,52 +315,56 @@ describe('signatures', () => {
     const digest = createHash('sha512').update('hello').digest('base64');
     const hashed = { ...scheme, input: digest, prehashed: true, hash_algorithm: 'sha2-512' };
     const plain = { ...scheme, input: hello, hash_algorithm: 'sha2-512' };
-    for (const [made, checked] of [
+    for (const [made, verifyBody] of [
       [hashed, plain],
       [plain, hashed],
     ] as const) {
-      const { signature } = await ask(engine, 'sign/app', made);
-      expect(await ask(engine, 'verify/app', { ...checked, signature })).toEqual({ valid: true });
+      const { signature } = await write(engine, 'sign/app', made);
+      expect(await write(engine, 'verify/app', { ...verifyBody, signature })).toEqual({ valid: true });
     }
     if (type === 'rsa-2048')
-      await expect(ask(engine, 'sign/app', { ...hashed, input: hello })).rejects.toThrow('cannot be signed with these parameters');
+      await expect(write(engine, 'sign/app', { ...hashed, input: hello })).rejects.toThrow(
+        'cannot be signed with these parameters',
+      );
   });
 
   it('fail if the salt is too long for the key', async () => {
     const engine = await mount(['app', { type: 'rsa-2048' }]);
-    await expect(ask(engine, 'sign/app', { input: hello, salt_length: '1000' })).rejects.toThrow('cannot be signed with these parameters');
+    await expect(write(engine, 'sign/app', { input: hello, salt_length: '1000' })).rejects.toThrow(
+      'cannot be signed with these parameters',
+    );
   });
 
   it('can be verified but not created with an imported public key', async () => {
     const engine = await mount();
     const { publicKey, privateKey } = generateKeyPairSync('ed25519');
     const public_key = publicKey.export({ format: 'pem', type: 'spki' });
-    await ask(engine, 'keys/app/import', { type: 'ed25519', public_key });
+    await write(engine, 'keys/app/import', { type: 'ed25519', public_key });
     const signature = `vault:v1:${sign(null, Buffer.from('hello'), privateKey).toString('base64')}`;
-    expect(await ask(engine, 'verify/app', { input: hello, signature })).toEqual({ valid: true });
-    await expect(ask(engine, 'sign/app', { input: hello })).rejects.toThrow('only a public key');
-    await expect(ask(engine, 'keys/app/rotate')).rejects.toThrow('does not allow rotation');
+    expect(await write(engine, 'verify/app', { input: hello, signature })).toEqual({ valid: true });
+    await expect(write(engine, 'sign/app', { input: hello })).rejects.toThrow('only a public key');
+    await expect(write(engine, 'keys/app/rotate')).rejects.toThrow('does not allow rotation');
   });
 });
 
 test('transfers a key between mounts with BYOK export and import', async () => {
-  const [here, there] = [await mount(['app', { exportable: true }]), await mount()];
-  const { data: wrapping } = await there.request('read', 'wrapping_key');
-  expect((await there.request('read', 'wrapping_key')).data).toEqual(wrapping);
-  await ask(here, 'keys/there/import', { type: 'rsa-4096', ...wrapping });
-  const { data = {} } = await here.request('read', 'byok-export/there/app');
-  await ask(there, 'keys/app/import', { ciphertext: (data['keys'] as { readonly 1: string })[1] });
-  const { ciphertext } = await ask(here, 'encrypt/app', { plaintext: hello });
-  expect(await ask(there, 'decrypt/app', { ciphertext })).toEqual({ plaintext: hello });
-  await expect(ask(there, 'keys/next/import', { ciphertext: Buffer.alloc(600).toString('base64') })).rejects.toThrow(
-    'not encrypted for this wrapping key',
-  );
+  const [source, destination] = [await mount(['app', { exportable: true }]), await mount()];
+  const { data: wrapping } = await destination.request('read', 'wrapping_key');
+  expect((await destination.request('read', 'wrapping_key')).data).toEqual(wrapping);
+  await write(source, 'keys/there/import', { type: 'rsa-4096', ...wrapping });
+  const { data = {} } = await source.request('read', 'byok-export/there/app');
+  await write(destination, 'keys/app/import', { ciphertext: (data['keys'] as { readonly 1: string })[1] });
+  const { ciphertext } = await write(source, 'encrypt/app', { plaintext: hello });
+  expect(await write(destination, 'decrypt/app', { ciphertext })).toEqual({ plaintext: hello });
+  await expect(
+    write(destination, 'keys/next/import', { ciphertext: Buffer.alloc(600).toString('base64') }),
+  ).rejects.toThrow('not encrypted for this wrapping key');
 });
 
 test('returns a plaintext data key only if requested', async () => {
   const engine = await mount(['app', {}]);
-  const { plaintext, ciphertext } = await ask(engine, 'datakey/plaintext/app', { bits: 512 });
-  expect(Buffer.from(textOf(plaintext), 'base64')).toHaveLength(64);
-  expect(await ask(engine, 'decrypt/app', { ciphertext })).toEqual({ plaintext });
-  expect(await ask(engine, 'datakey/wrapped/app')).not.toHaveProperty('plaintext');
+  const { plaintext, ciphertext } = await write(engine, 'datakey/plaintext/app', { bits: 512 });
+  expect(Buffer.from(asString(plaintext), 'base64')).toHaveLength(64);
+  expect(await write(engine, 'decrypt/app', { ciphertext })).toEqual({ plaintext });
+  expect(await write(engine, 'datakey/wrapped/app')).not.toHaveProperty('plaintext');
 });

@@ -1,5 +1,5 @@
 // Route table of the transit engine, which encrypts, signs and authenticates data without exposing keys to clients.
-import { type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import { type Decision, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { apply } from './apply.ts';
@@ -13,21 +13,21 @@ import { deriveFields, deriveKey } from './derive-key.ts';
 import { encrypt, encryptFields } from './encrypt.ts';
 import { exportFields, exportKey } from './export-key.ts';
 import { type TransitFact, transitFacts } from './facts.generated.ts';
-import { importFields, importKey, importVersion, importVersionFields, readWrappingKeyReply } from './import-key.ts';
+import { importFields, importKey, importVersion, importVersionFields, getOrCreateWrappingKey } from './import-key.ts';
 import { contextField, nameField } from './input-fields.ts';
 import { refuseExternalKey } from './key-rules.ts';
 import { namePrefix } from './keys.ts';
-import { listedMax } from './limits.ts';
-import { dataKeyFields, makeDataKey } from './make-data-key.ts';
-import { macFields, makeMac } from './make-mac.ts';
+import { listedKeysMax } from './limits.ts';
+import { dataKeyFields, generateDataKey } from './make-data-key.ts';
+import { macFields, generateHmac } from './make-mac.ts';
 import { cacheRoutes, settingsRoutes } from './mount-settings.ts';
-import { readKeyReply } from './read-key.ts';
+import { readKeyMetadata } from './read-key.ts';
 import { readSettings } from './records.ts';
 import { sign, signFields } from './sign.ts';
-import { drawRandom, hashFields, hashInput, randomFields } from './tools.ts';
+import { generateRandomBytes, hashFields, hashInput, randomFields } from './tools.ts';
 import { verify, verifyFields } from './verify.ts';
 
-const route = routesOf<TransitFact>();
+const route = createRouteFactory<TransitFact>();
 
 const minVersion = (description: string): FieldSpec<number | undefined> =>
   integerField({ description, min: Number.MIN_SAFE_INTEGER });
@@ -41,16 +41,16 @@ const keys: readonly Route<TransitFact>[] = [
     summary: 'List the keys',
     fields: listPageFields,
     handle: async (call, asked) => ({
-      reply: { data: { keys: await listPage(call.state, namePrefix, asked, listedMax) } },
+      reply: { data: { keys: await listPage(call.state, namePrefix, asked, listedKeysMax) } },
     }),
   }),
   route({
     operation: 'read',
     path: 'keys/:name',
-    summary: 'Read a key\'s metadata and public keys',
+    summary: "Read a key's metadata and public keys",
     fields: { name: nameField, context: contextField },
     handle: async (call, asked) => {
-      const data = await readKeyReply(call, asked);
+      const data = await readKeyMetadata(call, asked);
       return { reply: data === undefined ? {} : { data } };
     },
   }),
@@ -62,7 +62,10 @@ const keys: readonly Route<TransitFact>[] = [
       name: nameField,
       type: textField({ description: 'Type of the key', default: 'aes256-gcm96' }),
       derived: booleanField({ description: 'Derive a separate key for each context', default: false }),
-      convergent_encryption: booleanField({ description: 'Produce the same ciphertext for the same plaintext and context', default: false }),
+      convergent_encryption: booleanField({
+        description: 'Produce the same ciphertext for the same plaintext and context',
+        default: false,
+      }),
       exportable: booleanField({ description: 'Allow the key to be exported', default: false }),
       allow_plaintext_backup: booleanField({ description: 'Allow plaintext backups of the key', default: false }),
       auto_rotate_period: durationField({ description: 'Automatic rotation interval; 0 disables it', default: 0 }),
@@ -89,7 +92,9 @@ const keys: readonly Route<TransitFact>[] = [
       min_encryption_version: minVersion('Minimum version allowed for encryption and signing; 0 sets no minimum'),
       deletion_allowed: booleanField({ description: 'Allow the key to be deleted' }),
       exportable: booleanField({ description: 'Allow the key to be exported; cannot be disabled later' }),
-      allow_plaintext_backup: booleanField({ description: 'Allow plaintext backups of the key; cannot be disabled later' }),
+      allow_plaintext_backup: booleanField({
+        description: 'Allow plaintext backups of the key; cannot be disabled later',
+      }),
       auto_rotate_period: durationField({ description: 'Automatic rotation interval; 0 disables it' }),
     },
     handle: configureKey,
@@ -127,13 +132,13 @@ const keys: readonly Route<TransitFact>[] = [
   }),
 ];
 
-const moves: readonly Route<TransitFact>[] = [
+const importExportRoutes: readonly Route<TransitFact>[] = [
   route({
     operation: 'read',
     path: 'wrapping_key',
     summary: 'Read the public wrapping key for imports',
     fields: {},
-    handle: readWrappingKeyReply,
+    handle: getOrCreateWrappingKey,
   }),
   route({
     operation: 'write',
@@ -186,7 +191,7 @@ const moves: readonly Route<TransitFact>[] = [
   ),
 ];
 
-const withData: readonly Route<TransitFact>[] = [
+const cryptoRoutes: readonly Route<TransitFact>[] = [
   route({
     operation: 'write',
     path: 'encrypt/:name',
@@ -209,7 +214,7 @@ const withData: readonly Route<TransitFact>[] = [
     path: 'datakey/:plaintext/:name',
     summary: 'Generate a data key for envelope encryption',
     fields: dataKeyFields,
-    handle: makeDataKey,
+    handle: generateDataKey,
   }),
   ...withAlgorithm('sign/:name', (path) =>
     route({ operation: 'write', path, summary: 'Sign', fields: signFields, handle: sign }),
@@ -218,13 +223,19 @@ const withData: readonly Route<TransitFact>[] = [
     route({ operation: 'write', path, summary: 'Verify a signature or an HMAC', fields: verifyFields, handle: verify }),
   ),
   ...withAlgorithm('hmac/:name', (path) =>
-    route({ operation: 'write', path, summary: 'Generate an HMAC', fields: macFields, handle: makeMac }),
+    route({ operation: 'write', path, summary: 'Generate an HMAC', fields: macFields, handle: generateHmac }),
   ),
   ...withAlgorithm('hash', (path) =>
     route({ operation: 'write', path, summary: 'Hash', fields: hashFields, handle: hashInput }),
   ),
   ...['random', 'random/:urlbytes', 'random/:source/:urlbytes'].map((path) =>
-    route({ operation: 'write', path, summary: 'Generate random bytes', fields: randomFields, handle: drawRandom }),
+    route({
+      operation: 'write',
+      path,
+      summary: 'Generate random bytes',
+      fields: randomFields,
+      handle: generateRandomBytes,
+    }),
   ),
 ];
 
@@ -237,7 +248,7 @@ export const transit: Engine = defineEngine<TransitFact>({
   kind: 'transit',
   description: 'encryption, signatures and MACs for callers that must not hold the keys',
   facts: transitFacts,
-  routes: [...keys, ...moves, ...certificateRoutes, ...withData, ...settingsRoutes, ...cacheRoutes],
+  routes: [...keys, ...importExportRoutes, ...certificateRoutes, ...cryptoRoutes, ...settingsRoutes, ...cacheRoutes],
   apply,
   due: (call, key): Promise<Decision<TransitFact>> => rotateDueKey(call, key),
 });

@@ -1,14 +1,14 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldsOf, textField } from '@lockstep/contract/fields';
+import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import { pem } from '@lockstep/x509/pem';
 import type { KeySettings, KeyVersion, NumberedVersion, TransitFact } from './facts.generated.ts';
 import { exportVersionField, nameField } from './input-fields.ts';
-import { canAgree, type KeyType } from './key-types.ts';
-import { mlDsaPkcs8 } from './ml-dsa.ts';
-import { byVersion, chainText, keptVersions, publicKeyText } from './read-key.ts';
-import { firstVersion, readSettings, readVersion } from './records.ts';
-import { privateKeyOf, requireNotDeleted, typeOf } from './usable-key.ts';
+import { supportsKeyAgreement, type KeyType } from './key-types.ts';
+import { encodeMlDsaPkcs8 } from './ml-dsa.ts';
+import { mapByVersion, formatCertificateChain, readKeyVersions, formatPublicKey } from './read-key.ts';
+import { getOldestVersion, readSettings, readVersion } from './records.ts';
+import { loadPrivateKey, requireNotDeleted, getKeyType } from './usable-key.ts';
 
 export interface ExportRequest {
   readonly name: string;
@@ -16,14 +16,17 @@ export interface ExportRequest {
   readonly version: string;
   readonly format: string;
 }
-export const exportFields: FieldsOf<ExportRequest> = {
+export const exportFields: FieldSpecs<ExportRequest> = {
   name: nameField,
   type: textField({
     description: 'encryption-key, signing-key, hmac-key, public-key or certificate-chain',
     required: true,
   }),
   version: exportVersionField,
-  format: textField({ description: 'Output format: raw, der or pem; the default depends on the key type', default: '' }),
+  format: textField({
+    description: 'Output format: raw, der or pem; the default depends on the key type',
+    default: '',
+  }),
 };
 
 /** Exports key material. Returns an empty reply if the key does not exist. */
@@ -37,13 +40,13 @@ export async function exportKey(call: Call, asked: ExportRequest): Promise<Decis
   if (!['', 'raw', 'der', 'pem'].includes(asked.format)) refuse(`invalid format: ${asked.format}`);
   const settings = readSettings(call.state, asked.name);
   if (settings === undefined) return { reply: {} };
-  const type = typeOf(settings);
+  const type = getKeyType(settings);
   requireNotDeleted(settings);
   if (!isPublic && !settings.isExportable) refuse('private key material is not exportable');
   if (asked.type === 'encryption-key' && !hasEncryptionKey(type)) refuse('encryption not supported for the key');
   if (asked.type === 'signing-key' && !type.canSign) refuse('signing not supported for the key');
-  const versions = askedVersions(call, asked, settings);
-  const keys = await byVersion(call, versions, (version) => exported(type, version, asked));
+  const versions = selectExportVersions(call, asked, settings);
+  const keys = await mapByVersion(call, versions, (version) => exportVersion(type, version, asked));
   return { reply: { data: { keys, name: asked.name, type: type.name } } };
 }
 
@@ -51,15 +54,15 @@ export async function exportKey(call: Call, asked: ExportRequest): Promise<Decis
  * Reports whether the type can be exported as `encryption-key`. Includes X25519 and X448, which only derive encryption
  * keys.
  */
-const hasEncryptionKey = (type: KeyType): boolean => type.canEncrypt || (canAgree(type) && !type.canSign);
+const hasEncryptionKey = (type: KeyType): boolean => type.canEncrypt || (supportsKeyAgreement(type) && !type.canSign);
 
-export function askedVersions(
+export function selectExportVersions(
   call: Call,
   asked: { readonly name: string; readonly version: string },
   settings: KeySettings,
 ): readonly NumberedVersion[] {
-  const oldest = Math.max(firstVersion(settings), settings.minDecryptionVersion);
-  if (asked.version === '') return keptVersions(call, asked.name, { ...settings, oldest });
+  const oldest = Math.max(getOldestVersion(settings), settings.minDecryptionVersion);
+  if (asked.version === '') return readKeyVersions(call, asked.name, { ...settings, oldest });
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
@@ -70,21 +73,23 @@ export function askedVersions(
   return version === undefined ? refuse('version does not exist or cannot be found') : [{ number, ...version }];
 }
 
-function exported(
+function exportVersion(
   type: KeyType,
   version: KeyVersion,
   asked: { readonly type: string; readonly format: string },
 ): string {
   if (asked.type === 'certificate-chain') {
-    if (version.certificateChain.length > 0) return chainText(version);
+    if (version.certificateChain.length > 0) return formatCertificateChain(version);
     throw new LockstepError('invalid-input', 'selected key version does not have a certificate chain imported');
   }
-  if (asked.type === 'hmac-key') return symmetric(version.hmacKey, asked.format);
-  if (asked.type === 'public-key') return publicPart(type, version, asked.format);
-  return type.family === 'aead' ? symmetric(version.secret, asked.format) : privatePart(type, version, asked.format);
+  if (asked.type === 'hmac-key') return exportSymmetricKey(version.hmacKey, asked.format);
+  if (asked.type === 'public-key') return exportPublicKey(type, version, asked.format);
+  return type.family === 'aead'
+    ? exportSymmetricKey(version.secret, asked.format)
+    : exportPrivateKey(type, version, asked.format);
 }
 
-function symmetric(key: Uint8Array, format: string): string {
+function exportSymmetricKey(key: Uint8Array, format: string): string {
   if (format === 'der' || format === 'pem')
     throw new LockstepError('invalid-input', 'symmetric keys support only the raw format');
   return Buffer.from(key).toString('base64');
@@ -93,32 +98,36 @@ function symmetric(key: Uint8Array, format: string): string {
 const hasRawFormat = ({ family }: KeyType): boolean => family === 'ed25519' || family === 'mldsa' || family === 'raw';
 
 /** Ends the text with a newline for RSA keys only, matching OpenBao. */
-const ended = ({ family }: KeyType, text: string): string => `${text.trimEnd()}${family === 'rsa' ? '\n' : ''}`;
+const normalizeTrailingNewline = ({ family }: KeyType, text: string): string =>
+  `${text.trimEnd()}${family === 'rsa' ? '\n' : ''}`;
 
-function requireNoRaw(type: KeyType, format: string): void {
+function requireSupportedFormat(type: KeyType, format: string): void {
   if (format === 'raw' && !hasRawFormat(type))
     throw new LockstepError('invalid-input', `${type.name} has no raw format; use der or pem`);
 }
 
-function publicPart(type: KeyType, { publicKey }: KeyVersion, format: string): string {
+function exportPublicKey(type: KeyType, { publicKey }: KeyVersion, format: string): string {
   if (publicKey.length === 0)
     throw new LockstepError('invalid-input', `unknown key type ${type.name} for export type public-key`);
-  requireNoRaw(type, format);
+  requireSupportedFormat(type, format);
   if (format === 'der') return Buffer.from(publicKey).toString('base64');
-  return ended(type, format === 'pem' ? pem('PUBLIC KEY', publicKey) : publicKeyText(type, publicKey));
+  return normalizeTrailingNewline(
+    type,
+    format === 'pem' ? pem('PUBLIC KEY', publicKey) : formatPublicKey(type, publicKey),
+  );
 }
 
-function privatePart(type: KeyType, version: KeyVersion, format: string): string {
-  const key = privateKeyOf(type, version);
+function exportPrivateKey(type: KeyType, version: KeyVersion, format: string): string {
+  const key = loadPrivateKey(type, version);
   if (key === undefined)
     throw new LockstepError('invalid-input', 'this version has only a public key; use export type public-key');
-  requireNoRaw(type, format);
+  requireSupportedFormat(type, format);
   const pkcs8 = (): Buffer =>
-    type.family === 'mldsa' ? mlDsaPkcs8(type, version.secret) : key.export({ format: 'der', type: 'pkcs8' });
+    type.family === 'mldsa' ? encodeMlDsaPkcs8(type, version.secret) : key.export({ format: 'der', type: 'pkcs8' });
   if (format === 'der') return pkcs8().toString('base64');
-  if (format === 'pem') return ended(type, pem('PRIVATE KEY', pkcs8()));
+  if (format === 'pem') return normalizeTrailingNewline(type, pem('PRIVATE KEY', pkcs8()));
   if (type.family === 'raw') return key.export({ format: 'raw-private' }).toString('base64');
   if (hasRawFormat(type)) return Buffer.from(version.secret).toString('base64');
   const traditional = type.family === 'rsa' ? ('pkcs1' as const) : ('sec1' as const);
-  return ended(type, key.export({ format: 'pem', type: traditional }).toString());
+  return normalizeTrailingNewline(type, key.export({ format: 'pem', type: traditional }).toString());
 }

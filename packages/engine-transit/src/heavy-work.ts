@@ -3,32 +3,34 @@
 import { constants, generateKeyPairSync, type KeyObject, privateDecrypt, sign, verify } from 'node:crypto';
 import type { KeyVersion } from './facts.generated.ts';
 import { isSlhDsa } from './key-types.ts';
-import { checkDigest, signDigest, withLowS } from './sign-digest.ts';
-import type { SignatureWork } from './signature-work.ts';
+import { verifyDigest, signDigest, normalizeLowS } from './sign-digest.ts';
+import type { SignatureJob } from './signature-work.ts';
 
 /** Signs the input. Returns undefined if it cannot be signed with the given key and parameters. */
-export function makeSignature(work: SignatureWork): Uint8Array | undefined {
+export function makeSignature(work: SignatureJob): Uint8Array | undefined {
   try {
-    const signature = work.isPrehashed ? signDigest(work) : sign(work.hash, work.input, nodeKey(work));
+    const signature = work.isPrehashed ? signDigest(work) : sign(work.hash, work.input, toNodeKeyOptions(work));
     if (signature === undefined) return undefined;
     // OpenSSL signs with an SLH-DSA key even if its public and private parts do not match. Verification detects this
     // cheaply.
     if (isSlhDsa(work.key.asymmetricKeyType) && !checkSignature({ ...work, signature })) return undefined;
-    return work.key.asymmetricKeyDetails?.namedCurve === 'secp256k1' ? withLowS(work, signature) : signature;
+    return work.key.asymmetricKeyDetails?.namedCurve === 'secp256k1' ? normalizeLowS(work, signature) : signature;
   } catch {
     return undefined;
   }
 }
 
-export function checkSignature({ signature, ...work }: SignatureWork & { readonly signature: Uint8Array }): boolean {
+export function checkSignature({ signature, ...work }: SignatureJob & { readonly signature: Uint8Array }): boolean {
   try {
-    return work.isPrehashed ? checkDigest(work, signature) : verify(work.hash, work.input, nodeKey(work), signature);
+    return work.isPrehashed
+      ? verifyDigest(work, signature)
+      : verify(work.hash, work.input, toNodeKeyOptions(work), signature);
   } catch {
     return false;
   }
 }
 
-function nodeKey({ key, rsaPadding, saltBytes, encoding }: SignatureWork) {
+function toNodeKeyOptions({ key, rsaPadding, saltBytes, encoding }: SignatureJob) {
   if (key.asymmetricKeyType !== 'rsa') return { key, dsaEncoding: encoding };
   if (rsaPadding === 'pkcs1v15') return { key, padding: constants.RSA_PKCS1_PADDING };
   const named = { max: constants.RSA_PSS_SALTLEN_AUTO, hash: constants.RSA_PSS_SALTLEN_DIGEST };

@@ -1,24 +1,24 @@
 // Tests malicious requests from an authenticated client.
 import { createPublicKey, randomBytes } from 'node:crypto';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { pem } from '@lockstep/x509/pem';
 import { expect, test } from 'vitest';
 import { runBatch } from './batches.ts';
 import { transit } from './engine.ts';
 
 type Body = { readonly [name: string]: unknown };
-const movable = { exportable: true, allow_plaintext_backup: true };
+const exportableOptions = { exportable: true, allow_plaintext_backup: true };
 const refused = { code: 'invalid-input' };
-const textOf = (member: unknown): string => (typeof member === 'string' ? member : '');
+const asString = (member: unknown): string => (typeof member === 'string' ? member : '');
 
-async function mount(key: Body = {}): Promise<TriedEngine> {
+async function mount(key: Body = {}): Promise<EngineHarness> {
   const engine = tryEngine(transit, { random: randomBytes });
-  await engine.request('write', 'keys/app', { ...movable, ...key });
+  await engine.request('write', 'keys/app', { ...exportableOptions, ...key });
   return engine;
 }
 
-async function backupOf(engine: TriedEngine): Promise<string> {
-  return Buffer.from(textOf((await engine.request('read', 'backup/app')).data?.['backup']), 'base64').toString();
+async function readBackup(engine: EngineHarness): Promise<string> {
+  return Buffer.from(asString((await engine.request('read', 'backup/app')).data?.['backup']), 'base64').toString();
 }
 
 const hmac = { type: 'hmac', key_size: 32 };
@@ -38,13 +38,13 @@ test.each<[string, Body, RegExp, string]>([
   ["has another type under ML-DSA's number", {}, /"type":0/, '"type":13'],
 ])('rejects a backup that %s', async (_, key, from, to) => {
   const engine = await mount(key);
-  const backup = btoa((await backupOf(engine)).replace(from, to));
+  const backup = btoa((await readBackup(engine)).replace(from, to));
   await expect(engine.request('write', 'restore', { backup, force: true })).rejects.toMatchObject(refused);
 });
 
 test('a rotation period of a year survives a backup, although its nanoseconds exceed 2^53', async () => {
   const engine = await mount({ auto_rotate_period: '8760h' });
-  await engine.request('write', 'restore/copy', { backup: btoa(await backupOf(engine)) });
+  await engine.request('write', 'restore/copy', { backup: btoa(await readBackup(engine)) });
   expect((await engine.request('read', 'keys/copy')).data).toMatchObject({ auto_rotate_period: 8760 * 3600 });
 });
 
@@ -92,11 +92,11 @@ test('a client cannot choose the nonce', async () => {
 test('a batch of slow items lets other requests run', async () => {
   const order: string[] = [];
   setImmediate(() => order.push('other'));
-  const one = (): {} => {
+  const processItem = (): {} => {
     for (const until = performance.now() + 3; performance.now() < until; ) randomBytes(1);
     order.push('item');
     return {};
   };
-  await runBatch({ signal: new AbortController().signal, items: [{}, {}], fields: {}, one });
+  await runBatch({ signal: new AbortController().signal, items: [{}, {}], fields: {}, processItem });
   expect(order.slice(0, 2)).toContain('other');
 });

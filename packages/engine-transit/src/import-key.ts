@@ -3,26 +3,26 @@
 import type { KeyObject } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
+import { booleanField, durationField, type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
 import { generateKey } from '@lockstep/x509/generate-key';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey, parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { requireBase64 } from './base64.ts';
 import { unwrapKey } from './ciphers.ts';
-import { requireKey, requireRoom } from './configure-key.ts';
+import { requireKey, requireVersionCapacity } from './configure-key.ts';
 import { convergentVersion } from './convergent.ts';
-import { newSettings, requireKeyName, requireKeyType } from './create-key.ts';
+import { createDefaultSettings, requireKeyName, requireKeyType } from './create-key.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { contextField, inputField, nameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
-import { requireAutoRotate, requireTypeInForce } from './key-rules.ts';
-import { settingsKey, wrappingKeyKey } from './keys.ts';
+import { validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
+import { settingsKey, wrappingKeyStateKey } from './keys.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin } from './limits.ts';
-import { mlDsaMaterial, seedOf } from './ml-dsa.ts';
+import { buildMlDsaMaterial, extractMlDsaSeed } from './ml-dsa.ts';
 import { readSettings, readVersion, readWrappingKey } from './records.ts';
-import { runWork } from './run-work.ts';
-import { plainScheme } from './signature-work.ts';
-import { requireNotDeleted, typeOf } from './usable-key.ts';
+import { runCryptoOperation } from './run-work.ts';
+import { x509SignatureScheme } from './signature-work.ts';
+import { requireNotDeleted, getKeyType } from './usable-key.ts';
 
 interface MaterialRequest {
   readonly name: string;
@@ -30,9 +30,11 @@ interface MaterialRequest {
   readonly public_key: string;
   readonly hash_function: string;
 }
-const materialFields: FieldsOf<MaterialRequest> = {
+const materialFields: FieldSpecs<MaterialRequest> = {
   name: nameField,
-  ciphertext: inputField('Base64 of an ephemeral AES-256 key encrypted with the wrapping key, followed by the key wrapped with that AES key'),
+  ciphertext: inputField(
+    'Base64 of an ephemeral AES-256 key encrypted with the wrapping key, followed by the key wrapped with that AES key',
+  ),
   public_key: textField({ description: 'Public key in PEM, to import without a private key', default: '' }),
   hash_function: textField({
     description: 'RSA-OAEP hash function: SHA1, SHA224, SHA256, SHA384 or SHA512',
@@ -49,7 +51,7 @@ export interface ImportRequest extends MaterialRequest {
   readonly allow_plaintext_backup: boolean;
   readonly auto_rotate_period: number;
 }
-export const importFields: FieldsOf<ImportRequest> = {
+export const importFields: FieldSpecs<ImportRequest> = {
   ...materialFields,
   type: textField({ description: 'Type of the key', default: 'aes256-gcm96' }),
   allow_rotation: booleanField({ description: 'Allow Lockstep to rotate the imported key', default: false }),
@@ -63,18 +65,21 @@ export const importFields: FieldsOf<ImportRequest> = {
 export interface ImportVersionRequest extends MaterialRequest {
   readonly version: number;
 }
-export const importVersionFields: FieldsOf<ImportVersionRequest> = {
+export const importVersionFields: FieldSpecs<ImportVersionRequest> = {
   ...materialFields,
-  version: integerField({ description: 'Existing version to add the private key to; omit to create a new version', default: 0 }),
+  version: integerField({
+    description: 'Existing version to add the private key to; omit to create a new version',
+    default: 0,
+  }),
 };
 
 const wrappingBits = 4096;
 
 /** Returns the public wrapping key for imports, generating the key pair on first use. */
-export async function readWrappingKeyReply(call: Call): Promise<Decision<TransitFact>> {
-  const known = readWrappingKey(call.state);
-  const made = known === undefined ? await generateKey(call, { type: 'rsa', bits: wrappingBits }) : undefined;
-  const pkcs8 = known ?? made?.pkcs8 ?? Buffer.alloc(0);
+export async function getOrCreateWrappingKey(call: Call): Promise<Decision<TransitFact>> {
+  const existing = readWrappingKey(call.state);
+  const made = existing === undefined ? await generateKey(call, { type: 'rsa', bits: wrappingBits }) : undefined;
+  const pkcs8 = existing ?? made?.pkcs8 ?? Buffer.alloc(0);
   const reply = {
     data: {
       public_key: extractPublicKey(loadStoredPrivateKey(pkcs8)).export({ format: 'pem', type: 'spki' }).toString(),
@@ -83,7 +88,7 @@ export async function readWrappingKeyReply(call: Call): Promise<Decision<Transit
   if (made === undefined) return { reply };
   return {
     facts: [{ type: 'wrappingKeyGenerated', pkcs8 }],
-    expects: [{ kind: 'absent', key: wrappingKeyKey }],
+    expects: [{ kind: 'absent', key: wrappingKeyStateKey }],
     reply,
   };
 }
@@ -96,12 +101,12 @@ export async function importKey(call: Call, asked: ImportRequest): Promise<Decis
       'the import path cannot be used with an existing key; use import_version to rotate an existing imported key',
     );
   const type = requireKeyType(asked.type);
-  requireTypeInForce(call, type);
+  requireKeyTypeEnabled(call, type);
   if (asked.convergent_encryption)
     throw new LockstepError('invalid-input', 'import cannot be used on keys with convergent encryption enabled');
-  const settings = newSettings({ type, isDerived: asked.derived, isConvergent: false });
-  const material = await importedMaterial(call, type, asked);
-  const autoRotateSeconds = requireAutoRotate(asked.auto_rotate_period);
+  const settings = createDefaultSettings({ type, isDerived: asked.derived, isConvergent: false });
+  const material = await importKeyMaterial(call, type, asked);
+  const autoRotateSeconds = validateAutoRotatePeriod(asked.auto_rotate_period);
   if (autoRotateSeconds > 0 && !asked.allow_rotation)
     throw new LockstepError('invalid-input', 'allow_rotation must be set to true if auto-rotation is enabled');
   return {
@@ -116,7 +121,7 @@ export async function importKey(call: Call, asked: ImportRequest): Promise<Decis
         allowsBackup: asked.allow_plaintext_backup,
         autoRotateSeconds,
         hmacKeyBytes: type.family === 'hmac' ? material.secret.length : 0,
-        versions: [{ number: 1, ...importedVersion(call, type, material, false) }],
+        versions: [{ number: 1, ...buildImportedVersion(call, type, material, false) }],
       },
     ],
     expects: [{ kind: 'absent', key: settingsKey(name) }],
@@ -124,9 +129,14 @@ export async function importKey(call: Call, asked: ImportRequest): Promise<Decis
   };
 }
 
-export type Material = Pick<KeyVersion, 'secret' | 'publicKey'>;
+export type KeyMaterial = Pick<KeyVersion, 'secret' | 'publicKey'>;
 
-export function importedVersion(call: Call, type: KeyType, material: Material, isConvergent: boolean): KeyVersion {
+export function buildImportedVersion(
+  call: Call,
+  type: KeyType,
+  material: KeyMaterial,
+  isConvergent: boolean,
+): KeyVersion {
   return {
     ...material,
     createdMs: call.now,
@@ -144,8 +154,8 @@ export async function importVersion(call: Call, asked: ImportVersionRequest): Pr
   requireNotDeleted(settings);
   if (!settings.isImported)
     throw new LockstepError('invalid-input', 'the import_version endpoint can only be used with an imported key');
-  const type = typeOf(settings);
-  const material = await importedMaterial(call, type, asked);
+  const type = getKeyType(settings);
+  const material = await importKeyMaterial(call, type, asked);
   const target = asked.version || settings.latestVersion;
   const before = readVersion(call.state, name, target);
   if (asked.version > 0 && before === undefined)
@@ -160,18 +170,21 @@ export async function importVersion(call: Call, asked: ImportVersionRequest): Pr
       'invalid-input',
       'an existing version can be updated only if it has no private key and the imported key matches its public key',
     );
-  requireRoom(settings);
-  const version = importedVersion(call, type, material, settings.isConvergent);
+  requireVersionCapacity(settings);
+  const version = buildImportedVersion(call, type, material, settings.isConvergent);
   const number = settings.latestVersion + 1;
   return { facts: [{ type: 'versionWritten', name, number, ...version }], expects: key.expects, reply: {} };
 }
 
-async function importedMaterial(call: Call, type: KeyType, asked: MaterialRequest): Promise<Material> {
-  if (asked.ciphertext === undefined || asked.ciphertext === '') return publicMaterial(type, asked.public_key);
+async function importKeyMaterial(call: Call, type: KeyType, asked: MaterialRequest): Promise<KeyMaterial> {
+  if (asked.ciphertext === undefined || asked.ciphertext === '') return parsePublicKeyMaterial(type, asked.public_key);
   if (asked.public_key !== '')
     throw new LockstepError('invalid-input', 'only one of the following fields, ciphertext and public_key, can be set');
-  const material = privateMaterial(type, await unwrapped(call, requireBase64(asked.ciphertext), asked.hash_function));
-  await requireMatchingHalves(call, type, material);
+  const material = parsePrivateKeyMaterial(
+    type,
+    await unwrapImportedKey(call, requireBase64(asked.ciphertext), asked.hash_function),
+  );
+  await requireConsistentKeyPair(call, type, material);
   return material;
 }
 
@@ -179,10 +192,10 @@ async function importedMaterial(call: Call, type: KeyType, asked: MaterialReques
  * Checks that an SLH-DSA private key matches its embedded public key. Node.js can detect a mismatch only through a test
  * signature.
  */
-export async function requireMatchingHalves(call: Call, type: KeyType, { secret }: Material): Promise<void> {
+export async function requireConsistentKeyPair(call: Call, type: KeyType, { secret }: KeyMaterial): Promise<void> {
   if (!isSlhDsa(type.name)) return;
-  const work = { ...plainScheme, key: loadStoredPrivateKey(secret), input: Buffer.of(0), hash: undefined };
-  if ((await runWork(call, 'makeSignature', work, Number.POSITIVE_INFINITY)) === undefined)
+  const work = { ...x509SignatureScheme, key: loadStoredPrivateKey(secret), input: Buffer.of(0), hash: undefined };
+  if ((await runCryptoOperation(call, 'makeSignature', work, Number.POSITIVE_INFINITY)) === undefined)
     throw new LockstepError('invalid-input', 'this is not a valid key: its halves do not match');
 }
 
@@ -201,7 +214,7 @@ export function requireWrappingHash(name: string): string {
   return hash;
 }
 
-async function unwrapped(call: Call, ciphertext: Buffer, hashName: string): Promise<Buffer> {
+async function unwrapImportedKey(call: Call, ciphertext: Buffer, hashName: string): Promise<Buffer> {
   const hash = requireWrappingHash(hashName);
   const wrapping = readWrappingKey(call.state);
   if (wrapping === undefined)
@@ -209,14 +222,14 @@ async function unwrapped(call: Call, ciphertext: Buffer, hashName: string): Prom
   const size = wrappingBits / 8;
   if (ciphertext.length <= size) throw new LockstepError('invalid-input', 'provided ciphertext is too short');
   const work = { key: loadStoredPrivateKey(wrapping), hash, ciphertext: ciphertext.subarray(0, size) };
-  const inner = await runWork(call, 'decryptRsa', work, Number.POSITIVE_INFINITY);
-  const key = inner?.length === 32 ? unwrapKey(ciphertext.subarray(size), Buffer.from(inner)) : undefined;
+  const ephemeralKey = await runCryptoOperation(call, 'decryptRsa', work, Number.POSITIVE_INFINITY);
+  const key = ephemeralKey?.length === 32 ? unwrapKey(ciphertext.subarray(size), Buffer.from(ephemeralKey)) : undefined;
   if (key === undefined)
     throw new LockstepError('invalid-input', 'the key cannot be unwrapped: it was not encrypted for this wrapping key');
   return key;
 }
 
-function publicMaterial(type: KeyType, text: string): Material {
+function parsePublicKeyMaterial(type: KeyType, text: string): KeyMaterial {
   if (type.family === 'aead' || type.family === 'hmac')
     throw new LockstepError('invalid-input', 'provided type does not support public_key import');
   return {
@@ -227,31 +240,31 @@ function publicMaterial(type: KeyType, text: string): Material {
 
 export function requirePublicKey(type: KeyType, text: string, field: string): KeyObject {
   const key = parseUntrustedPublicKey(text, field);
-  requireTypeOf(key, type);
+  requireMatchingKeyType(key, type);
   return key;
 }
 
-export function privateMaterial(type: KeyType, key: Buffer): Material {
+export function parsePrivateKeyMaterial(type: KeyType, key: Buffer): KeyMaterial {
   if (type.family === 'aead' || type.family === 'hmac') {
     const [min, max] = type.family === 'aead' ? [type.bytes, type.bytes] : [hmacKeyBytesMin, hmacKeyBytesMax];
     if (key.length < min || key.length > max)
       throw new LockstepError('invalid-input', `a key of type ${type.name} must not have ${key.length} bytes`);
     return { secret: key, publicKey: Buffer.alloc(0) };
   }
-  const own = parseUntrustedPrivateKey(key, 'key');
-  requireTypeOf(own, type);
+  const privateKey = parseUntrustedPrivateKey(key, 'key');
+  requireMatchingKeyType(privateKey, type);
   if (type.family === 'mldsa') {
-    const seed = seedOf(own);
+    const seed = extractMlDsaSeed(privateKey);
     if (seed === undefined) throw new LockstepError('invalid-input', 'an ML-DSA key must include its seed');
-    return mlDsaMaterial(type, seed);
+    return buildMlDsaMaterial(type, seed);
   }
-  const publicKey = extractPublicKey(own).export({ format: 'der', type: 'spki' });
-  const pkcs8 = own.export({ format: 'der', type: 'pkcs8' });
+  const publicKey = extractPublicKey(privateKey).export({ format: 'der', type: 'spki' });
+  const pkcs8 = privateKey.export({ format: 'der', type: 'pkcs8' });
   if (type.family !== 'ed25519') return { secret: pkcs8, publicKey };
   return { secret: Buffer.concat([pkcs8.subarray(-32), publicKey.subarray(-32)]), publicKey };
 }
 
-export function requireTypeOf(key: KeyObject, type: KeyType): void {
+export function requireMatchingKeyType(key: KeyObject, type: KeyType): void {
   const { modulusLength, namedCurve } = key.asymmetricKeyDetails ?? {};
   const fits =
     type.family === 'rsa'

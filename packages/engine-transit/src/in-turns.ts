@@ -1,15 +1,15 @@
 import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import { batchMsMax, loopMicrosecondsMax } from './limits.ts';
+import { batchMsMax, inlineWorkMicrosecondsMax } from './limits.ts';
 
 /**
  * Maps items in order, periodically yielding to the event loop. Throws `deadline-exceeded` on abort or after
  * `batchMsMax`.
  */
-export async function mapInTurns<T, R>(
+export async function mapWithDeadline<T, R>(
   signal: AbortSignal,
   items: readonly T[],
-  one: (item: T) => R | Promise<R>,
+  mapItem: (item: T) => R | Promise<R>,
 ): Promise<readonly R[]> {
   const results: R[] = [];
   const startedMs = performance.now();
@@ -21,11 +21,11 @@ export async function mapInTurns<T, R>(
         'deadline-exceeded',
         `the request was aborted after ${results.length} items; send a smaller batch`,
       );
-    if ((nowMs - turnStartedMs) * 1_000 > loopMicrosecondsMax) {
+    if ((nowMs - turnStartedMs) * 1_000 > inlineWorkMicrosecondsMax) {
       await setImmediate();
       turnStartedMs = performance.now();
     }
-    results.push(await one(item));
+    results.push(await mapItem(item));
   }
   return results;
 }

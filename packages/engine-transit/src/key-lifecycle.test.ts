@@ -1,35 +1,35 @@
 import { randomBytes } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { verifyCsr } from '@lockstep/x509/verify-csr';
 import { rootCertificates } from 'node:tls';
 import { expect, test } from 'vitest';
 import { transit } from './engine.ts';
 
-const mount = (): TriedEngine => tryEngine(transit, { random: randomBytes });
-const movable = { exportable: true, allow_plaintext_backup: true };
+const mount = (): EngineHarness => tryEngine(transit, { random: randomBytes });
+const exportableOptions = { exportable: true, allow_plaintext_backup: true };
 const input = 'aGk=';
-const textOf = (member: unknown): string => (typeof member === 'string' ? member : '');
+const asString = (member: unknown): string => (typeof member === 'string' ? member : '');
 
-async function publicKey(engine: TriedEngine, name: string): Promise<string> {
+async function publicKey(engine: EngineHarness, name: string): Promise<string> {
   const { data } = await engine.request('read', `export/public-key/${name}/v1`, { format: 'pem' });
-  return textOf(Object.values(data?.['keys'] ?? {})[0]);
+  return asString(Object.values(data?.['keys'] ?? {})[0]);
 }
 
 test.each(['mldsa-44', 'mldsa-65', 'mldsa-87'])(
   'a %s key signs, and can be restored or imported only after the upgrade',
   async (type) => {
     const engine = mount();
-    await engine.request('write', 'keys/a', { type, ...movable });
+    await engine.request('write', 'keys/a', { type, ...exportableOptions });
     const { data: signed } = await engine.request('write', 'sign/a', { input });
     const { data: backup } = await engine.request('read', 'backup/a');
     const older = tryEngine(transit, { random: randomBytes, factVersion: 2 });
     await expect(older.request('write', 'keys/a', { type })).rejects.toThrow('finished upgrade');
-    const ways = [
+    const transfers = [
       ['b', 'restore/b', backup],
       ['c', 'keys/c/import', { type, public_key: await publicKey(engine, 'a') }],
     ] as const;
-    for (const [name, path, body] of ways) {
+    for (const [name, path, body] of transfers) {
       await engine.request('write', path, body);
       expect((await engine.request('write', `verify/${name}`, { ...signed, input })).data).toEqual({ valid: true });
       expect((await engine.request('write', `verify/${name}`, { ...signed, input: '' })).data).toEqual({
@@ -61,7 +61,7 @@ test("a key signs its certificate request, and refuses another key's certificate
   const engine = mount();
   await engine.request('write', 'keys/a', { type: 'ecdsa-p384' });
   const { data } = await engine.request('write', 'keys/a/csr');
-  expect(verifyCsr(textOf(data?.['csr'])).publicKey).toMatchObject({ type: 'ec', bits: 384 });
+  expect(verifyCsr(asString(data?.['csr'])).publicKey).toMatchObject({ type: 'ec', bits: 384 });
   await expect(
     engine.request('write', 'keys/a/set-certificate', { certificate_chain: rootCertificates[0] }),
   ).rejects.toThrow('not for this version');
@@ -82,7 +82,7 @@ test('a batch is refused when its key is replaced by one of another type', async
   );
   const engine = tryEngine({ ...transit, routes }, { random: randomBytes });
   await engine.request('write', 'keys/a', { type: 'slh-dsa-sha2-128f' });
-  await engine.request('write', 'keys/b', movable);
+  await engine.request('write', 'keys/b', exportableOptions);
   await expect(engine.request('write', 'sign/a', { batch_input: [{ input }, { input }] })).rejects.toMatchObject({
     code: 'contended',
   });

@@ -17,7 +17,7 @@ import { transit } from './engine.ts';
 
 type Body = { readonly [name: string]: unknown };
 const offloaded: string[] = [];
-const observed = (call: Call): Call => ({
+const trackOffloads = (call: Call): Call => ({
   ...call,
   offload: (work) => {
     offloaded.push(`${work.exportName}${work.isSlow === true ? ' (slow)' : ''}`);
@@ -26,25 +26,25 @@ const observed = (call: Call): Call => ({
 });
 const routes = transit.routes.map((route): typeof route => ({
   ...route,
-  handle: (call, asked) => route.handle(observed(call), asked),
+  handle: (call, asked) => route.handle(trackOffloads(call), asked),
 }));
 // The tests share one mount, because its RSA wrapping key is slow to generate.
 const engine = tryEngine({ ...transit, routes }, { random: randomBytes });
 const write = async (path: string, body?: Body): Promise<Body> =>
   (await engine.request('write', path, body)).data ?? {};
 const read = async (path: string, body?: Body): Promise<Body> => (await engine.request('read', path, body)).data ?? {};
-const movable = { exportable: true, allow_plaintext_backup: true };
+const exportableOptions = { exportable: true, allow_plaintext_backup: true };
 const input = 'Aw==';
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');
-const pemOf = (key: KeyObject): string => key.export({ format: 'pem', type: 'spki' }).toString();
+const toPem = (key: KeyObject): string => key.export({ format: 'pem', type: 'spki' }).toString();
 
 async function create(type: string): Promise<string> {
   const name = randomBytes(8).toString('hex');
-  await write(`keys/${name}`, { type, ...movable });
+  await write(`keys/${name}`, { type, ...exportableOptions });
   return name;
 }
 
-async function exported(path: string, format = ''): Promise<string> {
+async function exportKey(path: string, format = ''): Promise<string> {
   return String(Object.values((await read(`export/${path}/latest`, { format }))['keys'] ?? {})[0]);
 }
 
@@ -52,7 +52,7 @@ async function importKey(name: string, type: string, key: KeyObject): Promise<vo
   const inner = randomBytes(32);
   const head = publicEncrypt({ key: String((await read('wrapping_key'))['public_key']), oaepHash: 'sha256' }, inner);
   const ciphertext = Buffer.concat([head, wrapKey(key.export({ format: 'der', type: 'pkcs8' }), inner)]);
-  await write(`keys/${name}/import`, { type, ciphertext: ciphertext.toString('base64'), ...movable });
+  await write(`keys/${name}/import`, { type, ciphertext: ciphertext.toString('base64'), ...exportableOptions });
 }
 
 const curves = ['secp256k1', 'brainpoolp256r1', 'brainpoolp384r1', 'brainpoolp512r1'].map((curve) => `ecdsa-${curve}`);
@@ -64,8 +64,8 @@ test.each(signers)(
     const name = await create(type);
     await write(`keys/${name}/rotate`);
     await write(`restore/${name}-restored`, await read(`backup/${name}`));
-    await importKey(`${name}-imported`, type, createPrivateKey(await exported(`signing-key/${name}`, 'pem')));
-    await write(`keys/${name}-public/import`, { type, public_key: await exported(`public-key/${name}`, 'pem') });
+    await importKey(`${name}-imported`, type, createPrivateKey(await exportKey(`signing-key/${name}`, 'pem')));
+    await write(`keys/${name}-public/import`, { type, public_key: await exportKey(`public-key/${name}`, 'pem') });
     for (const signer of [name, `${name}-restored`, `${name}-imported`]) {
       const signature = String((await write(`sign/${signer}`, { input }))['signature']).replace(':v2:', ':v1:');
       const batch_input = [input, ''].map((message) => ({ input: message, signature }));
@@ -80,7 +80,7 @@ test.each(signers)(
 test.each([...signers, 'x25519', 'x448'])('a %s key needs a finished upgrade', async (type) => {
   const name = await create(type);
   const older = tryEngine(transit, { random: randomBytes, factVersion: 2 });
-  const body = { type, public_key: await exported(`public-key/${name}`, 'pem'), ...(await read(`backup/${name}`)) };
+  const body = { type, public_key: await exportKey(`public-key/${name}`, 'pem'), ...(await read(`backup/${name}`)) };
   for (const path of ['keys/a', 'keys/a/import', 'restore/a'])
     await expect(older.request('write', path, body)).rejects.toThrow('finished upgrade');
 });
@@ -95,7 +95,7 @@ test('Ed448 returns the signature of RFC 8032 §7.4', async () => {
   );
   await importKey('rfc', 'ed448', createPrivateKey({ key, format: 'raw-private', asymmetricKeyType: 'ed448' }));
   expect(await write('sign/rfc', { input })).toMatchObject({ signature: `vault:v1:${signature.toString('base64')}` });
-  expect(await exported('signing-key/rfc')).toBe(key.toString('base64'));
+  expect(await exportKey('signing-key/rfc')).toBe(key.toString('base64'));
 });
 
 const digest = { input: hash('sha256', Buffer.of(3), 'base64'), prehashed: true };
@@ -113,7 +113,7 @@ test.each(curves)('%s accepts a signature of a message for its hash, and the rev
 
 test.each([false, true])('secp256k1 signatures have a low s (prehashed: %s)', async (prehashed) => {
   const name = await create('ecdsa-secp256k1');
-  const point = createPublicKey(await exported(`public-key/${name}`)).export({ format: 'raw-public' });
+  const point = createPublicKey(await exportKey(`public-key/${name}`)).export({ format: 'raw-public' });
   for (const message of Array.from({ length: 16 }, () => randomBytes(32))) {
     const { signature } = await write(`sign/${name}`, { input: message.toString('base64'), prehashed });
     const bytes = Buffer.from(String(signature).replace('vault:v1:', ''), 'base64');
@@ -127,25 +127,25 @@ test.each([
 ] as const)('%s derives a shared key, and refuses a point of small order', async (type, bytes) => {
   const [a, b] = [await create(type), await create(type)];
   await write(`restore/${a}-copy`, await read(`backup/${a}`));
-  await importKey(`${b}-copy`, type, createPrivateKey(await exported(`encryption-key/${b}`, 'pem')));
+  await importKey(`${b}-copy`, type, createPrivateKey(await exportKey(`encryption-key/${b}`, 'pem')));
   for (const [own, peer] of [
     [a, b],
     [b, a],
   ])
     await write(`derive-key/${own}-shared`, {
       base_key_name: `${own}-copy`,
-      peer_public_key: await exported(`public-key/${peer}`, 'pem'),
+      peer_public_key: await exportKey(`public-key/${peer}`, 'pem'),
     });
   expect(await write(`decrypt/${b}-shared`, await write(`encrypt/${a}-shared`, { plaintext: input }))).toEqual({
     plaintext: input,
   });
   const zero = createPublicKey({ key: Buffer.alloc(bytes), format: 'raw-public', asymmetricKeyType: type });
-  await expect(write('derive-key/zero', { base_key_name: a, peer_public_key: pemOf(zero) })).rejects.toThrow(
+  await expect(write('derive-key/zero', { base_key_name: a, peer_public_key: toPem(zero) })).rejects.toThrow(
     'not valid for key agreement',
   );
 });
 
-const batchOf = (length: number): Body => ({ batch_input: Array.from({ length }, () => ({})) });
+const createBatch = (length: number): Body => ({ batch_input: Array.from({ length }, () => ({})) });
 
 test.each([
   ['slh-dsa-sha2-128s', 22],
@@ -153,8 +153,8 @@ test.each([
   ['mldsa-87', 453],
 ])('a %s batch has at most %i items', async (type, itemsMax) => {
   const name = await create(type);
-  expect((await write(`sign/${name}`, batchOf(itemsMax)))['batch_results']).toHaveLength(itemsMax);
-  await expect(write(`sign/${name}`, batchOf(itemsMax + 1))).rejects.toThrow(`at most ${itemsMax} items`);
+  expect((await write(`sign/${name}`, createBatch(itemsMax)))['batch_results']).toHaveLength(itemsMax);
+  await expect(write(`sign/${name}`, createBatch(itemsMax + 1))).rejects.toThrow(`at most ${itemsMax} items`);
 });
 
 test.each([

@@ -34,7 +34,7 @@ export type KeyType =
       readonly microseconds: number;
     })
   | MlDsaType
-  | RawType
+  | RawKeyType
   | (Traits & { readonly family: 'hmac'; readonly name: 'hmac' });
 
 /** An ML-DSA post-quantum signature key type (FIPS 204). */
@@ -49,7 +49,7 @@ export interface MlDsaType extends Traits {
 }
 
 /** A key type whose public and private keys are plain byte strings: Ed448, X25519, X448 and SLH-DSA. */
-interface RawType extends Traits {
+interface RawKeyType extends Traits {
   readonly family: 'raw';
   /** Key type name, identical in the API and in Node.js. */
   readonly name: string;
@@ -61,7 +61,7 @@ interface RawType extends Traits {
 }
 
 /** First backup type number for Lockstep-only key types. Vault and OpenBao number theirs from 0. */
-const firstOwnNumber = 1_000;
+const firstLockstepTypeNumber = 1_000;
 
 const encrypts = { canEncrypt: true, canSign: false, canDerive: true } as const;
 const signs = { canEncrypt: false, canSign: true, canDerive: false } as const;
@@ -106,7 +106,7 @@ function raw(
 
 /** Defines an SLH-DSA key type (FIPS 205), named after Vault Enterprise's `parameter_set`. */
 function slhDsa(set: string, arc: number, cost: SignatureCost): KeyType {
-  return raw(`slh-dsa-${set}`, firstOwnNumber + arc, `2.16.840.1.101.3.4.3.${arc}`, cost);
+  return raw(`slh-dsa-${set}`, firstLockstepTypeNumber + arc, `2.16.840.1.101.3.4.3.${arc}`, cost);
 }
 
 const all: readonly KeyType[] = [
@@ -154,13 +154,13 @@ export function findKeyType(name: string): KeyType | undefined {
   return byName.get(name);
 }
 
-export function keyTypeOfNumber(number: number): KeyType | undefined {
+export function findKeyTypeByNumber(number: number): KeyType | undefined {
   return all.find((type) => type.number === number);
 }
 
 /** Reports whether the type is absent from the Vault and OpenBao backup format. Such keys are backed up as PKCS #8. */
-export function isOwnType({ number }: KeyType): boolean {
-  return number >= firstOwnNumber;
+export function isLockstepOnlyType({ number }: KeyType): boolean {
+  return number >= firstLockstepTypeNumber;
 }
 
 /** Reports whether a transit or Node.js key type name is an SLH-DSA variant. */
@@ -169,6 +169,6 @@ export function isSlhDsa(name = ''): boolean {
 }
 
 /** Reports whether a key of this type can be the base key for `derive-key`. */
-export function canAgree({ family, canSign }: KeyType): boolean {
+export function supportsKeyAgreement({ family, canSign }: KeyType): boolean {
   return family === 'ec' || (family === 'raw' && !canSign);
 }

@@ -1,7 +1,7 @@
 // State keys of a transit mount. Names come last in each key, so their characters cannot make a key ambiguous.
 
 export const mountSettingsKey = 'config';
-export const wrappingKeyKey = 'wrapping-key';
+export const wrappingKeyStateKey = 'wrapping-key';
 
 export const namePrefix = 'key/';
 

@@ -31,6 +31,6 @@ export const autoRotateSecondsMin = 3_600;
 /** Maximum random bytes per request, as in Vault. */
 export const randomBytesMax: number = 128 * KiB;
 /** Maximum time that an operation may block the event loop. Longer operations run in a worker thread. */
-export const loopMicrosecondsMax = 2_000;
+export const inlineWorkMicrosecondsMax = 2_000;
 /** Maximum keys in a listing. Larger listings must be paginated, because a truncated list would look complete. */
-export const listedMax = 20_000;
+export const listedKeysMax = 20_000;

@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
-import { sealedReply } from './encrypt.ts';
+import { type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
+import { encryptPlaintext } from './encrypt.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { associatedDataField, contextField, keyVersionField, nameField } from './input-fields.ts';
 import { requireUsableKey } from './usable-key.ts';
@@ -14,9 +14,12 @@ export interface DataKeyRequest {
   readonly associated_data: string;
   readonly key_version: number;
 }
-export const dataKeyFields: FieldsOf<DataKeyRequest> = {
+export const dataKeyFields: FieldSpecs<DataKeyRequest> = {
   name: nameField,
-  plaintext: textField({ description: 'plaintext to include the unencrypted key, or wrapped to return only the ciphertext', required: true }),
+  plaintext: textField({
+    description: 'plaintext to include the unencrypted key, or wrapped to return only the ciphertext',
+    required: true,
+  }),
   bits: integerField({ description: 'Key size in bits: 128, 256 or 512', default: 256 }),
   context: contextField,
   associated_data: associatedDataField,
@@ -24,13 +27,13 @@ export const dataKeyFields: FieldsOf<DataKeyRequest> = {
 };
 
 /** Generates a data key for envelope encryption and encrypts it with the named key. The data key is not stored. */
-export function makeDataKey(call: Call, asked: DataKeyRequest): Decision<TransitFact> {
+export function generateDataKey(call: Call, asked: DataKeyRequest): Decision<TransitFact> {
   if (asked.plaintext !== 'plaintext' && asked.plaintext !== 'wrapped')
     throw new LockstepError('invalid-input', "Invalid path, must be 'plaintext' or 'wrapped'");
   const key = requireUsableKey(call, asked.name);
   if (![128, 256, 512].includes(asked.bits)) throw new LockstepError('invalid-input', 'invalid bit length');
   const made = call.random(asked.bits / 8);
-  const data = sealedReply(call, key, { ...asked, plaintext: made });
+  const data = encryptPlaintext(call, key, { ...asked, plaintext: made });
   const plain = asked.plaintext === 'plaintext' ? { plaintext: made.toString('base64') } : {};
   return { reply: { data: { ...data, ...plain } } };
 }

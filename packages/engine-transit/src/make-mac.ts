@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldsOf, textField } from '@lockstep/contract/fields';
+import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
@@ -8,13 +8,13 @@ import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { requireHash } from './hashes.ts';
 import { inputField, keyVersionField, nameField } from './input-fields.ts';
-import { hmacOf, requireUsableKey, versionForNew } from './usable-key.ts';
-import { versionedText } from './versioned-text.ts';
+import { computeHmac, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
+import { formatVersionedText } from './versioned-text.ts';
 
 interface MacItem {
   readonly input: string | undefined;
 }
-const itemFields: FieldsOf<MacItem> = { input: inputField('Base64-encoded input') };
+const itemFields: FieldSpecs<MacItem> = { input: inputField('Base64-encoded input') };
 
 export interface MacRequest extends MacItem {
   readonly algorithm: string;
@@ -23,7 +23,7 @@ export interface MacRequest extends MacItem {
   readonly name: string;
   readonly batch_input: Batch | undefined;
 }
-export const macFields: FieldsOf<MacRequest> = {
+export const macFields: FieldSpecs<MacRequest> = {
   ...itemFields,
   algorithm: textField({ description: 'Hash algorithm: sha1, sha2-… or sha3-…', default: 'sha2-256' }),
   urlalgorithm: aliasField('algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
@@ -33,17 +33,17 @@ export const macFields: FieldsOf<MacRequest> = {
 };
 
 /** Computes an HMAC. Works with any key type, because every key version has an HMAC key. */
-export async function makeMac(call: Call, asked: MacRequest): Promise<Decision<TransitFact>> {
+export async function generateHmac(call: Call, asked: MacRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, asked.name);
   const hash = requireHash(asked.urlalgorithm ?? asked.algorithm, { sha1: true });
-  const { number, version } = versionForNew(key, asked.key_version);
-  const one = ({ input }: MacItem): JsonObject => {
+  const { number, version } = selectEncryptionVersion(key, asked.key_version);
+  const processItem = ({ input }: MacItem): JsonObject => {
     if (input === undefined) throw new LockstepError('invalid-input', 'missing input for HMAC');
     const bytes = requireBase64(input, 'unable to decode input as base64: ');
-    return { hmac: versionedText(number, hmacOf(hash, version.hmacKey, bytes)) };
+    return { hmac: formatVersionedText(number, computeHmac(hash, version.hmacKey, bytes)) };
   };
-  if (asked.batch_input === undefined) return { reply: { data: one(asked) } };
+  if (asked.batch_input === undefined) return { reply: { data: processItem(asked) } };
   const fields = { ...itemFields, reference: referenceField };
-  const { results } = await runBatch({ signal: call.signal, items: asked.batch_input, fields, one });
+  const { results } = await runBatch({ signal: call.signal, items: asked.batch_input, fields, processItem });
   return { reply: { data: { batch_results: results } } };
 }

@@ -1,11 +1,11 @@
-import { type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { booleanField, integerField } from '@lockstep/contract/fields';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TransitFact } from './facts.generated.ts';
 import { mountSettingsKey } from './keys.ts';
 import { readMountSettings } from './records.ts';
 
-const route = routesOf<TransitFact>();
+const route = createRouteFactory<TransitFact>();
 
 export const settingsRoutes: readonly Route<TransitFact>[] = [
   route({
@@ -24,7 +24,7 @@ export const settingsRoutes: readonly Route<TransitFact>[] = [
       const refusesUpsert = asked.disable_upsert ?? readMountSettings(call.state).disableUpsert;
       return {
         facts: [{ type: 'mountConfigured', disableUpsert: refusesUpsert }],
-        expects: [unchanged(call.state, mountSettingsKey)],
+        expects: [expectUnchanged(call.state, mountSettingsKey)],
         reply: { data: { disable_upsert: refusesUpsert } },
       };
     },
@@ -46,11 +46,7 @@ export const cacheRoutes: readonly Route<TransitFact>[] = [
     summary: 'Set the key cache size (only 0 is accepted)',
     fields: { size: integerField({ description: 'Must be 0; there is no separate key cache', default: 0 }) },
     handle: (_call, { size }) => {
-      if (size !== 0)
-        throw new LockstepError(
-          'invalid-input',
-          'size must be 0: there is no separate key cache',
-        );
+      if (size !== 0) throw new LockstepError('invalid-input', 'size must be 0: there is no separate key cache');
       return { reply: { data: { size: 0 } } };
     },
   }),

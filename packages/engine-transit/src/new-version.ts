@@ -2,16 +2,16 @@ import type { Call } from '@lockstep/contract/engine';
 import { generateKey } from '@lockstep/x509/generate-key';
 import type { KeySettings, KeyVersion } from './facts.generated.ts';
 import { convergentVersion } from './convergent.ts';
-import { isOwnType, type KeyType } from './key-types.ts';
-import { mlDsaMaterial, seedBytes } from './ml-dsa.ts';
-import { runWork } from './run-work.ts';
+import { isLockstepOnlyType, type KeyType } from './key-types.ts';
+import { buildMlDsaMaterial, mlDsaSeedBytes } from './ml-dsa.ts';
+import { runCryptoOperation } from './run-work.ts';
 
 /** Size of each version's HMAC key: 256 bits, regardless of the key type and hash. */
 const hmacKeyBytes = 32;
 
 /** Generates the key material for a new key version. */
-export async function newVersion(call: Call, type: KeyType, settings: KeySettings): Promise<KeyVersion> {
-  const material = await newMaterial(call, type, settings);
+export async function generateKeyVersion(call: Call, type: KeyType, settings: KeySettings): Promise<KeyVersion> {
+  const material = await generateKeyMaterial(call, type, settings);
   return {
     createdMs: call.now,
     hmacKey: type.family === 'hmac' ? material.secret : call.random(hmacKeyBytes),
@@ -21,7 +21,7 @@ export async function newVersion(call: Call, type: KeyType, settings: KeySetting
   };
 }
 
-async function newMaterial(
+async function generateKeyMaterial(
   call: Call,
   type: KeyType,
   settings: KeySettings,
@@ -40,13 +40,13 @@ async function newMaterial(
       };
     }
     case 'mldsa':
-      return mlDsaMaterial(type, call.random(seedBytes));
+      return buildMlDsaMaterial(type, call.random(mlDsaSeedBytes));
     case 'raw':
-      return await runWork(call, 'generatePair', { type: type.name }, type.microseconds);
+      return await runCryptoOperation(call, 'generatePair', { type: type.name }, type.microseconds);
     case 'ec':
     case 'rsa': {
-      if (type.family === 'ec' && isOwnType(type))
-        return await runWork(call, 'generatePair', { type: 'ec', curve: type.curve }, type.microseconds);
+      if (type.family === 'ec' && isLockstepOnlyType(type))
+        return await runCryptoOperation(call, 'generatePair', { type: 'ec', curve: type.curve }, type.microseconds);
       const made = await generateKey(call, { type: type.family, bits: type.bits });
       return { secret: made.pkcs8, publicKey: made.publicKey.spki };
     }

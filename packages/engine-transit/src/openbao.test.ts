@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { JsonObject } from '@lockstep/contract/json';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { describe, expect, it } from 'vitest';
 import { transit } from './engine.ts';
 
-interface TakenKey {
+interface RecordedKey {
   readonly name: string;
   readonly type: string;
   readonly backup: string;
@@ -15,29 +15,29 @@ interface TakenKey {
 }
 
 /** Keys, ciphertexts, signatures and HMACs recorded from OpenBao. */
-const taken: {
+const recorded: {
   readonly plaintext: string;
   readonly context: string;
   readonly trimmed: string;
-  readonly keys: readonly TakenKey[];
+  readonly keys: readonly RecordedKey[];
 } = JSON.parse(readFileSync(new URL('../testdata/openbao.json', import.meta.url), 'utf8'));
 
-const mount = (): TriedEngine => tryEngine(transit, { random: randomBytes });
+const mount = (): EngineHarness => tryEngine(transit, { random: randomBytes });
 
-describe.each(taken.keys)('OpenBao key $name ($type)', ({ name, backup, ciphertexts, signatures, hmacs }) => {
+describe.each(recorded.keys)('OpenBao key $name ($type)', ({ name, backup, ciphertexts, signatures, hmacs }) => {
   it('is compatible with OpenBao ciphertexts, signatures and HMACs', async () => {
     const engine = mount();
     await engine.request('write', 'restore', { backup });
     for (const ciphertext of ciphertexts)
       expect((await engine.request('write', `decrypt/${name}`, ciphertext)).data).toEqual({
-        plaintext: taken.plaintext,
+        plaintext: recorded.plaintext,
       });
     for (const signature of signatures)
       expect(await engine.request('write', `verify/${name}`, signature), JSON.stringify(signature)).toEqual({
         data: { valid: true },
       });
     for (const { algorithm, input, hmac } of hmacs) {
-      const key_version = /^vault:v(\d+):/.exec(textOf(hmac))?.[1];
+      const key_version = /^vault:v(\d+):/.exec(asString(hmac))?.[1];
       expect((await engine.request('write', `hmac/${name}`, { algorithm, input, key_version })).data).toEqual({ hmac });
     }
   });
@@ -47,7 +47,7 @@ describe.each(taken.keys)('OpenBao key $name ($type)', ({ name, backup, cipherte
     await engine.request('write', 'restore', { backup });
     const other = Buffer.from('another').toString('base64');
     const digest = (input: unknown): string =>
-      Buffer.alloc(Buffer.from(textOf(input), 'base64').length).toString('base64');
+      Buffer.alloc(Buffer.from(asString(input), 'base64').length).toString('base64');
     for (const signature of signatures) {
       const input = signature['prehashed'] === true ? digest(signature['input']) : other;
       expect((await engine.request('write', `verify/${name}`, { ...signature, input })).data).toEqual({ valid: false });
@@ -74,12 +74,12 @@ describe.each(taken.keys)('OpenBao key $name ($type)', ({ name, backup, cipherte
   it('produces an equivalent backup', async () => {
     const engine = mount();
     await engine.request('write', 'restore', { backup });
-    const own = textOf((await engine.request('read', `backup/${name}`)).data?.['backup']);
+    const own = asString((await engine.request('read', `backup/${name}`)).data?.['backup']);
     const read = (text: string) => JSON.parse(Buffer.from(text, 'base64').toString());
     const [ours, theirs] = [read(own), read(backup)];
-    const timeless = (policy: object): object => ({ ...policy, backup_info: null, restore_info: null });
+    const withoutBackupInfo = (policy: object): object => ({ ...policy, backup_info: null, restore_info: null });
     expect(Object.keys(ours.policy).toSorted()).toEqual(Object.keys(theirs.policy).toSorted());
-    expect(withoutTimes(timeless(ours.policy))).toEqual(withoutTimes(timeless(theirs.policy)));
+    expect(withoutTimes(withoutBackupInfo(ours.policy))).toEqual(withoutTimes(withoutBackupInfo(theirs.policy)));
     expect(withoutTimes(ours.archived_keys)).toEqual(withoutTimes(theirs.archived_keys));
   });
 });
@@ -90,27 +90,27 @@ function withoutTimes(value: object): object {
 }
 
 it('convergent encryption matches the ciphertext from OpenBao', async () => {
-  for (const { name, backup, ciphertexts } of taken.keys.filter((key) => key.name.endsWith('convergent'))) {
+  for (const { name, backup, ciphertexts } of recorded.keys.filter((key) => key.name.endsWith('convergent'))) {
     const engine = mount();
     await engine.request('write', 'restore', { backup });
     const [plain] = ciphertexts;
-    const asked = { plaintext: taken.plaintext, context: taken.context };
+    const asked = { plaintext: recorded.plaintext, context: recorded.context };
     expect((await engine.request('write', `encrypt/${name}`, asked)).data?.['ciphertext']).toBe(plain?.['ciphertext']);
   }
 });
 
 it('restores the remaining versions of a trimmed key', async () => {
   const engine = mount();
-  await engine.request('write', 'restore', { backup: taken.trimmed });
+  await engine.request('write', 'restore', { backup: recorded.trimmed });
   expect((await engine.request('read', 'keys/aes256')).data).toMatchObject({
     min_available_version: 2,
     latest_version: 2,
   });
-  const newest = taken.keys[0]?.ciphertexts.at(-1);
-  expect((await engine.request('write', 'decrypt/aes256', newest)).data).toEqual({ plaintext: taken.plaintext });
-  await expect(engine.request('write', 'decrypt/aes256', taken.keys[0]?.ciphertexts[0])).rejects.toThrow(/too old/);
+  const newest = recorded.keys[0]?.ciphertexts.at(-1);
+  expect((await engine.request('write', 'decrypt/aes256', newest)).data).toEqual({ plaintext: recorded.plaintext });
+  await expect(engine.request('write', 'decrypt/aes256', recorded.keys[0]?.ciphertexts[0])).rejects.toThrow(/too old/);
 });
 
-function textOf(member: unknown): string {
+function asString(member: unknown): string {
   return typeof member === 'string' ? member : '';
 }

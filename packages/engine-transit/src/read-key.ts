@@ -4,12 +4,12 @@ import { pem } from '@lockstep/x509/pem';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { requireBase64 } from './base64.ts';
 import type { BackupRecord, KeySettings, KeyVersion, NumberedVersion } from './facts.generated.ts';
-import { mapInTurns } from './in-turns.ts';
+import { mapWithDeadline } from './in-turns.ts';
 import type { KeyType } from './key-types.ts';
-import { firstVersion, readSettings, readVersion } from './records.ts';
-import { derive, ed25519KeyOf, publicKeyOf, typeOf } from './usable-key.ts';
+import { getOldestVersion, readSettings, readVersion } from './records.ts';
+import { deriveContextKey, loadEd25519Key, loadPublicKey, getKeyType } from './usable-key.ts';
 
-export interface ShownKey {
+export interface KeyMetadataInput {
   readonly name: string;
   readonly settings: KeySettings;
   readonly versions: readonly NumberedVersion[];
@@ -18,22 +18,22 @@ export interface ShownKey {
 }
 
 /** Returns a key's metadata, or undefined if the key does not exist. */
-export async function readKeyReply(
+export async function readKeyMetadata(
   call: Call,
   asked: { readonly name: string; readonly context: string },
 ): Promise<JsonObject | undefined> {
   const settings = readSettings(call.state, asked.name);
   if (settings === undefined) return undefined;
-  const oldest = Math.max(firstVersion(settings), settings.minDecryptionVersion);
-  return await keyReply(call, {
+  const oldest = Math.max(getOldestVersion(settings), settings.minDecryptionVersion);
+  return await formatKeyMetadata(call, {
     ...asked,
     settings,
-    versions: keptVersions(call, asked.name, { ...settings, oldest }),
+    versions: readKeyVersions(call, asked.name, { ...settings, oldest }),
   });
 }
 
 /** Returns the stored versions from `oldest` through `latestVersion`. */
-export function keptVersions(
+export function readKeyVersions(
   call: Pick<Call, 'state'>,
   name: string,
   { oldest, latestVersion }: { readonly oldest: number; readonly latestVersion: number },
@@ -47,10 +47,15 @@ export function keptVersions(
 }
 
 /** Formats a key's non-secret metadata as Vault returns it. */
-export async function keyReply(call: Call, { name, settings, versions, context }: ShownKey): Promise<JsonObject> {
-  const type = typeOf(settings);
-  const shown = (version: KeyVersion): Json =>
-    type.family === 'aead' ? Math.floor(version.createdMs / 1_000) : publicPart({ type, settings, version, context });
+export async function formatKeyMetadata(
+  call: Call,
+  { name, settings, versions, context }: KeyMetadataInput,
+): Promise<JsonObject> {
+  const type = getKeyType(settings);
+  const formatVersion = (version: KeyVersion): Json =>
+    type.family === 'aead'
+      ? Math.floor(version.createdMs / 1_000)
+      : formatPublicVersion({ type, settings, version, context });
   return {
     allow_plaintext_backup: settings.allowsBackup,
     auto_rotate_period: settings.autoRotateSeconds,
@@ -71,53 +76,55 @@ export async function keyReply(call: Call, { name, settings, versions, context }
     type: type.name,
     ...(type.family === 'hmac'
       ? { key_size: settings.hmacKeyBytes }
-      : { keys: await byVersion(call, versions, shown) }),
+      : { keys: await mapByVersion(call, versions, formatVersion) }),
     ...(settings.isDerived ? { kdf: 'hkdf_sha256', convergent_encryption: settings.isConvergent } : {}),
     // -1 means that each key version records its own convergent scheme version.
     ...(settings.isConvergent ? { convergent_encryption_version: -1 } : {}),
     ...(settings.isImported ? { imported_key_allow_rotation: settings.mayRotateImported } : {}),
-    ...(settings.backup === undefined ? {} : { backup_info: copiedReply(settings.backup) }),
-    ...(settings.restore === undefined ? {} : { restore_info: copiedReply(settings.restore) }),
+    ...(settings.backup === undefined ? {} : { backup_info: formatBackupInfo(settings.backup) }),
+    ...(settings.restore === undefined ? {} : { restore_info: formatBackupInfo(settings.restore) }),
   };
 }
 
 /** Builds a response's `keys` object, which maps each version number to a formatted value. */
-export async function byVersion(
+export async function mapByVersion(
   call: Call,
   versions: readonly NumberedVersion[],
-  show: (version: KeyVersion) => Json,
+  format: (version: KeyVersion) => Json,
 ): Promise<JsonObject> {
-  return Object.fromEntries(await mapInTurns(call.signal, versions, (version) => [version.number, show(version)]));
+  return Object.fromEntries(
+    await mapWithDeadline(call.signal, versions, (version) => [version.number, format(version)]),
+  );
 }
 
-export function chainText({ certificateChain }: KeyVersion): string {
+export function formatCertificateChain({ certificateChain }: KeyVersion): string {
   return certificateChain.map((der) => pem('CERTIFICATE', der)).join('\n');
 }
 
-function copiedReply({ atMs, version }: BackupRecord): JsonObject {
+function formatBackupInfo({ atMs, version }: BackupRecord): JsonObject {
   return { time: new Date(atMs).toISOString(), version };
 }
 
-interface ShownVersion {
+interface VersionMetadataInput {
   readonly type: KeyType;
   readonly settings: KeySettings;
   readonly version: KeyVersion;
   readonly context: string;
 }
 
-function publicPart({ type, settings, version, context }: ShownVersion): JsonObject {
-  const derived = (): string => (context === '' ? '' : derivedPublicKey(version, requireBase64(context)));
+function formatPublicVersion({ type, settings, version, context }: VersionMetadataInput): JsonObject {
+  const derived = (): string => (context === '' ? '' : derivePublicKey(version, requireBase64(context)));
   return {
-    certificate_chain: chainText(version),
+    certificate_chain: formatCertificateChain(version),
     creation_time: new Date(version.createdMs).toISOString(),
     name: type.label,
-    public_key: settings.isDerived ? derived() : publicKeyText(type, version.publicKey),
+    public_key: settings.isDerived ? derived() : formatPublicKey(type, version.publicKey),
   };
 }
 
 /** Returns the base64 Ed25519 public key derived for `context`. */
-export function derivedPublicKey(version: KeyVersion, context: Buffer): string {
-  const key = extractPublicKey(ed25519KeyOf(derive(version.secret, context, 32)));
+export function derivePublicKey(version: KeyVersion, context: Buffer): string {
+  const key = extractPublicKey(loadEd25519Key(deriveContextKey(version.secret, context, 32)));
   return key.export({ format: 'der', type: 'spki' }).subarray(-32).toString('base64');
 }
 
@@ -125,9 +132,9 @@ export function derivedPublicKey(version: KeyVersion, context: Buffer): string {
 const mlDsaHeadBytes = 22;
 
 /** Formats ECDSA and RSA public keys as newline-terminated PEM, and other types as raw bytes in base64. */
-export function publicKeyText(type: KeyType, spki: Uint8Array): string {
+export function formatPublicKey(type: KeyType, spki: Uint8Array): string {
   if (type.family === 'raw')
-    return publicKeyOf({ publicKey: spki }).export({ format: 'raw-public' }).toString('base64');
+    return loadPublicKey({ publicKey: spki }).export({ format: 'raw-public' }).toString('base64');
   if (type.family === 'mldsa') return Buffer.from(spki.subarray(mlDsaHeadBytes)).toString('base64');
   return type.family === 'ed25519'
     ? Buffer.from(spki.subarray(-32)).toString('base64')

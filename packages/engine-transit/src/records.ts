@@ -1,4 +1,4 @@
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type KeySettings,
   keySettingsCodec,
@@ -7,12 +7,12 @@ import {
   type MountSettings,
   mountSettingsCodec,
 } from './facts.generated.ts';
-import { mountSettingsKey, settingsKey, versionKey, wrappingKeyKey } from './keys.ts';
+import { mountSettingsKey, settingsKey, versionKey, wrappingKeyStateKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
-const parseSettings = memoise((bytes) => keySettingsCodec.decode(bytes));
-const parseVersion = memoise((bytes) => keyVersionCodec.decode(bytes));
-const parseMountSettings = memoise((bytes) => mountSettingsCodec.decode(bytes));
+const parseSettings = memoizeParser((bytes) => keySettingsCodec.decode(bytes));
+const parseVersion = memoizeParser((bytes) => keyVersionCodec.decode(bytes));
+const parseMountSettings = memoizeParser((bytes) => mountSettingsCodec.decode(bytes));
 
 /** Returns a key's settings, or undefined if the key does not exist. */
 export function readSettings(state: PointState, name: string): KeySettings | undefined {
@@ -27,7 +27,7 @@ export function readVersion(state: PointState, name: string, number: number): Ke
 }
 
 /** Returns the number of the oldest stored version. */
-export function firstVersion(settings: KeySettings): number {
+export function getOldestVersion(settings: KeySettings): number {
   return Math.max(settings.minAvailableVersion, 1);
 }
 
@@ -38,5 +38,5 @@ export function readMountSettings(state: PointState): MountSettings {
 
 /** Returns the wrapping key in PKCS #8, or undefined if it has not been generated yet. */
 export function readWrappingKey(state: PointState): Uint8Array | undefined {
-  return state.get(wrappingKeyKey);
+  return state.get(wrappingKeyStateKey);
 }

@@ -1,28 +1,28 @@
 import type { Call } from '@lockstep/contract/engine';
 import { checkSignature, decryptRsa, generatePair, makeSignature } from './heavy-work.ts';
 import { isSlhDsa } from './key-types.ts';
-import { loopMicrosecondsMax } from './limits.ts';
+import { inlineWorkMicrosecondsMax } from './limits.ts';
 
-interface Works {
+interface CryptoOperations {
   readonly makeSignature: typeof makeSignature;
   readonly checkSignature: typeof checkSignature;
   readonly decryptRsa: typeof decryptRsa;
   readonly generatePair: typeof generatePair;
 }
-const works: Works = { makeSignature, checkSignature, decryptRsa, generatePair };
+const operations: CryptoOperations = { makeSignature, checkSignature, decryptRsa, generatePair };
 
 /**
  * Runs an operation inline, or in a worker thread if its estimated `microseconds` would block the event loop for too
  * long.
  */
-export async function runWork<N extends keyof Works>(
+export async function runCryptoOperation<N extends keyof CryptoOperations>(
   call: Pick<Call, 'offload'>,
   name: N,
-  argument: Parameters<Works[N]>[0],
+  argument: Parameters<CryptoOperations[N]>[0],
   microseconds: number,
-): Promise<ReturnType<Works[N]>> {
-  const run: (argument: never) => unknown = works[name];
-  if (microseconds <= loopMicrosecondsMax) return run(argument as never) as ReturnType<Works[N]>;
+): Promise<ReturnType<CryptoOperations[N]>> {
+  const run: (argument: never) => unknown = operations[name];
+  if (microseconds <= inlineWorkMicrosecondsMax) return run(argument as never) as ReturnType<CryptoOperations[N]>;
   return await call.offload({
     // Reuse this module's extension, so that the path resolves in both source and compiled builds.
     module: new URL(import.meta.url.replace(/run-work(\.[a-z]+)$/, 'heavy-work$1')),
@@ -33,6 +33,9 @@ export async function runWork<N extends keyof Works>(
 }
 
 /** SLH-DSA takes up to seconds to generate a key or to sign, but only milliseconds to verify. */
-function isSlow(name: keyof Works, argument: Parameters<Works[keyof Works]>[0]): boolean {
+function isSlow(
+  name: keyof CryptoOperations,
+  argument: Parameters<CryptoOperations[keyof CryptoOperations]>[0],
+): boolean {
   return name !== 'checkSignature' && isSlhDsa('key' in argument ? argument.key.asymmetricKeyType : argument.type);
 }

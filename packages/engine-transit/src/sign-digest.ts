@@ -12,7 +12,7 @@ import {
 import { brainpoolP256r1, brainpoolP384r1, brainpoolP512r1 } from '@noble/curves/misc.js';
 import { p256, p384, p521 } from '@noble/curves/nist.js';
 import { secp256k1 } from '@noble/curves/secp256k1.js';
-import type { SignatureWork } from './signature-work.ts';
+import type { SignatureJob } from './signature-work.ts';
 
 const curves = {
   prime256v1: p256,
@@ -24,53 +24,55 @@ const curves = {
   brainpoolP512r1,
 };
 
-export function signDigest(work: SignatureWork): Uint8Array | undefined {
+export function signDigest(work: SignatureJob): Uint8Array | undefined {
   const { key, input, hash } = work;
   if (key.asymmetricKeyType !== 'rsa') {
     const secret = key.export({ format: 'raw-private' });
-    return curveOf(key).sign(input, secret, { ...digestOptions, format: formatOf(work) });
+    return getCurve(key).sign(input, secret, { ...digestOptions, format: getSignatureFormat(work) });
   }
   if (work.rsaPadding === 'pkcs1v15') {
-    const message = digestInfo(hash, input);
+    const message = encodeDigestInfo(hash, input);
     return message === undefined ? undefined : privateEncrypt({ key, padding: constants.RSA_PKCS1_PADDING }, message);
   }
   if (hash === undefined || input.length !== hashBytes(hash)) return undefined;
-  const encoded = encodePss({ ...modulusOf(key), hash, digest: input }, work.saltBytes);
+  const encoded = encodePss({ ...getModulusSizes(key), hash, digest: input }, work.saltBytes);
   return encoded === undefined ? undefined : privateEncrypt({ key, padding: constants.RSA_NO_PADDING }, encoded);
 }
 
-export function checkDigest(work: SignatureWork, signature: Uint8Array): boolean {
+export function verifyDigest(work: SignatureJob, signature: Uint8Array): boolean {
   const { key, input, hash } = work;
   if (key.asymmetricKeyType !== 'rsa') {
     const point = key.export({ format: 'raw-public' });
-    return curveOf(key).verify(signature, input, point, { ...digestOptions, format: formatOf(work) });
+    return getCurve(key).verify(signature, input, point, { ...digestOptions, format: getSignatureFormat(work) });
   }
   if (work.rsaPadding === 'pkcs1v15') {
-    const message = digestInfo(hash, input);
+    const message = encodeDigestInfo(hash, input);
     const signed = publicDecrypt({ key, padding: constants.RSA_PKCS1_PADDING }, signature);
     return message !== undefined && signed.length === message.length && timingSafeEqual(signed, message);
   }
   if (hash === undefined || input.length !== hashBytes(hash)) return false;
   const encoded = publicDecrypt({ key, padding: constants.RSA_NO_PADDING }, signature);
-  return isPssOf(encoded, { ...modulusOf(key), hash, digest: input }, work.saltBytes);
+  return verifyPss(encoded, { ...getModulusSizes(key), hash, digest: input }, work.saltBytes);
 }
 
 // Other implementations produce and accept both low-S and high-S signatures.
 const digestOptions = { prehash: false, lowS: false } as const;
 
-function formatOf({ encoding }: SignatureWork): 'der' | 'compact' {
+function getSignatureFormat({ encoding }: SignatureJob): 'der' | 'compact' {
   return encoding === 'der' ? 'der' : 'compact';
 }
 
-function curveOf(key: KeyObject) {
+function getCurve(key: KeyObject) {
   return curves[key.asymmetricKeyDetails?.namedCurve as keyof typeof curves];
 }
 
 /** Returns the equivalent low-S signature. Verifiers built on libsecp256k1 reject high-S signatures. */
-export function withLowS(work: SignatureWork, signature: Uint8Array): Uint8Array {
-  const { Signature, Point } = curveOf(work.key);
-  const parsed = Signature.fromBytes(signature, formatOf(work));
-  return parsed.hasHighS() ? new Signature(parsed.r, Point.Fn.neg(parsed.s)).toBytes(formatOf(work)) : signature;
+export function normalizeLowS(work: SignatureJob, signature: Uint8Array): Uint8Array {
+  const { Signature, Point } = getCurve(work.key);
+  const parsed = Signature.fromBytes(signature, getSignatureFormat(work));
+  return parsed.hasHighS()
+    ? new Signature(parsed.r, Point.Fn.neg(parsed.s)).toBytes(getSignatureFormat(work))
+    : signature;
 }
 
 /** Final arc of each hash's OID under 2.16.840.1.101.3.4.2. */
@@ -86,7 +88,7 @@ const hashArcs: { readonly [hash: string]: number } = {
 };
 
 /** Encodes a DigestInfo (RFC 8017 §9.2). Returns the digest unchanged if no hash is specified. */
-function digestInfo(hash: string | undefined, digest: Uint8Array): Buffer | undefined {
+function encodeDigestInfo(hash: string | undefined, digest: Uint8Array): Buffer | undefined {
   if (hash === undefined) return Buffer.from(digest);
   if (digest.length !== hashBytes(hash)) return undefined;
   const arc = hashArcs[hash];
@@ -110,29 +112,29 @@ interface PssMessage {
   readonly modulusBytes: number;
 }
 
-function modulusOf(key: KeyObject): Pick<PssMessage, 'bits' | 'modulusBytes'> {
+function getModulusSizes(key: KeyObject): Pick<PssMessage, 'bits' | 'modulusBytes'> {
   const length = key.asymmetricKeyDetails?.modulusLength ?? 0;
   return { bits: length - 1, modulusBytes: Math.ceil(length / 8) };
 }
 
 /** Implements EMSA-PSS-ENCODE (RFC 8017 §9.1.1). Returns undefined if the salt does not fit. */
-function encodePss(message: PssMessage, saltBytes: SignatureWork['saltBytes']): Buffer | undefined {
+function encodePss(message: PssMessage, saltBytes: SignatureJob['saltBytes']): Buffer | undefined {
   const { hash, digest, bits, modulusBytes } = message;
   const size = Math.ceil(bits / 8);
-  const room = size - digest.length - 2;
-  const saltLength = saltBytes === 'max' ? room : saltBytes === 'hash' ? digest.length : saltBytes;
-  if (saltLength < 0 || saltLength > room) return undefined;
+  const saltBytesMax = size - digest.length - 2;
+  const saltLength = saltBytes === 'max' ? saltBytesMax : saltBytes === 'hash' ? digest.length : saltBytes;
+  if (saltLength < 0 || saltLength > saltBytesMax) return undefined;
   const salt = randomBytes(saltLength);
   const check = hashOf(hash, Buffer.concat([Buffer.alloc(8), digest, salt]), 'buffer');
-  const block = Buffer.concat([Buffer.alloc(room - saltLength), Buffer.from([1]), salt]);
-  const masked = masking(block, check, hash);
+  const block = Buffer.concat([Buffer.alloc(saltBytesMax - saltLength), Buffer.from([1]), salt]);
+  const masked = applyMgf1Mask(block, check, hash);
   masked[0] = (masked[0] ?? 0) & (0xff >> (8 * size - bits));
   const encoded = Buffer.concat([masked, check, Buffer.from([0xbc])]);
   return Buffer.concat([Buffer.alloc(modulusBytes - size), encoded]);
 }
 
 /** Implements EMSA-PSS-VERIFY (RFC 8017 §9.1.2). */
-function isPssOf(padded: Buffer, message: PssMessage, saltBytes: SignatureWork['saltBytes']): boolean {
+function verifyPss(padded: Buffer, message: PssMessage, saltBytes: SignatureJob['saltBytes']): boolean {
   const { hash, digest, bits, modulusBytes } = message;
   const size = Math.ceil(bits / 8);
   const encoded = padded.subarray(modulusBytes - size);
@@ -140,18 +142,18 @@ function isPssOf(padded: Buffer, message: PssMessage, saltBytes: SignatureWork['
   const unused = 0xff & ~(0xff >> (8 * size - bits));
   if (encoded.at(-1) !== 0xbc || ((encoded[0] ?? 0) & unused) !== 0) return false;
   const check = encoded.subarray(blockEnd, -1);
-  const block = masking(encoded.subarray(0, blockEnd), check, hash);
+  const block = applyMgf1Mask(encoded.subarray(0, blockEnd), check, hash);
   block[0] = (block[0] ?? 0) & ~unused;
-  const one = block.findIndex((byte) => byte !== 0);
-  if (one < 0 || block[one] !== 1) return false;
-  const salt = block.subarray(one + 1);
+  const separatorIndex = block.findIndex((byte) => byte !== 0);
+  if (separatorIndex < 0 || block[separatorIndex] !== 1) return false;
+  const salt = block.subarray(separatorIndex + 1);
   const wanted = saltBytes === 'max' ? salt.length : saltBytes === 'hash' ? digest.length : saltBytes;
   const expected = hashOf(hash, Buffer.concat([Buffer.alloc(8), digest, salt]), 'buffer');
   return salt.length === wanted && timingSafeEqual(expected, check);
 }
 
 /** XORs `block` with the MGF1 mask generated from `seed` (RFC 8017 §B.2.1). */
-function masking(block: Uint8Array, seed: Uint8Array, hash: string): Buffer {
+function applyMgf1Mask(block: Uint8Array, seed: Uint8Array, hash: string): Buffer {
   const masked = Buffer.from(block);
   const counter = Buffer.alloc(4);
   for (let at = 0, round = 0; at < masked.length; round++) {

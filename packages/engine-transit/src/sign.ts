@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldsOf, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
@@ -11,22 +11,22 @@ import { requireHash } from './hashes.ts';
 import { contextField, inputField, keyVersionField, nameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
 import { batchSignatureBytesMax, batchSigningMicrosecondsMax } from './limits.ts';
-import { derivedPublicKey } from './read-key.ts';
-import { runWork } from './run-work.ts';
-import type { SignatureWork } from './signature-work.ts';
+import { derivePublicKey } from './read-key.ts';
+import { runCryptoOperation } from './run-work.ts';
+import type { SignatureJob } from './signature-work.ts';
 import {
-  derive,
-  ed25519KeyOf,
-  privateKeyOf,
+  deriveContextKey,
+  loadEd25519Key,
+  loadPrivateKey,
   requireContext,
   requireUsableKey,
   type UsableKey,
-  versionForNew,
+  selectEncryptionVersion,
 } from './usable-key.ts';
-import { versionedText } from './versioned-text.ts';
+import { formatVersionedText } from './versioned-text.ts';
 
 /** Signature parameters, shared by all items in a batch. */
-export interface SchemeRequest {
+export interface SignatureSchemeRequest {
   readonly hash_algorithm: string | undefined;
   readonly algorithm: string | undefined;
   readonly urlalgorithm: string | undefined;
@@ -35,7 +35,7 @@ export interface SchemeRequest {
   readonly salt_length: string;
   readonly prehashed: boolean;
 }
-export const schemeFields: FieldsOf<SchemeRequest> = {
+export const signatureSchemeFields: FieldSpecs<SignatureSchemeRequest> = {
   hash_algorithm: textField({ description: 'sha1, sha2-…, sha3-… or none; only for ECDSA and RSA' }),
   algorithm: aliasField('hash_algorithm', textField({ description: 'Deprecated alias of hash_algorithm' })),
   urlalgorithm: aliasField('hash_algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
@@ -49,15 +49,15 @@ interface SignItem {
   readonly input: string | undefined;
   readonly context: string;
 }
-const itemFields: FieldsOf<SignItem> = { input: inputField('Base64-encoded input to sign'), context: contextField };
+const itemFields: FieldSpecs<SignItem> = { input: inputField('Base64-encoded input to sign'), context: contextField };
 
-export interface SignRequest extends SchemeRequest, SignItem {
+export interface SignRequest extends SignatureSchemeRequest, SignItem {
   readonly key_version: number;
   readonly name: string;
   readonly batch_input: Batch | undefined;
 }
-export const signFields: FieldsOf<SignRequest> = {
-  ...schemeFields,
+export const signFields: FieldSpecs<SignRequest> = {
+  ...signatureSchemeFields,
   ...itemFields,
   key_version: keyVersionField,
   name: nameField,
@@ -65,9 +65,9 @@ export const signFields: FieldsOf<SignRequest> = {
 };
 
 /** Validated signature parameters, without the key and input. */
-export type Scheme = Omit<SignatureWork, 'key' | 'input'> & { readonly isJws: boolean };
+export type SignatureScheme = Omit<SignatureJob, 'key' | 'input'> & { readonly isJws: boolean };
 
-export function requireScheme(type: KeyType, asked: SchemeRequest): Scheme {
+export function parseSignatureScheme(type: KeyType, asked: SignatureSchemeRequest): SignatureScheme {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
@@ -75,7 +75,7 @@ export function requireScheme(type: KeyType, asked: SchemeRequest): Scheme {
   if (marshaling !== 'asn1' && marshaling !== 'jws') refuse(`invalid marshaling type "${marshaling}"`);
   if (type.family === 'rsa' && !['', 'pss', 'pkcs1v15'].includes(padding))
     refuse(`unsupported rsa signature algorithm ${padding}`);
-  const name = hashNameOf(asked);
+  const name = resolveHashName(asked);
   if (type.family === 'raw' && prehashed) refuse(`key type ${type.name} does not support prehashed input`);
   const hashesItself = !['ec', 'rsa'].includes(type.family);
   const isBare = name === 'none';
@@ -86,21 +86,21 @@ export function requireScheme(type: KeyType, asked: SchemeRequest): Scheme {
     // EdDSA, ML-DSA and SLH-DSA hash the message internally and ignore the requested hash.
     ...(hashesItself ? { hash: undefined, isPrehashed: false } : { hash, isPrehashed: prehashed }),
     rsaPadding: padding === 'pkcs1v15' ? 'pkcs1v15' : 'pss',
-    saltBytes: saltBytes(asked.salt_length.toLowerCase()),
+    saltBytes: parseSaltLength(asked.salt_length.toLowerCase()),
     encoding: marshaling === 'jws' ? 'ieee-p1363' : 'der',
     isJws: marshaling === 'jws',
   };
 }
 
 /** Returns the requested hash name, or `sha2-256`. Ignores empty strings, which clients send for unset fields. */
-export function hashNameOf(asked: SchemeRequest): string {
+export function resolveHashName(asked: SignatureSchemeRequest): string {
   return (
     [asked.urlalgorithm, asked.hash_algorithm, asked.algorithm].find((name) => name !== undefined && name !== '') ??
     'sha2-256'
   );
 }
 
-function saltBytes(text: string): SignatureWork['saltBytes'] {
+function parseSaltLength(text: string): SignatureJob['saltBytes'] {
   if (text === 'auto' || text === '0') return 'max';
   if (text === 'hash' || text === '-1') return 'hash';
   if (/^\d{1,4}$/.test(text)) return Number(text);
@@ -108,7 +108,7 @@ function saltBytes(text: string): SignatureWork['saltBytes'] {
 }
 
 /** Estimates the CPU time of one signature. Prehashed ECDSA runs in JavaScript and is much slower. */
-export function microsecondsOf(type: KeyType, scheme: Scheme): number {
+export function estimateSigningMicroseconds(type: KeyType, scheme: SignatureScheme): number {
   if (type.family === 'ec') return scheme.isPrehashed ? type.microseconds + 3_000 : type.microseconds;
   return 'microseconds' in type ? type.microseconds : 0;
 }
@@ -116,21 +116,21 @@ export function microsecondsOf(type: KeyType, scheme: Scheme): number {
 export async function sign(call: Call, asked: SignRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, asked.name, 'signing key not found');
   if (!key.type.canSign) throw new LockstepError('invalid-input', `key type ${key.type.name} does not support signing`);
-  const signing = { key, scheme: requireScheme(key.type, asked), keyVersion: asked.key_version };
+  const signing = { key, scheme: parseSignatureScheme(key.type, asked), keyVersion: asked.key_version };
   if (asked.batch_input === undefined)
-    return { reply: { data: await signed(call, signing, { ...asked, input: asked.input ?? '' }) } };
+    return { reply: { data: await signItem(call, signing, { ...asked, input: asked.input ?? '' }) } };
   requireBatchFits(key.type, asked.batch_input);
   const { results } = await runBatch({
     signal: call.signal,
     items: asked.batch_input,
     fields: { ...itemFields, reference: referenceField },
-    one: async ({ input, context }) => {
+    processItem: async ({ input, context }) => {
       if (input === undefined) throw new LockstepError('invalid-input', 'missing input');
       // In batch results, Vault names this field `publickey` instead of `public_key`.
-      const { public_key: publickey, ...result } = await signed(call, signing, { input, context });
+      const { public_key: publickey, ...result } = await signItem(call, signing, { input, context });
       return publickey === undefined ? result : { ...result, publickey };
     },
-    failed: { key_version: 0 },
+    failureFields: { key_version: 0 },
   });
   return { reply: { data: { batch_results: results } } };
 }
@@ -148,35 +148,43 @@ function requireBatchFits(type: KeyType, { length }: Batch): void {
     );
 }
 
-interface Signing {
+interface SigningOptions {
   readonly key: UsableKey;
-  readonly scheme: Scheme;
+  readonly scheme: SignatureScheme;
   readonly keyVersion: number;
 }
 
-async function signed(
+async function signItem(
   call: Call,
-  { key, scheme, keyVersion }: Signing,
+  { key, scheme, keyVersion }: SigningOptions,
   item: { readonly input: string; readonly context: string },
 ): Promise<JsonObject> {
   const input = requireBase64(item.input, 'unable to decode input as base64: ');
   const context = requireBase64(item.context);
   requireContext(key.settings, context);
-  const { number, version } = versionForNew(key, keyVersion);
-  const work = { ...scheme, key: signingKey(key, version, context), input };
-  const signature = await runWork(call, 'makeSignature', work, microsecondsOf(key.type, scheme));
+  const { number, version } = selectEncryptionVersion(key, keyVersion);
+  const work = { ...scheme, key: getSigningKey(key, version, context), input };
+  const signature = await runCryptoOperation(
+    call,
+    'makeSignature',
+    work,
+    estimateSigningMicroseconds(key.type, scheme),
+  );
   if (signature === undefined && isSlhDsa(key.type.name))
     throw new LockstepError('invalid-input', `version ${number} is not a valid key: its halves do not match`);
   if (signature === undefined)
-    throw new LockstepError('invalid-input', 'the input cannot be signed with these parameters; check its length, hash_algorithm and salt_length');
-  const text = versionedText(number, Buffer.from(signature), scheme.isJws ? 'base64url' : 'base64');
-  const own = key.settings.isDerived ? { public_key: derivedPublicKey(version, context) } : {};
-  return { signature: text, key_version: number, ...own };
+    throw new LockstepError(
+      'invalid-input',
+      'the input cannot be signed with these parameters; check its length, hash_algorithm and salt_length',
+    );
+  const text = formatVersionedText(number, Buffer.from(signature), scheme.isJws ? 'base64url' : 'base64');
+  const derivedFields = key.settings.isDerived ? { public_key: derivePublicKey(version, context) } : {};
+  return { signature: text, key_version: number, ...derivedFields };
 }
 
-function signingKey({ type, settings }: UsableKey, version: KeyVersion, context: Buffer): KeyObject {
-  if (settings.isDerived) return ed25519KeyOf(derive(version.secret, context, 32));
-  const key = privateKeyOf(type, version);
+function getSigningKey({ type, settings }: UsableKey, version: KeyVersion, context: Buffer): KeyObject {
+  if (settings.isDerived) return loadEd25519Key(deriveContextKey(version.secret, context, 32));
+  const key = loadPrivateKey(type, version);
   if (key === undefined)
     throw new LockstepError('invalid-input', 'this version has only a public key, which cannot sign');
   return key;

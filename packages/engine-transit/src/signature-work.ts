@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 
 /** Parameters for creating or verifying a signature. Can be sent to a worker thread. */
-export interface SignatureWork {
+export interface SignatureJob {
   /** Private key for signing, or public key for verification. */
   readonly key: KeyObject;
   readonly input: Uint8Array;
@@ -17,7 +17,7 @@ export interface SignatureWork {
 }
 
 /** Signature parameters used for X.509 certificate requests. */
-export const plainScheme: Omit<SignatureWork, 'key' | 'input' | 'hash'> = {
+export const x509SignatureScheme: Omit<SignatureJob, 'key' | 'input' | 'hash'> = {
   isPrehashed: false,
   rsaPadding: 'pkcs1v15',
   saltBytes: 0,

@@ -1,8 +1,8 @@
-import { defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
-import { drawRandom, hashFields, hashInput, randomFields } from './tools.ts';
+import { generateRandomBytes, hashFields, hashInput, randomFields } from './tools.ts';
 
-const route = routesOf<never>();
+const route = createRouteFactory<never>();
 
 function neverRecorded(): never {
   assert(false, 'the tools engine records no facts');
@@ -18,7 +18,13 @@ export const toolsEngine: Engine = defineEngine<never>({
       route({ operation: 'write', path, summary: 'Hash', fields: hashFields, handle: hashInput }),
     ),
     ...['tools/random', 'tools/random/:urlbytes', 'tools/random/:source/:urlbytes'].map((path) =>
-      route({ operation: 'write', path, summary: 'Generate random bytes', fields: randomFields, handle: drawRandom }),
+      route({
+        operation: 'write',
+        path,
+        summary: 'Generate random bytes',
+        fields: randomFields,
+        handle: generateRandomBytes,
+      }),
     ),
   ],
   apply: neverRecorded,

@@ -2,7 +2,7 @@
 import { hash as hashOf } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
+import { type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
 import { requireHash } from './hashes.ts';
@@ -15,7 +15,7 @@ export interface HashRequest {
   readonly urlalgorithm: string | undefined;
   readonly format: string;
 }
-export const hashFields: FieldsOf<HashRequest> = {
+export const hashFields: FieldSpecs<HashRequest> = {
   input: inputField('Base64-encoded input to hash'),
   algorithm: textField({ description: 'Hash algorithm: sha2-… or sha3-…', default: 'sha2-256' }),
   urlalgorithm: aliasField('algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
@@ -36,16 +36,19 @@ export interface RandomRequest {
   readonly source: string;
   readonly format: string;
 }
-export const randomFields: FieldsOf<RandomRequest> = {
+export const randomFields: FieldSpecs<RandomRequest> = {
   bytes: integerField({ description: 'Number of bytes to generate', default: 32 }),
   urlbytes: aliasField('bytes', textField({ description: 'Number of bytes or entropy source, as a path parameter' })),
-  source: textField({ description: 'Entropy source: platform, seal or all; they are equivalent in Lockstep', default: 'platform' }),
+  source: textField({
+    description: 'Entropy source: platform, seal or all; they are equivalent in Lockstep',
+    default: 'platform',
+  }),
   format: textField({ description: 'Output encoding: base64 or hex', default: 'base64' }),
 };
 
 const sources: readonly string[] = ['platform', 'seal', 'all'];
 
-export function drawRandom(call: Call, asked: RandomRequest): Decision<never> {
+export function generateRandomBytes(call: Call, asked: RandomRequest): Decision<never> {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };

@@ -2,11 +2,11 @@
 import { createHmac, createSecretKey, type KeyObject } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
-import { memoise } from '@lockstep/contract/state';
+import { memoizeParser } from '@lockstep/contract/state';
 import { loadStoredPrivateKey, loadStoredPublicKey } from '@lockstep/x509/stored-key';
 import type { KeySettings, KeyVersion } from './facts.generated.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
-import { mlDsaKeyOf } from './ml-dsa.ts';
+import { loadMlDsaKey } from './ml-dsa.ts';
 import { readSettings, readVersion } from './records.ts';
 
 export interface UsableKey {
@@ -17,7 +17,7 @@ export interface UsableKey {
   readonly version: (number: number) => KeyVersion | undefined;
 }
 
-export function typeOf(settings: KeySettings): KeyType {
+export function getKeyType(settings: KeySettings): KeyType {
   const type = findKeyType(settings.keyType);
   assert(type !== undefined, 'a stored key must have a known type');
   return type;
@@ -34,31 +34,31 @@ export function findUsableKey(call: Call, name: string): UsableKey | undefined {
       throw new LockstepError('contended', `key "${name}" was deleted or replaced during this request; try again`);
     return readVersion(call.state, name, number);
   };
-  return { name, type: typeOf(settings), settings, version };
+  return { name, type: getKeyType(settings), settings, version };
 }
 
 export function requireNotDeleted(settings: KeySettings): void {
   if (settings.isSoftDeleted) throw new LockstepError('failed-precondition', 'refusing to use soft-deleted key');
 }
 
-export function requireUsableKey(call: Call, name: string, missing = 'encryption key not found'): UsableKey {
+export function requireUsableKey(call: Call, name: string, notFoundMessage = 'encryption key not found'): UsableKey {
   const key = findUsableKey(call, name);
-  if (key === undefined) throw new LockstepError('invalid-input', missing);
+  if (key === undefined) throw new LockstepError('invalid-input', notFoundMessage);
   return key;
 }
 
-export interface ChosenVersion {
+export interface SelectedKeyVersion {
   readonly number: number;
   readonly version: KeyVersion;
 }
 
 /** Selects the key version for encrypting, signing or computing an HMAC. 0 selects the latest. */
-export function versionForNew({ settings, version }: UsableKey, asked: number): ChosenVersion {
+export function selectEncryptionVersion({ settings, version }: UsableKey, requested: number): SelectedKeyVersion {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `requested version for encryption is ${rule}`);
   };
-  if (asked < 0) return refuse('negative');
-  const number = asked === 0 ? settings.latestVersion : asked;
+  if (requested < 0) return refuse('negative');
+  const number = requested === 0 ? settings.latestVersion : requested;
   if (number > settings.latestVersion) return refuse('higher than the latest key version');
   if (number < settings.minEncryptionVersion) return refuse('less than the minimum encryption key version');
   const found = number < settings.minDecryptionVersion ? undefined : version(number);
@@ -67,8 +67,12 @@ export function versionForNew({ settings, version }: UsableKey, asked: number): 
 }
 
 /** Selects the key version for decryption or verification. `label` names the input in error messages. */
-export function versionOfText({ settings, version }: UsableKey, number: number, what: string): ChosenVersion {
-  if (number > settings.latestVersion) throw new LockstepError('invalid-input', `invalid ${what}: version is too new`);
+export function selectDecryptionVersion(
+  { settings, version }: UsableKey,
+  number: number,
+  label: string,
+): SelectedKeyVersion {
+  if (number > settings.latestVersion) throw new LockstepError('invalid-input', `invalid ${label}: version is too new`);
   const found = number < settings.minDecryptionVersion ? undefined : version(number);
   if (found === undefined)
     throw new LockstepError('invalid-input', 'ciphertext or signature version is disallowed by policy (too old)');
@@ -87,38 +91,40 @@ export function requireContext(settings: KeySettings, context: Buffer): void {
  * Derives a per-context key with unsalted HKDF-SHA256 (RFC 5869). Avoids `hkdfSync`, which rejects contexts over 1024
  * bytes.
  */
-export function derive(secret: Uint8Array, context: Buffer, bytes: number): Buffer {
+export function deriveContextKey(secret: Uint8Array, context: Buffer, bytes: number): Buffer {
   const key = createHmac('sha256', Buffer.alloc(32)).update(secret).digest();
   const blocks: Buffer[] = [];
   while (blocks.length * 32 < bytes)
-    blocks.push(hmacOf('sha256', key, Buffer.concat([...blocks.slice(-1), context, Buffer.of(blocks.length + 1)])));
+    blocks.push(
+      computeHmac('sha256', key, Buffer.concat([...blocks.slice(-1), context, Buffer.of(blocks.length + 1)])),
+    );
   return Buffer.concat(blocks, bytes);
 }
 
-export const symmetricKeyOf: (secret: Uint8Array) => KeyObject = memoise((secret) => createSecretKey(secret));
+export const loadSymmetricKey: (secret: Uint8Array) => KeyObject = memoizeParser((secret) => createSecretKey(secret));
 
-const pkcs8KeyOf = memoise(loadStoredPrivateKey);
-const seedKeyOf = memoise((secret) => ed25519KeyOf(secret.subarray(0, 32)));
-const spkiKeyOf = memoise(loadStoredPublicKey);
+const loadPkcs8Key = memoizeParser(loadStoredPrivateKey);
+const loadSeedKey = memoizeParser((secret) => loadEd25519Key(secret.subarray(0, 32)));
+const loadSpkiKey = memoizeParser(loadStoredPublicKey);
 
 /** Returns the version's private key, or undefined if it has only a public key. */
-export function privateKeyOf(type: KeyType, { secret }: KeyVersion): KeyObject | undefined {
+export function loadPrivateKey(type: KeyType, { secret }: KeyVersion): KeyObject | undefined {
   if (secret.length === 0) return undefined;
-  if (type.family === 'mldsa') return mlDsaKeyOf(type, secret);
-  return type.family === 'ed25519' ? seedKeyOf(secret) : pkcs8KeyOf(secret);
+  if (type.family === 'mldsa') return loadMlDsaKey(type, secret);
+  return type.family === 'ed25519' ? loadSeedKey(secret) : loadPkcs8Key(secret);
 }
 
-export function publicKeyOf({ publicKey }: Pick<KeyVersion, 'publicKey'>): KeyObject {
-  return spkiKeyOf(publicKey);
+export function loadPublicKey({ publicKey }: Pick<KeyVersion, 'publicKey'>): KeyObject {
+  return loadSpkiKey(publicKey);
 }
 
 const ed25519Head = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 /** Loads an Ed25519 private key from its seed (RFC 8410 §7). */
-export function ed25519KeyOf(seed: Uint8Array): KeyObject {
+export function loadEd25519Key(seed: Uint8Array): KeyObject {
   return loadStoredPrivateKey(Buffer.concat([ed25519Head, seed]));
 }
 
-export function hmacOf(hash: string, key: Uint8Array, input: Buffer): Buffer {
+export function computeHmac(hash: string, key: Uint8Array, input: Buffer): Buffer {
   return createHmac(hash, key).update(input).digest();
 }

@@ -1,7 +1,7 @@
 import { type KeyObject, timingSafeEqual } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { FieldsOf } from '@lockstep/contract/fields';
+import type { FieldSpecs } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { decodeBase64Url, requireBase64 } from './base64.ts';
@@ -9,19 +9,26 @@ import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireHash } from './hashes.ts';
 import { contextField, inputField, nameField } from './input-fields.ts';
-import { runWork } from './run-work.ts';
-import { hashNameOf, microsecondsOf, requireScheme, type Scheme, schemeFields, type SchemeRequest } from './sign.ts';
+import { runCryptoOperation } from './run-work.ts';
 import {
-  derive,
-  ed25519KeyOf,
-  hmacOf,
-  publicKeyOf,
+  resolveHashName,
+  estimateSigningMicroseconds,
+  parseSignatureScheme,
+  type SignatureScheme,
+  signatureSchemeFields,
+  type SignatureSchemeRequest,
+} from './sign.ts';
+import {
+  deriveContextKey,
+  loadEd25519Key,
+  computeHmac,
+  loadPublicKey,
   requireContext,
   requireUsableKey,
   type UsableKey,
-  versionOfText,
+  selectDecryptionVersion,
 } from './usable-key.ts';
-import { bytesIn, parseVersionedText, type VersionedText } from './versioned-text.ts';
+import { decodeVersionedPayload, parseVersionedText, type VersionedText } from './versioned-text.ts';
 
 interface VerifyItem {
   readonly input: string | undefined;
@@ -29,19 +36,19 @@ interface VerifyItem {
   readonly signature: string | undefined;
   readonly hmac: string | undefined;
 }
-const itemFields: FieldsOf<VerifyItem> = {
+const itemFields: FieldSpecs<VerifyItem> = {
   input: inputField('Base64-encoded input to verify'),
   context: contextField,
   signature: inputField('Signature returned by the sign endpoint'),
   hmac: inputField('HMAC returned by the hmac endpoint'),
 };
 
-export interface VerifyRequest extends SchemeRequest, VerifyItem {
+export interface VerifyRequest extends SignatureSchemeRequest, VerifyItem {
   readonly name: string;
   readonly batch_input: Batch | undefined;
 }
-export const verifyFields: FieldsOf<VerifyRequest> = {
-  ...schemeFields,
+export const verifyFields: FieldSpecs<VerifyRequest> = {
+  ...signatureSchemeFields,
   ...itemFields,
   name: nameField,
   batch_input: batchField,
@@ -51,55 +58,55 @@ export const verifyFields: FieldsOf<VerifyRequest> = {
 export async function verify(call: Call, asked: VerifyRequest): Promise<Decision<TransitFact>> {
   const items = asked.batch_input;
   const first = items === undefined ? asked : items[0];
-  const what = first?.['signature'] !== undefined ? 'signature' : 'hmac';
-  if (first?.[what] === undefined)
+  const field = first?.['signature'] !== undefined ? 'signature' : 'hmac';
+  if (first?.[field] === undefined)
     throw new LockstepError('invalid-input', "neither a 'signature' nor an 'hmac' were given to verify");
-  if (items?.some((item) => item[what] === undefined) === true)
-    throw new LockstepError('invalid-input', `some elements of batch_input are missing '${what}'`);
-  const missing = what === 'signature' ? 'signature verification key not found' : 'encryption key not found';
+  if (items?.some((item) => item[field] === undefined) === true)
+    throw new LockstepError('invalid-input', `some elements of batch_input are missing '${field}'`);
+  const missing = field === 'signature' ? 'signature verification key not found' : 'encryption key not found';
   const key = requireUsableKey(call, asked.name, missing);
-  const check = what === 'signature' ? signatureCheck(call, key, asked) : macCheck(key, asked);
-  const one = async (item: VerifyItem): Promise<JsonObject> => ({ valid: await check(item) });
-  if (items === undefined) return { reply: { data: await one(asked) } };
+  const check = field === 'signature' ? createSignatureVerifier(call, key, asked) : createHmacVerifier(key, asked);
+  const verifyItem = async (item: VerifyItem): Promise<JsonObject> => ({ valid: await check(item) });
+  if (items === undefined) return { reply: { data: await verifyItem(asked) } };
   const { results } = await runBatch({
     signal: call.signal,
     items,
     fields: { ...itemFields, reference: referenceField },
-    one: (item) => {
+    processItem: (item) => {
       if (item.input === undefined) throw new LockstepError('invalid-input', 'missing input');
-      return one(item);
+      return verifyItem(item);
     },
-    failed: what === 'signature' ? { valid: false } : {},
+    failureFields: field === 'signature' ? { valid: false } : {},
   });
   return { reply: { data: { batch_results: results } } };
 }
 
-type Check = (item: VerifyItem) => boolean | Promise<boolean>;
+type Verifier = (item: VerifyItem) => boolean | Promise<boolean>;
 
-function signatureCheck(call: Call, key: UsableKey, asked: SchemeRequest): Check {
+function createSignatureVerifier(call: Call, key: UsableKey, asked: SignatureSchemeRequest): Verifier {
   if (!key.type.canSign)
     throw new LockstepError('invalid-input', `key type ${key.type.name} does not support verification`);
-  const scheme = requireScheme(key.type, asked);
+  const scheme = parseSignatureScheme(key.type, asked);
   return async (item) => {
     const input = requireBase64(item.input ?? '', 'unable to decode input as base64: ');
     const context = requireBase64(item.context);
     requireContext(key.settings, context);
     const parsed = parseVersionedText(item.signature ?? '', 'signature');
-    const { version } = versionOfText(key, parsed.version, 'signature');
-    const signature = signatureIn(key, parsed, scheme);
-    const work = { ...scheme, key: checkingKey(key, version, context), input, signature };
+    const { version } = selectDecryptionVersion(key, parsed.version, 'signature');
+    const signature = decodeSignature(key, parsed, scheme);
+    const work = { ...scheme, key: getVerificationKey(key, version, context), input, signature };
     // RSA verification is fast, whereas elliptic curve verification costs about as much as signing.
-    return await runWork(
+    return await runCryptoOperation(
       call,
       'checkSignature',
       work,
-      key.type.family === 'rsa' ? 0 : microsecondsOf(key.type, scheme),
+      key.type.family === 'rsa' ? 0 : estimateSigningMicroseconds(key.type, scheme),
     );
   };
 }
 
-function signatureIn({ type }: UsableKey, parsed: VersionedText, scheme: Scheme): Buffer {
-  const bytes = scheme.isJws ? decodeBase64Url(parsed.text) : bytesIn(parsed, 'signature');
+function decodeSignature({ type }: UsableKey, parsed: VersionedText, scheme: SignatureScheme): Buffer {
+  const bytes = scheme.isJws ? decodeBase64Url(parsed.text) : decodeVersionedPayload(parsed, 'signature');
   if (bytes === undefined) throw new LockstepError('invalid-input', 'invalid base64 signature value');
   // A DER ECDSA signature starts with a SEQUENCE tag. Report anything else as malformed input, not as a failed
   // verification.
@@ -108,20 +115,20 @@ function signatureIn({ type }: UsableKey, parsed: VersionedText, scheme: Scheme)
   return bytes;
 }
 
-function checkingKey({ settings }: UsableKey, version: KeyVersion, context: Buffer): KeyObject {
+function getVerificationKey({ settings }: UsableKey, version: KeyVersion, context: Buffer): KeyObject {
   return settings.isDerived
-    ? extractPublicKey(ed25519KeyOf(derive(version.secret, context, 32)))
-    : publicKeyOf(version);
+    ? extractPublicKey(loadEd25519Key(deriveContextKey(version.secret, context, 32)))
+    : loadPublicKey(version);
 }
 
-function macCheck(key: UsableKey, asked: SchemeRequest): Check {
-  const hash = requireHash(hashNameOf(asked), { sha1: true });
+function createHmacVerifier(key: UsableKey, asked: SignatureSchemeRequest): Verifier {
+  const hash = requireHash(resolveHashName(asked), { sha1: true });
   return (item) => {
     const input = requireBase64(item.input ?? '', 'unable to decode input as base64: ');
     const parsed = parseVersionedText(item.hmac ?? '', 'HMAC to verify');
-    const { version } = versionOfText(key, parsed.version, 'HMAC');
-    const given = bytesIn(parsed, 'HMAC to verify');
-    const made = hmacOf(hash, version.hmacKey, input);
+    const { version } = selectDecryptionVersion(key, parsed.version, 'HMAC');
+    const given = decodeVersionedPayload(parsed, 'HMAC to verify');
+    const made = computeHmac(hash, version.hmacKey, input);
     return given.length === made.length && timingSafeEqual(given, made);
   };
 }

@@ -9,16 +9,20 @@ export interface VersionedText {
   readonly text: string;
 }
 
-export function versionedText(version: number, bytes: Buffer, encoding: 'base64' | 'base64url' = 'base64'): string {
+export function formatVersionedText(
+  version: number,
+  bytes: Buffer,
+  encoding: 'base64' | 'base64url' = 'base64',
+): string {
   return `${prefix}${version}:${bytes.toString(encoding)}`;
 }
 
 /**
  * Splits a value into its key version and payload. `label`, such as `ciphertext`, names the value in error messages.
  */
-export function parseVersionedText(text: string, what: string): VersionedText {
+export function parseVersionedText(text: string, label: string): VersionedText {
   const refuse = (rule: string): never => {
-    throw new LockstepError('invalid-input', `invalid ${what}: ${rule}`);
+    throw new LockstepError('invalid-input', `invalid ${label}: ${rule}`);
   };
   if (!text.startsWith(prefix)) return refuse('no prefix');
   const colon = text.indexOf(':', prefix.length);
@@ -28,8 +32,8 @@ export function parseVersionedText(text: string, what: string): VersionedText {
   return { version: Number(digits), text: text.slice(colon + 1) };
 }
 
-export function bytesIn({ text }: VersionedText, what: string): Buffer {
+export function decodeVersionedPayload({ text }: VersionedText, label: string): Buffer {
   const bytes = decodeBase64(text);
-  if (bytes === undefined) throw new LockstepError('invalid-input', `invalid ${what}: could not decode base64`);
+  if (bytes === undefined) throw new LockstepError('invalid-input', `invalid ${label}: could not decode base64`);
   return bytes;
 }

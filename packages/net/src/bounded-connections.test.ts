@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import { expect, test } from 'vitest';
-import { BoundedConnections, networkOf, remoteOf } from './bounded-connections.ts';
+import { BoundedConnections, getNetworkPrefix, formatRemoteAddress } from './bounded-connections.ts';
 
 const from = (remoteAddress: string, remotePort: number): Socket =>
   Object.defineProperties(new Socket(), { remoteAddress: { value: remoteAddress }, remotePort: { value: remotePort } });
@@ -14,7 +14,7 @@ test('evicts the least recently active connection of the largest group', () => {
   connections.add(b1, 'b');
   for (const socket of [a1, a2, a3]) connections.add(socket, 'a');
   expect(open([a1, a2, a3, b1])).toEqual([true, true, true, true]);
-  connections.heard(remoteOf(a1));
+  connections.touch(formatRemoteAddress(a1));
   connections.add(c1, 'c');
   expect(open([a1, a2, a3, b1, c1])).toEqual([true, false, true, true, true]);
   connections.add(c2, 'c');
@@ -27,7 +27,7 @@ test('does not count removed or closed connections', async () => {
   const [first, second, third, fourth] = sockets(4);
   if (!first || !second || !third || !fourth) return expect.unreachable();
   connections.add(first, 'a');
-  connections.remove(remoteOf(first));
+  connections.remove(formatRemoteAddress(first));
   connections.add(second, 'a');
   const closed = new Promise((resolve) => second.once('close', resolve));
   second.destroy();
@@ -44,5 +44,5 @@ test.each([
   ['fe80::1%eth0', 'fe80:0:0:0'],
   ['::1', '0:0:0:0'],
 ])('maps %s to network %s', (remoteAddress, network) => {
-  expect(networkOf(from(remoteAddress, 1))).toBe(network);
+  expect(getNetworkPrefix(from(remoteAddress, 1))).toBe(network);
 });

@@ -9,14 +9,14 @@ export class BoundedConnections<Group> {
   readonly #max: number;
   /** Sockets by group and remote address, least recently active first. */
   readonly #groups = new Map<Group, Map<string, Socket>>();
-  readonly #groupOf = new Map<string, Group>();
+  readonly #groupByRemote = new Map<string, Group>();
 
   constructor(max: number) {
     this.#max = max;
   }
 
   get count(): number {
-    return this.#groupOf.size;
+    return this.#groupByRemote.size;
   }
 
   get hasRoom(): boolean {
@@ -25,10 +25,10 @@ export class BoundedConnections<Group> {
 
   /** Tracks a socket until it closes, evicting another if the set is full. */
   add(socket: Socket, group: Group): void {
-    const remote = remoteOf(socket);
+    const remote = formatRemoteAddress(socket);
     this.remove(remote);
-    if (!this.hasRoom) this.#closeOne();
-    this.#groupOf.set(remote, group);
+    if (!this.hasRoom) this.#evictOne();
+    this.#groupByRemote.set(remote, group);
     const members = this.#groups.get(group);
     if (members === undefined) this.#groups.set(group, new Map([[remote, socket]]));
     else members.set(remote, socket);
@@ -38,8 +38,8 @@ export class BoundedConnections<Group> {
   }
 
   /** Marks a connection as recently active. `remote` comes from `formatRemoteAddress`. */
-  heard(remote: string): void {
-    const group = this.#groupOf.get(remote);
+  touch(remote: string): void {
+    const group = this.#groupByRemote.get(remote);
     const members = group === undefined ? undefined : this.#groups.get(group);
     const known = members?.get(remote);
     if (members === undefined || known === undefined) return;
@@ -49,9 +49,9 @@ export class BoundedConnections<Group> {
 
   /** Stops tracking a connection without closing it. */
   remove(remote: string): void {
-    const group = this.#groupOf.get(remote);
+    const group = this.#groupByRemote.get(remote);
     if (group === undefined) return;
-    this.#groupOf.delete(remote);
+    this.#groupByRemote.delete(remote);
     const members = this.#groups.get(group);
     members?.delete(remote);
     if (members?.size === 0) this.#groups.delete(group);
@@ -65,24 +65,24 @@ export class BoundedConnections<Group> {
     for (const group of this.#groups.keys()) this.closeGroup(group);
   }
 
-  #closeOne(): void {
+  #evictOne(): void {
     let largest = new Map<string, Socket>();
     for (const members of this.#groups.values()) if (members.size > largest.size) largest = members;
-    for (const [remote, longestSilent] of largest) {
+    for (const [remote, oldest] of largest) {
       this.remove(remote);
-      longestSilent.destroy();
+      oldest.destroy();
       return;
     }
   }
 }
 
 /** Returns the remote `address:port`. It is the same for a TLS socket, its TCP socket and its gRPC calls. */
-export function remoteOf(socket: Socket): string {
+export function formatRemoteAddress(socket: Socket): string {
   return `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
 }
 
 /** Returns the key for per-source limits: the IPv4 address, or the /64 prefix of an IPv6 address. */
-export function networkOf({ remoteAddress: address = '' }: Pick<Socket, 'remoteAddress'>): string {
+export function getNetworkPrefix({ remoteAddress: address = '' }: Pick<Socket, 'remoteAddress'>): string {
   if (address.startsWith('::ffff:') && address.includes('.')) return address.slice('::ffff:'.length);
   const groups = address.includes(':') ? parseAsIpv6(address)?.parts.slice(0, 4) : undefined;
   return groups?.map((group) => group.toString(16)).join(':') ?? address;

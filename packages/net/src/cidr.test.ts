@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { requireCidr } from '@lockstep/contract/cidr';
-import { isSubnet, isWithin } from './cidr.ts';
+import { isSubnet, isAddressInCidrs } from './cidr.ts';
 
 it.each([
   [['10.0.0.0/8'], '10.1.2.3', true],
@@ -14,7 +14,7 @@ it.each([
   [['0.0.0.0/0'], 'a name', false],
   [[], '10.1.2.3', false],
 ])('%j contains %s: %s', (cidrs, address, within) => {
-  expect(isWithin(cidrs, address)).toBe(within);
+  expect(isAddressInCidrs(cidrs, address)).toBe(within);
 });
 
 it.each(['', '10.0.0.0/33', '10.0.0.0/', '10.0.0/8', '::/129', 'web', '10.0.0.0/8/8', '10.0.0.0/-1'])(
@@ -33,6 +33,6 @@ it.each([
   ['10.0.0.0/8', ['10.0.0.0'], false],
   ['2001:db8::/48', ['10.0.0.0/8', '2001:db8::/32'], true],
   ['::ffff:10.0.0.0/96', ['10.0.0.0/8'], false],
-])('%s is a subnet of %j: %s', (cidr, of, within) => {
-  expect(isSubnet(cidr, of)).toBe(within);
+])('%s is a subnet of %j: %s', (cidr, parents, within) => {
+  expect(isSubnet(cidr, parents)).toBe(within);
 });

@@ -9,26 +9,26 @@ import { parseAsIpv6 } from './ip-address.ts';
  * @param cidrs - Blocks that passed {@link requireCidr}.
  * @returns False if `address` is not an IP address or `cidrs` is empty.
  */
-export function isWithin(cidrs: readonly string[], address: string): boolean {
+export function isAddressInCidrs(cidrs: readonly string[], address: string): boolean {
   const parsed = parseAsIpv6(address);
   if (parsed === undefined) return false;
   chargeWork('matching CIDR blocks', 12_000 * (cidrs.length + 1));
   return cidrs.some((cidr) => {
     const [network = '', bits] = cidr.split('/');
     const base = parseAsIpv6(network);
-    const prefixBits = bitsOf(network, bits) + (isIP(network) === 4 ? 96 : 0);
+    const prefixBits = getPrefixLength(network, bits) + (isIP(network) === 4 ? 96 : 0);
     assert(base !== undefined && prefixBits >= 0 && prefixBits <= 128, 'CIDR blocks must be validated before matching');
     return parsed.match(base, prefixBits);
   });
 }
 
 /** Returns the /32 or /128 block that contains only `address`. */
-export function ownNetwork(address: string): string {
-  const plain = plainAddress(address);
-  return `${plain}/${isIP(plain) === 6 ? 128 : 32}`;
+export function toHostCidr(address: string): string {
+  const normalized = normalizeAddress(address);
+  return `${normalized}/${isIP(normalized) === 6 ? 128 : 32}`;
 }
 
-function plainAddress(address: string): string {
+function normalizeAddress(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.\d+\.\d+\.\d+$)/i, '').replace(/%.*$/, '');
 }
 
@@ -36,17 +36,21 @@ function plainAddress(address: string): string {
  * Reports whether `cidr` is fully contained in one of `parents`. An IPv4-mapped IPv6 block never matches an IPv4
  * parent, because their prefix lengths are not comparable.
  */
-export function isSubnet(cidr: string, of: readonly string[]): boolean {
+export function isSubnet(cidr: string, parents: readonly string[]): boolean {
   const [address = '', bits] = cidr.split('/');
-  const narrow = bitsOf(address, bits);
-  if (of.includes(cidr)) return true;
-  return of.some((wide) => {
+  const prefixLength = getPrefixLength(address, bits);
+  if (parents.includes(cidr)) return true;
+  return parents.some((parent) => {
     chargeWork('matching CIDR blocks', 1_000);
-    const [network = '', wideBits] = wide.split('/');
-    return isIP(network) === isIP(address) && bitsOf(network, wideBits) <= narrow && isWithin([wide], address);
+    const [network = '', parentBits] = parent.split('/');
+    return (
+      isIP(network) === isIP(address) &&
+      getPrefixLength(network, parentBits) <= prefixLength &&
+      isAddressInCidrs([parent], address)
+    );
   });
 }
 
-function bitsOf(address: string, bits: string | undefined): number {
+function getPrefixLength(address: string, bits: string | undefined): number {
   return bits === undefined ? (isIP(address) === 6 ? 128 : 32) : Number(bits);
 }

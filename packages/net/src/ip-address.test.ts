@@ -1,7 +1,7 @@
 import { BlockList, isIP } from 'node:net';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { isWithin } from './cidr.ts';
+import { isAddressInCidrs } from './cidr.ts';
 import { parseIp } from './ip-address.ts';
 
 it.each(['010.0.0.1', '0x7f.0.0.1', '127.1', '2130706433', '::ffff:010.0.0.1', '::00001', 'fe80::1%eth0', ' ::1', ''])(
@@ -23,7 +23,7 @@ it("matches CIDR blocks as Node's BlockList does", () => {
     const bits = isIP(network) === 4 ? length % 33 : length;
     const list = new BlockList();
     list.addSubnet(network, bits, family(network));
-    expect(isWithin([`${network}/${bits}`], address)).toBe(list.check(address, family(address)));
+    expect(isAddressInCidrs([`${network}/${bits}`], address)).toBe(list.check(address, family(address)));
   });
   fc.assert(property, { numRuns: 5_000, seed: 1 });
 });

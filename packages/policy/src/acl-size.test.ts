@@ -1,6 +1,6 @@
 import { withWorkBudgetSync } from '@lockstep/contract/work-budget';
 import { expect, test } from 'vitest';
-import { aclOf } from './acl.ts';
+import { buildAcl } from './acl.ts';
 import { compilePolicy } from './compile.ts';
 import { aclSizeMax, policyBytesMax } from './limits.ts';
 import { readPolicies } from './read-policy.ts';
@@ -24,15 +24,15 @@ test('counts the names of missing policies toward that size', () => {
 });
 
 test('counts expanded templates toward that size', () => {
-  const acl = aclOf([compilePolicy('path "{{identity.entity.name}}" { policy = "deny" }'.repeat(500))]);
+  const acl = buildAcl([compilePolicy('path "{{identity.entity.name}}" { policy = "deny" }'.repeat(500))]);
   const expand = (name: string): unknown =>
-    acl.of({ entity: { id: 'a', name, metadata: new Map(), aliases: [] }, groups: [] });
+    acl.forIdentity({ entity: { id: 'a', name, metadata: new Map(), aliases: [] }, groups: [] });
   expand('ann');
   expect(() => expand('+/'.repeat(256))).toThrow(tooLarge);
 });
 
 test('charges parameter constraints to the work budget', () => {
-  const acl = aclOf([
+  const acl = buildAcl([
     compilePolicy(`path "a" { policy = "write" denied_parameters = { a = [${'"*ab*",'.repeat(1000)}] } }`),
   ]);
   const allows = (a: string): boolean =>

@@ -1,17 +1,17 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { aclSizeMax, listedValueSize, ruleSize, wildcardSegmentSize } from './limits.ts';
-import type { Pattern, Permissions } from './rule.ts';
+import type { PathPattern, Permissions } from './rule.ts';
 
 /**
  * Returns the size charged for a rule in addition to its text. An ACL's compilation time and memory are proportional to
  * its size.
  */
-export function ruleOverhead({ segments }: Pattern): number {
+export function ruleOverhead({ segments }: PathPattern): number {
   return ruleSize + wildcardSegmentSize * (segments?.length ?? 0);
 }
 
 /** Returns the size charged for a rule's constraints in addition to their text. */
-export function constraintOverhead({ demands }: Permissions): number {
+export function constraintOverhead({ constraints: demands }: Permissions): number {
   if (demands === undefined) return 0;
   const lists = [...demands.allowed.values(), ...demands.denied.values(), demands.required, demands.eventTypes];
   return lists.reduce((sum, values) => sum + ruleSize + listedValueSize * values.length, 0);

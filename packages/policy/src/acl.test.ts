@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Capability } from '@lockstep/contract/engine';
-import { type Acl, aclOf } from './acl.ts';
+import { type Acl, buildAcl } from './acl.ts';
 import { compilePolicy, rootPolicy } from './compile.ts';
 import { capabilityNames } from './rule-body.ts';
 
 type Rules = { readonly [path: string]: readonly string[] };
-const policyOf = (rules: Rules): ReturnType<typeof compilePolicy> =>
+const buildPolicy = (rules: Rules): ReturnType<typeof compilePolicy> =>
   compilePolicy(
     JSON.stringify({
       path: Object.fromEntries(Object.entries(rules).map(([path, capabilities]) => [path, { capabilities }])),
@@ -17,16 +17,16 @@ const allows = (acl: Acl, path: string, capability: Capability): boolean =>
     ? acl.allowsSudo(path)
     : acl.allows(path, capability, { parameters: {}, wrapSeconds: undefined });
 const can = (path: string, capability: Capability, ...policies: Rules[]): boolean =>
-  allows(aclOf(policies.map(policyOf)), path, capability);
+  allows(buildAcl(policies.map(buildPolicy)), path, capability);
 
 describe('default deny', () => {
   it('denies access without a rule for the path and capability', () => {
-    expect(allows(aclOf([]), 'kv/a', 'read')).toBe(false);
+    expect(allows(buildAcl([]), 'kv/a', 'read')).toBe(false);
     expect(can('kv/b', 'read', { 'kv/a': ['read'] })).toBe(false);
     expect(can('kv/a', 'update', { 'kv/a': ['read'] })).toBe(false);
     expect(can('team2/x', 'read', { 'team/+/x': ['read'] })).toBe(false);
     expect(can('pki/issuer/a', 'delete', { 'pki/issuer/*': ['read'] })).toBe(false);
-    expect(aclOf([policyOf({ 'kv/a': ['read'] })]).capabilities('kv/b')).toEqual(['deny']);
+    expect(buildAcl([buildPolicy({ 'kv/a': ['read'] })]).capabilities('kv/b')).toEqual(['deny']);
   });
 
   it('sudo is its own capability', () => {
@@ -57,7 +57,7 @@ describe('deny', () => {
     for (const path of ['kv/data/EXAMPLE', 'kv/data/Example', 'kv/DATA/example'])
       expect(can(path, 'read', rules)).toBe(false);
     expect(can('auth/userpass/users/ROOT-OP', 'update', rules)).toBe(false);
-    expect(aclOf([policyOf(rules)]).capabilities('kv/data/EXAMPLE')).toEqual(['deny']);
+    expect(buildAcl([buildPolicy(rules)]).capabilities('kv/data/EXAMPLE')).toEqual(['deny']);
     expect(can('kv/data/examples', 'read', rules)).toBe(true);
   });
 
@@ -97,13 +97,12 @@ describe('pattern precedence', () => {
   });
 
   it('merges capabilities only for identical patterns', () => {
-    expect(aclOf([policyOf({ 'kv/*': ['read'] }), policyOf({ 'kv/*': ['list'] })]).capabilities('kv/a')).toEqual([
-      'list',
-      'read',
-    ]);
-    expect(aclOf([policyOf({ 'kv/*': ['read'] }), policyOf({ 'kv/a': ['list'] })]).capabilities('kv/a')).toEqual([
-      'list',
-    ]);
+    expect(
+      buildAcl([buildPolicy({ 'kv/*': ['read'] }), buildPolicy({ 'kv/*': ['list'] })]).capabilities('kv/a'),
+    ).toEqual(['list', 'read']);
+    expect(
+      buildAcl([buildPolicy({ 'kv/*': ['read'] }), buildPolicy({ 'kv/a': ['list'] })]).capabilities('kv/a'),
+    ).toEqual(['list']);
   });
 
   it('a list prefers the exact path with a slash, then without one, then wildcards', () => {
@@ -146,8 +145,8 @@ describe('grantsBelow', () => {
     ['team/*', 'team/kv/', true],
     ['other/*', 'team/kv/', false],
   ])('rule %s grants access under %s: %s', (path, prefix, expected) => {
-    expect(aclOf([policyOf({ [path]: ['read'] })]).grantsBelow(prefix)).toBe(expected);
-    expect(aclOf([policyOf({ [path]: ['deny'] })]).grantsBelow(prefix)).toBe(false);
+    expect(buildAcl([buildPolicy({ [path]: ['read'] })]).grantsBelow(prefix)).toBe(expected);
+    expect(buildAcl([buildPolicy({ [path]: ['deny'] })]).grantsBelow(prefix)).toBe(false);
   });
 });
 
@@ -176,14 +175,14 @@ describe('capabilities match OpenBao 2.7', () => {
     ['path "kv/m/" { capabilities = ["list"] }', { 'kv/m': 'deny', 'kv/m/': 'list' }],
     ['path "kv/+/" { capabilities = ["list"] }', { 'kv/m': 'deny', 'kv/m/': 'list', 'kv/m/a': 'deny' }],
   ])('%s', (text, expected) => {
-    const acl = aclOf([compilePolicy(text)]);
+    const acl = buildAcl([compilePolicy(text)]);
     const found = Object.keys(expected).map((path) => [path, acl.capabilities(path).join(' ')]);
     expect(Object.fromEntries(found)).toEqual(expected);
   });
 });
 
 it('the root policy allows everything', () => {
-  const acl = aclOf([policyOf({ '*': ['deny'] }), rootPolicy]);
+  const acl = buildAcl([buildPolicy({ '*': ['deny'] }), rootPolicy]);
   expect(capabilityNames.every((name) => allows(acl, 'sys/anything', name))).toBe(true);
   expect(acl.capabilities('x')).toEqual(['root']);
 });
@@ -242,7 +241,7 @@ describe('the matcher agrees with the reference implementation', () => {
   it('for any policies and path', () => {
     fc.assert(
       fc.property(fc.array(anyRules, { maxLength: 3 }), anyPath, (policies, path) => {
-        const acl = aclOf(policies.map(policyOf));
+        const acl = buildAcl(policies.map(buildPolicy));
         const expected: readonly string[] = decideNaively(policies, path);
         expect(acl.capabilities(path)).toEqual(expected);
         for (const name of ['read', 'update', 'delete', 'sudo'] as const)
@@ -255,7 +254,7 @@ describe('the matcher agrees with the reference implementation', () => {
   it('grantsBelow is true for every prefix of an accessible path', () => {
     fc.assert(
       fc.property(fc.array(anyRules, { maxLength: 3 }), anyPath, fc.nat(12), (policies, path, length) => {
-        const acl = aclOf(policies.map(policyOf));
+        const acl = buildAcl(policies.map(buildPolicy));
         if (acl.capabilities(path)[0] !== 'deny') expect(acl.grantsBelow(path.slice(0, length))).toBe(true);
       }),
     );
@@ -265,7 +264,7 @@ describe('the matcher agrees with the reference implementation', () => {
     const anyDenied = anyPath.filter((path) => path !== '' && !path.startsWith('/'));
     fc.assert(
       fc.property(anyRules, anyDenied, (rules, path) => {
-        const acl = aclOf([policyOf({ '*': ['read'], ...rules, [path]: ['deny'] })]);
+        const acl = buildAcl([buildPolicy({ '*': ['read'], ...rules, [path]: ['deny'] })]);
         for (const spelling of [path, path.toUpperCase()]) expect(allows(acl, spelling, 'read')).toBe(false);
       }),
     );
@@ -274,8 +273,8 @@ describe('the matcher agrees with the reference implementation', () => {
 
 it('lookup time grows sublinearly from ten to ten thousand rules', () => {
   const given = { parameters: {}, wrapSeconds: undefined };
-  const aclWith = (count: number): Acl =>
-    aclOf(
+  const buildAclOfSize = (count: number): Acl =>
+    buildAcl(
       Array.from({ length: Math.ceil(count / 500) }, (_, part) => {
         const rules = Array.from({ length: Math.min(count, 500) }, (_rule, at) => {
           const name = `${part * 500 + at}${['', '/*', '/+/x'][at % 3]}`;
@@ -284,7 +283,7 @@ it('lookup time grows sublinearly from ten to ten thousand rules', () => {
         return compilePolicy(rules.join('\n'));
       }),
     );
-  const [few, many] = [aclWith(10), aclWith(10_000)];
+  const [few, many] = [buildAclOfSize(10), buildAclOfSize(10_000)];
   const fastest = { few: Number.POSITIVE_INFINITY, many: Number.POSITIVE_INFINITY };
   const measure = (acl: Acl): number => {
     const startedMs = performance.now();

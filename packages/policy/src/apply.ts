@@ -1,4 +1,4 @@
-import { counterValue, readCounter } from '@lockstep/contract/counter';
+import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import type { PolicyFact } from './facts.generated.ts';
@@ -11,12 +11,12 @@ export function apply(state: WritableState, fact: PolicyFact): JsonObject | unde
   switch (fact.type) {
     case 'policyWritten':
       state.put(key, Buffer.from(fact.text));
-      if (!exists) state.put(policyCountKey, counterValue(count + 1));
+      if (!exists) state.put(policyCountKey, encodeCounter(count + 1));
       return undefined;
     case 'policyDeleted':
       if (!exists) return undefined;
       state.delete(key);
-      state.put(policyCountKey, counterValue(count - 1));
+      state.put(policyCountKey, encodeCounter(count - 1));
       return undefined;
     case 'passwordPolicyWritten':
       state.put(passwordPolicyKey(fact.name), Buffer.from(fact.text));

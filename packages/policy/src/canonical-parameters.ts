@@ -4,15 +4,15 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type Fields, type FieldSpec, isObject, isUnset } from '@lockstep/contract/fields';
 import type { Json } from '@lockstep/contract/json';
 import { chargeWork } from '@lockstep/contract/work-budget';
-import type { Demands, Given } from './demands.ts';
-import { isSame, isScalar } from './match-value.ts';
+import type { RuleConstraints, AclRequestInput } from './demands.ts';
+import { matchesParameterValue, isScalar } from './match-value.ts';
 
 const activity = "checking the policy's parameter constraints";
 
 type Spec = FieldSpec<unknown>;
 
 /** The values that a request gives one field: under any of its names, and in any item of a batch. */
-interface Supplied {
+interface SuppliedValues {
   /** The field's spec, or undefined if the route does not declare it. */
   readonly spec: Spec | undefined;
   readonly values: { readonly name: string; readonly raw: unknown; readonly isInPath: boolean }[];
@@ -22,7 +22,11 @@ interface Supplied {
 const possibleTypes = [undefined, booleanField({ description: '' }), durationField({ description: '' })];
 
 /** Describes the first constraint that the canonical values violate. Returns undefined if they violate none. */
-export function findCanonicalViolation(demands: Demands, given: Given, fields: Fields): string | undefined {
+export function findCanonicalViolation(
+  demands: RuleConstraints,
+  given: AclRequestInput,
+  fields: Fields,
+): string | undefined {
   const { allowed, denied, required } = demands;
   for (const name of required) {
     const spec = findSpec(fields, name);
@@ -30,11 +34,11 @@ export function findCanonicalViolation(demands: Demands, given: Given, fields: F
   }
   const supplied = collectValues(given, fields);
   for (const [name, listed] of denied) {
-    const found = supplied.get(primaryName(fields, name));
+    const found = supplied.get(getPrimaryName(fields, name));
     if (found !== undefined && isDenied(found, listed)) return `the parameter "${name}" is denied`;
   }
   for (const [name, listed] of allowed) {
-    const found = supplied.get(primaryName(fields, name));
+    const found = supplied.get(getPrimaryName(fields, name));
     if (found === undefined || listed.length === 0) continue;
     // An alias with its own entry is checked against that entry.
     const values = found.values.filter((value) => value.name === name || !allowed.has(value.name));
@@ -47,20 +51,23 @@ function findSpec(fields: Fields, name: string): Spec | undefined {
   return Object.hasOwn(fields, name) ? fields[name] : undefined;
 }
 
-function primaryName(fields: Fields, name: string): string {
+function getPrimaryName(fields: Fields, name: string): string {
   return findSpec(fields, name)?.aliasOf ?? name;
 }
 
 /** Groups a request's values by primary name. Skips the keys of a free-form body, such as a secret's data. */
-function collectValues({ parameters, pathParameters = {} }: Given, fields: Fields): ReadonlyMap<string, Supplied> {
-  const supplied = new Map<string, Supplied>();
+function collectValues(
+  { parameters, pathParameters = {} }: AclRequestInput,
+  fields: Fields,
+): ReadonlyMap<string, SuppliedValues> {
+  const supplied = new Map<string, SuppliedValues>();
   const isFreeForm = Object.values(fields).some(({ type }) => type === 'body');
-  const add = (specs: Fields, values: Given['parameters'], isInPath = false): void => {
+  const add = (specs: Fields, values: AclRequestInput['parameters'], isInPath = false): void => {
     for (const [name, raw] of Object.entries(values)) {
       const spec = findSpec(specs, name);
       if (isFreeForm && (spec === undefined || spec.type === 'body' || Object.hasOwn(pathParameters, name))) continue;
       if (isInPath && spec?.aliasOf === undefined) continue;
-      const entry: Supplied = supplied.get(spec?.aliasOf ?? name) ?? { spec, values: [] };
+      const entry: SuppliedValues = supplied.get(spec?.aliasOf ?? name) ?? { spec, values: [] };
       supplied.set(spec?.aliasOf ?? name, entry);
       entry.values.push({ name, raw, isInPath });
     }
@@ -77,37 +84,38 @@ function collectValues({ parameters, pathParameters = {} }: Given, fields: Field
 }
 
 /** Like a deny rule's path, a denied value ignores case. A denied list matches every list that has all its elements. */
-function isDenied({ spec, values }: Supplied, listed: readonly Json[]): boolean {
+function isDenied({ spec, values }: SuppliedValues, listed: readonly Json[]): boolean {
   // A policy denies a body parameter outright to force clients to pass it in the path, where path rules apply.
   if (listed.length === 0) return values.some(({ isInPath }) => !isInPath);
   return (spec === undefined ? possibleTypes : [spec]).some((type) => {
     const fold = (raw: unknown): readonly unknown[] =>
-      canonicalElements(type, raw).map((one) => (typeof one === 'string' ? one.trim().toLowerCase() : one));
+      toCanonicalElements(type, raw).map((one) => (typeof one === 'string' ? one.trim().toLowerCase() : one));
     const entries = listed.map(fold);
     return values.some(({ raw }) => {
       const elements = fold(raw);
       chargeWork(activity, 20 * entries.length);
-      const isPresent = (pattern: unknown): boolean => elements.some((element) => isSame(element, pattern));
+      const isPresent = (pattern: unknown): boolean =>
+        elements.some((element) => matchesParameterValue(element, pattern));
       return entries.some((patterns) => (patterns.length === 0 ? elements.length === 0 : patterns.every(isPresent)));
     });
   });
 }
 
 /** Each element of a list must be allowed: the pattern `web-*` must not admit `web-a,admin`. */
-function isAllowed({ spec, values }: Supplied, listed: readonly Json[]): boolean {
-  const entries = listed.map((one) => canonicalElements(spec, one));
+function isAllowed({ spec, values }: SuppliedValues, listed: readonly Json[]): boolean {
+  const entries = listed.map((one) => toCanonicalElements(spec, one));
   const patterns = [...entries.flat(), ...listed];
-  const isListed = (element: unknown): boolean => patterns.some((pattern) => isSame(element, pattern));
+  const isListed = (element: unknown): boolean => patterns.some((pattern) => matchesParameterValue(element, pattern));
   return values.every(({ raw }) => {
     if (spec?.type !== 'list' && spec?.isCommaSeparated !== true && isListed(raw)) return true;
-    const elements = canonicalElements(spec, raw);
+    const elements = toCanonicalElements(spec, raw);
     chargeWork(activity, 20 * entries.length);
     return elements.length === 0 ? entries.some(({ length }) => length === 0) : elements.every(isListed);
   });
 }
 
 /** Returns a list's elements, or a single value, in canonical form. Scalars become strings. */
-function canonicalElements(spec: Spec | undefined, raw: unknown): readonly unknown[] {
+function toCanonicalElements(spec: Spec | undefined, raw: unknown): readonly unknown[] {
   const value = parseIfValid(spec, raw);
   const isSplit = typeof value === 'string' && spec?.isCommaSeparated === true;
   const elements = isSplit ? value.split(',').flatMap((part) => part.trim() || []) : [value].flat();

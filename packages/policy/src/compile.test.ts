@@ -66,16 +66,18 @@ describe('rejects a policy that cannot be enforced as written', () => {
   });
 
   it('enforces the policy size limit', () => {
-    const filled = (bytes: number): string => rule('a').padEnd(bytes, '#');
-    expect(refusalOf(filled(policyBytesMax))).toBe('no error');
-    expect(refusalOf(filled(policyBytesMax + 1))).toBe('policy must be at most 65536 bytes long');
+    const padPolicy = (bytes: number): string => rule('a').padEnd(bytes, '#');
+    expect(refusalOf(padPolicy(policyBytesMax))).toBe('no error');
+    expect(refusalOf(padPolicy(policyBytesMax + 1))).toBe('policy must be at most 65536 bytes long');
   });
 
   it('enforces the limit on segments in paths with "+"', () => {
-    const of = (segments: number): string => `path "${'+/'.repeat(segments - 1)}a" { policy = "read" }`;
-    const full = Array.from({ length: 8 }, () => of(wildcardSegmentsMax / 8)).join('\n');
+    const buildWildcardRule = (segments: number): string => `path "${'+/'.repeat(segments - 1)}a" { policy = "read" }`;
+    const full = Array.from({ length: 8 }, () => buildWildcardRule(wildcardSegmentsMax / 8)).join('\n');
     expect(refusalOf(full)).toBe('no error');
-    expect(refusalOf(`${full}\n${of(2)}`)).toMatch(/"\+" have 8194 segments together, but may have at most 8192$/);
+    expect(refusalOf(`${full}\n${buildWildcardRule(2)}`)).toMatch(
+      /"\+" have 8194 segments together, but may have at most 8192$/,
+    );
   });
 
   it('enforces the path length limit', () => {

@@ -1,9 +1,16 @@
-import { parseTemplate, type Template } from '@lockstep/contract/identity-template';
+import { parseTemplate, type IdentityTemplate } from '@lockstep/contract/identity-template';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type Block, type Entry, parseHcl, quoted, refusalAt, type Value } from './hcl.ts';
+import {
+  type HclBlock,
+  type HclEntry,
+  parseHcl,
+  quoteTruncated,
+  createPolicySyntaxError,
+  type HclValue,
+} from './hcl.ts';
 import { policyBytesMax, rulePathLengthMax, ruleSize, wildcardSegmentsMax } from './limits.ts';
-import { patternOf, type Permissions, type Rule } from './rule.ts';
-import { readPermissions } from './rule-body.ts';
+import { parsePathPattern, type Permissions, type Rule } from './rule.ts';
+import { parsePermissions } from './rule-body.ts';
 import { constraintOverhead, ruleOverhead } from './acl-size.ts';
 
 /** A parsed and validated ACL policy. */
@@ -20,7 +27,7 @@ export interface CompiledPolicy {
 export interface TemplateRule extends Permissions {
   /** The rule's path as written in the policy. */
   readonly text: string;
-  readonly template: Template;
+  readonly template: IdentityTemplate;
 }
 
 export const rootPolicy: CompiledPolicy = { isRoot: true, rules: [], templates: [], size: 0 };
@@ -36,14 +43,14 @@ export function compilePolicy(text: string): CompiledPolicy {
     throw new LockstepError('invalid-input', `policy must be at most ${policyBytesMax} bytes long`);
   const rules: Rule[] = [];
   const templates: TemplateRule[] = [];
-  for (const { path, body, at } of ruleBlocks(text, parseHcl(text))) {
+  for (const { path, body, at } of extractRuleBlocks(text, parseHcl(text))) {
     const refuse = (rule: string): never => {
-      throw refusalAt(text, at, `the path ${quoted(path)} ${rule}`);
+      throw createPolicySyntaxError(text, at, `the path ${quoteTruncated(path)} ${rule}`);
     };
     const template = parseTemplate(path, refuse);
-    requirePath(template === undefined ? path : shapeOf(template), refuse);
-    const permissions = readPermissions(text, body);
-    if (template === undefined) rules.push({ pattern: patternOf(path), ...permissions });
+    requirePath(template === undefined ? path : renderSamplePath(template), refuse);
+    const permissions = parsePermissions(text, body);
+    if (template === undefined) rules.push({ pattern: parsePathPattern(path), ...permissions });
     else templates.push({ text: path, template, ...permissions });
   }
   const segments = rules.reduce((sum, { pattern }) => sum + (pattern.segments?.length ?? 0), 0);
@@ -60,37 +67,44 @@ export function compilePolicy(text: string): CompiledPolicy {
 interface RuleBlock {
   /** The rule's path without leading slashes, which request paths never have. */
   readonly path: string;
-  readonly body: Block;
+  readonly body: HclBlock;
   readonly at: number;
 }
 
 // HCL: `path "x" { … }`. JSON: {"path": {"x": { … }}}, or a list of such objects.
-function ruleBlocks(text: string, document: Block): readonly RuleBlock[] {
+function extractRuleBlocks(text: string, document: HclBlock): readonly RuleBlock[] {
   return document.entries.flatMap((entry) => {
     // Vault accepts a `name` key but ignores it in favor of the name in the request.
     if (entry.key === 'name' && entry.value.kind === 'text') return [];
     if (entry.key !== 'path')
-      throw refusalAt(text, entry.at, `unknown key ${quoted(entry.key)} (a policy may contain only path rules)`);
-    if (entry.labels.length > 1) throw refusalAt(text, entry.at, 'a path rule must have exactly one path');
+      throw createPolicySyntaxError(
+        text,
+        entry.at,
+        `unknown key ${quoteTruncated(entry.key)} (a policy may contain only path rules)`,
+      );
+    if (entry.labels.length > 1)
+      throw createPolicySyntaxError(text, entry.at, 'a path rule must have exactly one path');
     const [label] = entry.labels;
-    if (label !== undefined) return [blockOf(text, { ...entry, key: label })];
-    const holders = entry.value.kind === 'list' ? entry.value.items : [entry.value];
-    return holders.flatMap((holder) => requireBlock(text, holder).entries.map((inner) => blockOf(text, inner)));
+    if (label !== undefined) return [toRuleBlock(text, { ...entry, key: label })];
+    const containers = entry.value.kind === 'list' ? entry.value.items : [entry.value];
+    return containers.flatMap((container) =>
+      requireBlock(text, container).entries.map((inner) => toRuleBlock(text, inner)),
+    );
   });
 }
 
-function blockOf(text: string, entry: Entry): RuleBlock {
+function toRuleBlock(text: string, entry: HclEntry): RuleBlock {
   return { path: entry.key.replace(/^\/+/, ''), body: requireBlock(text, entry.value), at: entry.at };
 }
 
-function requireBlock(text: string, value: Value): Block {
+function requireBlock(text: string, value: HclValue): HclBlock {
   if (value.kind !== 'block')
-    throw refusalAt(text, value.at, 'a path rule must be a block: path "…" { capabilities = […] }');
+    throw createPolicySyntaxError(text, value.at, 'a path rule must be a block: path "…" { capabilities = […] }');
   return value;
 }
 
 /** Replaces each placeholder with a dummy value, so that the path's syntax can be validated. */
-function shapeOf(template: Template): string {
+function renderSamplePath(template: IdentityTemplate): string {
   return template.map((part) => (typeof part === 'string' ? part : 'x')).join('');
 }
 

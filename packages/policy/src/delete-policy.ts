@@ -1,13 +1,13 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { policyName } from '@lockstep/contract/policy-name';
+import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { defaultPolicyName, rootPolicyName } from './built-in.ts';
 import type { PolicyFact } from './facts.generated.ts';
 import { policyKey } from './keys.ts';
 
 /** Deletes a policy other than `root` or `default`. Succeeds if it does not exist, as in Vault. */
 export function deletePolicy(call: Call, request: { readonly name: string }): Decision<PolicyFact> {
-  const name = policyName('name', request.name);
+  const name = parsePolicyName('name', request.name);
   if (name === rootPolicyName || name === defaultPolicyName)
     throw new LockstepError('invalid-input', `cannot delete "${name}" policy`);
   if (call.state.get(policyKey(name)) === undefined) return { reply: {} };

@@ -1,5 +1,5 @@
 import { describe, expect, it, test } from 'vitest';
-import { aclOf } from './acl.ts';
+import { buildAcl } from './acl.ts';
 import { compilePolicy } from './compile.ts';
 
 type Parameters = { readonly [name: string]: unknown };
@@ -7,7 +7,7 @@ type Parameters = { readonly [name: string]: unknown };
 /** Reports whether a write is allowed, given one policy for each rule body in `rules`. */
 function mayWrite(parameters: Parameters, ...rules: readonly string[]): boolean {
   const policies = rules.map((body) => compilePolicy(`path "kv/*" { capabilities = ["update", "list"] ${body} }`));
-  return aclOf(policies).allows('kv/a', 'update', { parameters, wrapSeconds: undefined });
+  return buildAcl(policies).allows('kv/a', 'update', { parameters, wrapSeconds: undefined });
 }
 
 // Expected results match OpenBao 2.7 unless a test says otherwise.
@@ -83,7 +83,7 @@ describe('required_parameters', () => {
 
 test('parameter constraints apply to reads but not to lists or deletes', () => {
   const text = 'path "kv/*" { capabilities = ["read", "list", "delete"] required_parameters = ["a"] }';
-  const acl = aclOf([compilePolicy(text)]);
+  const acl = buildAcl([compilePolicy(text)]);
   const given = { parameters: {}, wrapSeconds: undefined };
   expect((['read', 'list', 'delete'] as const).map((name) => acl.allows('kv/a', name, given))).toEqual([
     false,
@@ -100,7 +100,7 @@ test.each<[string, number | undefined, boolean]>([
   ['max_wrapping_ttl = 20', 20, true],
   ['max_wrapping_ttl = 20', 21, false],
 ])('%s, wrapped for %s: %s', (rule, wrapSeconds, isAllowed) => {
-  const acl = aclOf([compilePolicy(`path "kv/*" { capabilities = ["list"] ${rule} }`)]);
+  const acl = buildAcl([compilePolicy(`path "kv/*" { capabilities = ["list"] ${rule} }`)]);
   expect(acl.allows('kv/a', 'list', { parameters: {}, wrapSeconds })).toBe(isAllowed);
 });
 
@@ -120,32 +120,30 @@ describe('merging rules for the same path', () => {
     const policies = ['min_wrapping_ttl = "10s"', 'min_wrapping_ttl = "5s"'].map((rule) =>
       compilePolicy(`path "kv/*" { capabilities = ["read"] ${rule} }`),
     );
-    expect(aclOf(policies).allows('kv/a', 'read', { parameters: {}, wrapSeconds: 7 })).toBe(true);
+    expect(buildAcl(policies).allows('kv/a', 'read', { parameters: {}, wrapSeconds: 7 })).toBe(true);
   });
 });
 
 describe('subscribe_event_types', () => {
-  const hears = (rule: string, type = 'kv-v2/data-write', ...more: readonly string[]): boolean =>
-    aclOf([rule, ...more].map((body) => compilePolicy(`path "kv/*" { ${body} }`))).allowsEvent('kv/a', type);
+  const maySubscribe = (rule: string, type = 'kv-v2/data-write', ...more: readonly string[]): boolean =>
+    buildAcl([rule, ...more].map((body) => compilePolicy(`path "kv/*" { ${body} }`))).allowsEvent('kv/a', type);
 
   it('requires a matching event type and the list and subscribe capabilities', () => {
     const both = 'capabilities = ["list", "subscribe"]';
-    expect(hears(`${both} subscribe_event_types = ["kv*"]`)).toBe(true);
-    expect(hears(`${both} subscribe_event_types = ["kv-v1/*", "*-write"]`)).toBe(true);
-    expect(hears(`${both} subscribe_event_types = ["kv-v2/data"]`)).toBe(false);
-    expect(hears(both)).toBe(false);
-    expect(hears('capabilities = ["read", "subscribe"] subscribe_event_types = ["*"]')).toBe(false);
-    expect(hears('capabilities = ["read", "list"] subscribe_event_types = ["*"]')).toBe(false);
-    expect(hears(`${both} subscribe_event_types = ["*"]`, 'x', 'capabilities = ["deny"]')).toBe(false);
+    expect(maySubscribe(`${both} subscribe_event_types = ["kv*"]`)).toBe(true);
+    expect(maySubscribe(`${both} subscribe_event_types = ["kv-v1/*", "*-write"]`)).toBe(true);
+    expect(maySubscribe(`${both} subscribe_event_types = ["kv-v2/data"]`)).toBe(false);
+    expect(maySubscribe(both)).toBe(false);
+    expect(maySubscribe('capabilities = ["read", "subscribe"] subscribe_event_types = ["*"]')).toBe(false);
+    expect(maySubscribe('capabilities = ["read", "list"] subscribe_event_types = ["*"]')).toBe(false);
+    expect(maySubscribe(`${both} subscribe_event_types = ["*"]`, 'x', 'capabilities = ["deny"]')).toBe(false);
   });
 
   it('merges event types across policies', () => {
     const a = 'capabilities = ["list", "subscribe"] subscribe_event_types = ["a"]';
-    expect(['a', 'b', 'c'].map((type) => hears(a, type, 'capabilities = [] subscribe_event_types = ["b"]'))).toEqual([
-      true,
-      true,
-      false,
-    ]);
+    expect(
+      ['a', 'b', 'c'].map((type) => maySubscribe(a, type, 'capabilities = [] subscribe_event_types = ["b"]')),
+    ).toEqual([true, true, false]);
   });
 
   it('does not restrict other capabilities of the rule', () => {

@@ -1,15 +1,15 @@
 import type { Capability } from '@lockstep/contract/engine';
-import { isListing } from '@lockstep/contract/operation';
+import { isListOperation } from '@lockstep/contract/operation';
 import type { Json } from '@lockstep/contract/json';
 import type { Fields } from '@lockstep/contract/fields';
 import { findCanonicalViolation } from './canonical-parameters.ts';
-import { isSame } from './match-value.ts';
+import { matchesParameterValue } from './match-value.ts';
 
 /** Maps lower-case parameter names to values. An empty list matches any value, and the name `*` any parameter. */
 export type ParameterValues = ReadonlyMap<string, readonly Json[]>;
 
 /** Conditions that a rule places on a request in addition to the capability. */
-export interface Demands {
+export interface RuleConstraints {
   readonly allowed: ParameterValues;
   readonly denied: ParameterValues;
   readonly required: readonly string[];
@@ -21,7 +21,7 @@ export interface Demands {
 }
 
 /** The parts of a request that rule constraints are checked against. */
-export interface Given {
+export interface AclRequestInput {
   readonly parameters: { readonly [name: string]: unknown };
   /** The route's fields. Without them, as in an offline policy test, values are compared only literally. */
   readonly fields?: Fields;
@@ -31,30 +31,31 @@ export interface Given {
 }
 
 /** Describes the first constraint that a request violates. Returns undefined if it violates none. */
-export function brokenDemand(
-  demands: Demands,
-  { capability, given }: { readonly capability: Capability; readonly given: Given },
+export function findConstraintViolation(
+  demands: RuleConstraints,
+  { capability, given }: { readonly capability: Capability; readonly given: AclRequestInput },
 ): string | undefined {
-  const broken = brokenWrapping(demands, given.wrapSeconds);
-  if (broken !== undefined) return broken;
-  if (isListing(capability) || capability === 'delete') return undefined;
+  const violation = findWrappingViolation(demands, given.wrapSeconds);
+  if (violation !== undefined) return violation;
+  if (isListOperation(capability) || capability === 'delete') return undefined;
   const { allowed, denied, required } = demands;
   const missing = required.find((name) => !Object.hasOwn(given.parameters, name));
   if (missing !== undefined) return `the parameter "${missing}" is required`;
   for (const [name, value] of Object.entries(given.parameters)) {
     const key = name.toLowerCase();
-    const refused = denied.has('*') ? [] : denied.get(key);
-    if (refused !== undefined && isAmongDenied(value, refused)) return `the parameter "${name}" is denied`;
+    const deniedValues = denied.has('*') ? [] : denied.get(key);
+    if (deniedValues !== undefined && matchesDenied(value, deniedValues)) return `the parameter "${name}" is denied`;
     if (allowed.size === 0) continue;
-    const taken = allowed.get(key);
-    if (taken === undefined && !allowed.has('*')) return `the parameter "${name}" is not allowed`;
-    if (taken !== undefined && !isAmong(value, taken)) return `the value of the parameter "${name}" is not allowed`;
+    const allowedValues = allowed.get(key);
+    if (allowedValues === undefined && !allowed.has('*')) return `the parameter "${name}" is not allowed`;
+    if (allowedValues !== undefined && !matchesAny(value, allowedValues))
+      return `the value of the parameter "${name}" is not allowed`;
   }
   return given.fields === undefined ? undefined : findCanonicalViolation(demands, given, given.fields);
 }
 
-function brokenWrapping(
-  { minWrappingSeconds: min, maxWrappingSeconds: max }: Demands,
+function findWrappingViolation(
+  { minWrappingSeconds: min, maxWrappingSeconds: max }: RuleConstraints,
   seconds: number | undefined,
 ): string | undefined {
   if (min === 0 && max === 0) return undefined;
@@ -63,19 +64,19 @@ function brokenWrapping(
   return max > 0 && seconds > max ? `the response must be wrapped for at most ${max} seconds` : undefined;
 }
 
-function isAmong(value: unknown, listed: readonly Json[]): boolean {
-  return listed.length === 0 || listed.some((one) => isSame(value, one));
+function matchesAny(value: unknown, listed: readonly Json[]): boolean {
+  return listed.length === 0 || listed.some((one) => matchesParameterValue(value, one));
 }
 
 /**
  * Matches denied values inside arrays and comma-separated strings too, because list fields accept both. This is
  * stricter than Vault, where `["x"]` and `a,x` bypass a denied `x`.
  */
-function isAmongDenied(value: unknown, listed: readonly Json[]): boolean {
-  if (isAmong(value, listed)) return true;
-  if (Array.isArray(value)) return value.some((part) => isAmongDenied(part, listed));
+function matchesDenied(value: unknown, listed: readonly Json[]): boolean {
+  if (matchesAny(value, listed)) return true;
+  if (Array.isArray(value)) return value.some((part) => matchesDenied(part, listed));
   return typeof value === 'string' && value.includes(',')
-    ? value.split(',').some((part) => isAmong(part.trim(), listed))
+    ? value.split(',').some((part) => matchesAny(part.trim(), listed))
     : false;
 }
 
@@ -83,11 +84,14 @@ function isAmongDenied(value: unknown, listed: readonly Json[]): boolean {
  * Merges two rules' constraints as Vault does: value lists are unioned, an empty list means any value, and the smaller
  * TTL limit wins.
  */
-export function joinDemands(a: Demands | undefined, b: Demands | undefined): Demands | undefined {
+export function mergeConstraints(
+  a: RuleConstraints | undefined,
+  b: RuleConstraints | undefined,
+): RuleConstraints | undefined {
   if (a === undefined || b === undefined) return a ?? b;
   return {
-    allowed: joinValues(a.allowed, b.allowed),
-    denied: joinValues(a.denied, b.denied),
+    allowed: mergeParameterValues(a.allowed, b.allowed),
+    denied: mergeParameterValues(a.denied, b.denied),
     required: [...new Set([...a.required, ...b.required])],
     minWrappingSeconds: smallerBound(a.minWrappingSeconds, b.minWrappingSeconds),
     maxWrappingSeconds: smallerBound(a.maxWrappingSeconds, b.maxWrappingSeconds),
@@ -95,13 +99,13 @@ export function joinDemands(a: Demands | undefined, b: Demands | undefined): Dem
   };
 }
 
-export function joinValues(a: ParameterValues, b: ParameterValues): ParameterValues {
-  const joined = new Map(a);
+export function mergeParameterValues(a: ParameterValues, b: ParameterValues): ParameterValues {
+  const merged = new Map(a);
   for (const [name, values] of b) {
-    const others = joined.get(name);
-    joined.set(name, others?.length === 0 || values.length === 0 ? [] : [...(others ?? []), ...values]);
+    const others = merged.get(name);
+    merged.set(name, others?.length === 0 || values.length === 0 ? [] : [...(others ?? []), ...values]);
   }
-  return joined;
+  return merged;
 }
 
 function smallerBound(a: number, b: number): number {

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { counterValue } from '@lockstep/contract/counter';
+import { encodeCounter } from '@lockstep/contract/counter';
 import type { Operation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { MemoryState } from '@lockstep/contract/memory-state';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { apply } from './apply.ts';
 import { defaultPolicyText } from './built-in.ts';
 import { policyEngine } from './engine.ts';
@@ -14,7 +14,7 @@ import { listPageKeys, policiesMax } from './limits.ts';
 import { readPolicy } from './read-policy.ts';
 
 const readAll = 'path "kv/*" { capabilities = ["read"] }';
-const engine = (): TriedEngine => tryEngine(policyEngine, { random: randomBytes });
+const engine = (): EngineHarness => tryEngine(policyEngine, { random: randomBytes });
 async function refusalOf(asked: Promise<unknown>): Promise<string> {
   try {
     await asked;
@@ -60,7 +60,7 @@ describe('validation', () => {
   it('rejects a new policy at the count limit but allows updates', async () => {
     const full = engine();
     await full.request('write', 'policies/acl/web', { policy: readAll });
-    full.state.transact(2, (state) => state.put(policyCountKey, counterValue(policiesMax)));
+    full.state.transact(2, (state) => state.put(policyCountKey, encodeCounter(policiesMax)));
     expect(await refusalOf(full.request('write', 'policies/acl/more', { policy: readAll }))).toMatch(
       /the limit of 10000 policies has been reached/,
     );
@@ -69,7 +69,7 @@ describe('validation', () => {
 
   it('concurrent writes cannot exceed the count limit', async () => {
     const full = engine();
-    full.state.transact(1, (state) => state.put(policyCountKey, counterValue(policiesMax - 1)));
+    full.state.transact(1, (state) => state.put(policyCountKey, encodeCounter(policiesMax - 1)));
     const first = await full.decide('write', 'policies/acl/a', { policy: readAll });
     const second = await full.decide('write', 'policies/acl/b', { policy: readAll });
     expect(full.record(first).kind).toBe('applied');
@@ -168,7 +168,7 @@ it('apply is deterministic and maintains the policy count', () => {
     );
   expect(one.entries()).toEqual(two.entries());
   expect(one.entries().map(([key]) => key)).toEqual(['acl/b', 'count']);
-  expect(one.readable.get(policyCountKey)).toEqual(counterValue(1));
+  expect(one.readable.get(policyCountKey)).toEqual(encodeCounter(1));
 });
 
 it('lists more than one page of password policies', async () => {

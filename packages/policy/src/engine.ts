@@ -1,9 +1,9 @@
 // Routes of the policy engine, which serves Vault's policy endpoints under sys/.
-import { type Call, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import { type Call, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { policyName } from '@lockstep/contract/policy-name';
+import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { aliasField, lowerCaseField } from '@lockstep/contract/canonical';
 import { apply } from './apply.ts';
@@ -18,7 +18,7 @@ import { writePolicy } from './write-policy.ts';
 
 const name = lowerCaseField(textField({ description: 'Name of the policy', required: true }));
 const policyText = textField({ description: 'The rules, in HCL or JSON', default: '', max: policyBytesMax });
-const olderText = aliasField(
+const legacyRulesField = aliasField(
   'policy',
   textField({ description: 'Deprecated: use policy', default: '', max: policyBytesMax }),
 );
@@ -27,7 +27,7 @@ const prefix = textField({ description: 'List only the policies in this folder',
  * OpenBao fields that are rejected. Ignoring them would keep a temporary policy forever, or overwrite a concurrent
  * change.
  */
-const refused = {
+const unsupportedFields = {
   ttl: unsupportedField('policies do not expire', 0),
   expiration: unsupportedField('policies do not expire', ''),
   cas: unsupportedField('policies have no versions', ''),
@@ -35,18 +35,18 @@ const refused = {
   allow_slashes_in_identity_templates: unsupportedField('a name must not widen a rule', false),
   allow_wildcards_in_identity_templates: unsupportedField('a name must not widen a rule', false),
 };
-const route = routesOf<PolicyFact>();
+const route = createRouteFactory<PolicyFact>();
 
 /** Returns a policy's text, or undefined if it does not exist. The text of `root` is empty. */
-function textOf(call: Call, checked: string): string | undefined {
-  if (checked === rootPolicyName) return '';
-  const stored = call.state.get(policyKey(checked));
+function readPolicyText(call: Call, normalizedName: string): string | undefined {
+  if (normalizedName === rootPolicyName) return '';
+  const stored = call.state.get(policyKey(normalizedName));
   if (stored !== undefined) return Buffer.from(stored).toString('utf8');
-  return checked === defaultPolicyName ? defaultPolicyText : undefined;
+  return normalizedName === defaultPolicyName ? defaultPolicyText : undefined;
 }
 
 /** Creates the policy routes under `path`. Vault's legacy endpoint returns the text as `rules` instead of `policy`. */
-function policyRoutes(path: string, textIs: 'policy' | 'rules'): readonly Route<PolicyFact>[] {
+function createPolicyRoutes(path: string, textProperty: 'policy' | 'rules'): readonly Route<PolicyFact>[] {
   return [
     route({
       operation: 'read',
@@ -54,17 +54,17 @@ function policyRoutes(path: string, textIs: 'policy' | 'rules'): readonly Route<
       summary: 'Read a policy',
       fields: { name },
       handle: (call, fields) => {
-        const checked = policyName('name', fields.name);
-        const text = textOf(call, checked);
+        const normalizedName = parsePolicyName('name', fields.name);
+        const text = readPolicyText(call, normalizedName);
         if (text === undefined) throw new LockstepError('not-found', '');
-        return { reply: { data: { name: checked, [textIs]: text } } };
+        return { reply: { data: { name: normalizedName, [textProperty]: text } } };
       },
     }),
     route({
       operation: 'write',
       path,
       summary: 'Create or replace a policy',
-      fields: { name, policy: policyText, rules: olderText, ...refused },
+      fields: { name, policy: policyText, rules: legacyRulesField, ...unsupportedFields },
       handle: (call, fields) => {
         if (fields.policy !== '' || fields.rules === '')
           return writePolicy(call, { name: fields.name, text: fields.policy });
@@ -78,20 +78,20 @@ function policyRoutes(path: string, textIs: 'policy' | 'rules'): readonly Route<
       path,
       summary: 'List the policies in a folder',
       fields: { name: prefix },
-      handle: async (call, fields) => ({ reply: { data: { keys: await namesIn(call, fields.name) } } }),
+      handle: async (call, fields) => ({ reply: { data: { keys: await listPoliciesInFolder(call, fields.name) } } }),
     }),
   ];
 }
 
-async function namesIn(call: Call, folder: string): Promise<readonly string[]> {
+async function listPoliciesInFolder(call: Call, folder: string): Promise<readonly string[]> {
   // Not lower-cased: `TEAM` must not get around a rule that denies listing `team`.
   return (await listPolicies(call)).filter((one) => folder === '' || one.startsWith(`${folder}/`));
 }
 
-function detailed(call: Call, keys: readonly string[]): JsonObject {
+function buildDetailedList(call: Call, keys: readonly string[]): JsonObject {
   let length = 0;
   const entries = keys.flatMap((one) => {
-    const policy = textOf(call, one);
+    const policy = readPolicyText(call, one);
     if (policy === undefined) return [];
     length += policy.length;
     if (length > detailedLengthMax)
@@ -112,7 +112,7 @@ const routes: readonly Route<PolicyFact>[] = [
     fields: {},
     handle: async (call) => ({ reply: { data: { keys: await listPolicies(call) } } }),
   }),
-  ...policyRoutes('policies/acl/:name*', 'policy'),
+  ...createPolicyRoutes('policies/acl/:name*', 'policy'),
   ...(['read', 'list'] as const).map((operation) =>
     route({
       operation,
@@ -125,13 +125,15 @@ const routes: readonly Route<PolicyFact>[] = [
       },
     }),
   ),
-  ...policyRoutes('policy/:name*', 'rules'),
+  ...createPolicyRoutes('policy/:name*', 'rules'),
   route({
     operation: 'list',
     path: 'policies/detailed/acl/:name*',
     summary: 'List the policies with their texts, even those that the token may not read',
     fields: { name: prefix },
-    handle: async (call, fields) => ({ reply: { data: detailed(call, await namesIn(call, fields.name)) } }),
+    handle: async (call, fields) => ({
+      reply: { data: buildDetailedList(call, await listPoliciesInFolder(call, fields.name)) },
+    }),
   }),
   ...passwordRoutes,
 ];

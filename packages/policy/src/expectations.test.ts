@@ -1,6 +1,6 @@
 import { describe, expect, it, test } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type Outcome, readExpectations, testPolicies } from './expectations.ts';
+import { type PolicyTestResult, parsePolicyTestFile, testPolicies } from './expectations.ts';
 
 const web = `path "secret/data/web/*" { capabilities = ["read", "list"] }
   path "secret/data/web/key" { capabilities = ["deny"] }
@@ -8,12 +8,12 @@ const web = `path "secret/data/web/*" { capabilities = ["read", "list"] }
   path "home/{{identity.entity.metadata.team}}/*" { capabilities = ["update"] }`;
 const admin = 'path "sys/seal" { capabilities = ["update", "sudo"] }';
 
-function outcomes(text: string): readonly Outcome[] {
+function runTests(text: string): readonly PolicyTestResult[] {
   const sources = [
     { name: 'web', text: web },
     { name: 'admin', text: admin },
   ];
-  return testPolicies(readExpectations(text).expected, sources);
+  return testPolicies(parsePolicyTestFile(text).expected, sources);
 }
 
 describe('invalid policy test files', () => {
@@ -34,8 +34,8 @@ describe('invalid policy test files', () => {
     ['identity { team = "a" }', 'unknown key "team" (id, name, metadata, aliases, groups are known)'],
     ['policies = "a.hcl"', 'policies must be a list'],
   ])('%s', (text, message) => {
-    expect(() => readExpectations(text)).toThrow(LockstepError);
-    expect(() => readExpectations(text)).toThrow(message);
+    expect(() => parsePolicyTestFile(text)).toThrow(LockstepError);
+    expect(() => parsePolicyTestFile(text)).toThrow(message);
   });
 });
 
@@ -45,7 +45,7 @@ expect "secret/data/web/config" { can = ["read", "update"] cannot = ["delete"] }
 expect "secret/data/web/key" {
   cannot = ["read"]
 }`;
-  expect(outcomes(text)).toEqual([
+  expect(runTests(text)).toEqual([
     {
       line: 2,
       path: 'secret/data/web/config',
@@ -77,6 +77,6 @@ it.each([
   ['identity { metadata = { team = "blue" } } expect "home/blue/a" { can = ["update"] }', true],
   ['expect "home/blue/a" { can = ["update"] identity = { metadata { team = "blue" } } }', true],
   ['{"expect": {"secret/data/web/a": {"can": ["read"]}}}', true],
-])('%s: %s', (text, holds) => {
-  expect(outcomes(text).every((outcome) => outcome.holds)).toBe(holds);
+])('%s: %s', (text, passes) => {
+  expect(runTests(text).every((outcome) => outcome.holds)).toBe(passes);
 });

@@ -1,23 +1,30 @@
 import { parseDuration } from '@lockstep/contract/duration';
 import type { Capability } from '@lockstep/contract/engine';
-import { isListing } from '@lockstep/contract/operation';
+import { isListOperation } from '@lockstep/contract/operation';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { compilePolicy } from './compile.ts';
-import { explain, type NamedPolicy } from './explain.ts';
-import { jsonOf, listOf, textOf } from './hcl-values.ts';
-import { type Block, type Entry, parseHcl, quoted, refusalAt, type Value } from './hcl.ts';
+import { explainAccess, type NamedPolicy } from './explain.ts';
+import { hclToJson, requireHclList, requireHclString } from './hcl-values.ts';
+import {
+  type HclBlock,
+  type HclEntry,
+  parseHcl,
+  quoteTruncated,
+  createPolicySyntaxError,
+  type HclValue,
+} from './hcl.ts';
 import type { TemplateIdentity } from '@lockstep/contract/identity-template';
-import { readIdentity } from './read-identity.ts';
+import { parseTestIdentity } from './read-identity.ts';
 import { capabilityByName, capabilityNames } from './rule-body.ts';
 
 /** A parsed policy test file, which states the access that policies should allow and deny. */
-export interface Expectations {
+export interface PolicyTestFile {
   /** Paths of the policy files under test, as written in the test file. */
   readonly files: readonly string[];
-  readonly expected: readonly Expected[];
+  readonly expected: readonly PolicyTestCase[];
 }
 
-interface Expected {
+interface PolicyTestCase {
   readonly path: string;
   readonly can: readonly Capability[];
   readonly cannot: readonly Capability[];
@@ -31,7 +38,7 @@ interface Expected {
 }
 
 /** The result of testing one capability on one path. */
-export interface Outcome {
+export interface PolicyTestResult {
   readonly line: number;
   readonly path: string;
   readonly capability: Capability;
@@ -47,39 +54,44 @@ export interface Outcome {
  *
  * @throws {LockstepError} `invalid-input` for unknown keys or values, so that no test is silently skipped.
  */
-export function readExpectations(text: string): Expectations {
+export function parsePolicyTestFile(text: string): PolicyTestFile {
   const document = parseHcl(text);
   let files: readonly string[] = [];
   let identity: TemplateIdentity = { entity: undefined, groups: [] };
   for (const { key, value, at } of document.entries) {
-    if (key === 'policies') files = textsOf(text, value, key);
-    else if (key === 'identity') identity = readIdentity(text, value);
+    if (key === 'policies') files = requireStrings(text, value, key);
+    else if (key === 'identity') identity = parseTestIdentity(text, value);
     else if (key !== 'expect')
-      throw refusalAt(text, at, `unknown key ${quoted(key)} (policies, identity and expect are known)`);
+      throw createPolicySyntaxError(
+        text,
+        at,
+        `unknown key ${quoteTruncated(key)} (policies, identity and expect are known)`,
+      );
   }
   const expected = document.entries
     .filter(({ key }) => key === 'expect')
-    .flatMap((entry) => expectBlocks(text, entry))
-    .map((entry) => readExpected(text, entry, identity));
-  if (expected.length === 0) throw refusalAt(text, 0, 'no expect block found; add one such as expect "<path>" { can = ["read"] }');
+    .flatMap((entry) => extractExpectBlocks(text, entry))
+    .map((entry) => parseTestCase(text, entry, identity));
+  if (expected.length === 0)
+    throw createPolicySyntaxError(text, 0, 'no expect block found; add one such as expect "<path>" { can = ["read"] }');
   return { files, expected };
 }
 
 /** HCL: `expect "x" { … }`. JSON: {"expect": {"x": { … }}}, or a list of such objects. */
-function expectBlocks(text: string, entry: Entry): readonly Entry[] {
+function extractExpectBlocks(text: string, entry: HclEntry): readonly HclEntry[] {
   const [label] = entry.labels;
   if (label !== undefined) return [{ ...entry, key: label }];
-  const holders = entry.value.kind === 'list' ? entry.value.items : [entry.value];
-  return holders.flatMap((holder) => blockOf(text, holder).entries);
+  const containers = entry.value.kind === 'list' ? entry.value.items : [entry.value];
+  return containers.flatMap((container) => requireBlock(text, container).entries);
 }
 
-function blockOf(text: string, value: Value): Block {
+function requireBlock(text: string, value: HclValue): HclBlock {
   if (value.kind === 'block') return value;
-  throw refusalAt(text, value.at, 'expected a block: expect "<path>" { can = ["read"] }');
+  throw createPolicySyntaxError(text, value.at, 'expected a block: expect "<path>" { can = ["read"] }');
 }
 
-function readExpected(text: string, entry: Entry, identity: TemplateIdentity): Expected {
-  let expected: Expected = {
+function parseTestCase(text: string, entry: HclEntry, identity: TemplateIdentity): PolicyTestCase {
+  let expected: PolicyTestCase = {
     path: entry.key.replace(/^\/+/, ''),
     can: [],
     cannot: [],
@@ -89,54 +101,58 @@ function readExpected(text: string, entry: Entry, identity: TemplateIdentity): E
     identity,
     line: text.slice(0, entry.at).split('\n').length,
   };
-  for (const inner of blockOf(text, entry.value).entries) expected = { ...expected, ...readMember(text, inner) };
+  for (const inner of requireBlock(text, entry.value).entries) expected = { ...expected, ...readMember(text, inner) };
   if (expected.can.length + expected.cannot.length === 0)
-    throw refusalAt(
+    throw createPolicySyntaxError(
       text,
       entry.at,
-      `empty expect block for ${quoted(entry.key)}: can or cannot must name a capability`,
+      `empty expect block for ${quoteTruncated(entry.key)}: can or cannot must name a capability`,
     );
   return expected;
 }
 
-function readMember(text: string, { key, value, at }: Entry): Partial<Expected> {
+function readMember(text: string, { key, value, at }: HclEntry): Partial<PolicyTestCase> {
   switch (key) {
     case 'can':
     case 'cannot':
-      return { [key]: listOf(text, value, key).map((item) => capabilityOf(text, item)) };
+      return { [key]: requireHclList(text, value, key).map((item) => parseCapability(text, item)) };
     case 'policies':
-      return { policies: textsOf(text, value, key) };
+      return { policies: requireStrings(text, value, key) };
     case 'parameters':
-      return { parameters: objectOf(text, value) };
+      return { parameters: requireObject(text, value) };
     case 'wrap_ttl':
-      return { wrapSeconds: parseDuration(key, textOf(text, value, key)) };
+      return { wrapSeconds: parseDuration(key, requireHclString(text, value, key)) };
     case 'identity':
-      return { identity: readIdentity(text, value) };
+      return { identity: parseTestIdentity(text, value) };
     default:
-      throw refusalAt(
+      throw createPolicySyntaxError(
         text,
         at,
-        `unknown key ${quoted(key)} (can, cannot, policies, parameters, wrap_ttl and identity are known)`,
+        `unknown key ${quoteTruncated(key)} (can, cannot, policies, parameters, wrap_ttl and identity are known)`,
       );
   }
 }
 
-function capabilityOf(text: string, value: Value): Capability {
-  const name = textOf(text, value, 'a capability');
+function parseCapability(text: string, value: HclValue): Capability {
+  const name = requireHclString(text, value, 'a capability');
   const known = capabilityByName.get(name);
   if (known !== undefined) return known;
-  throw refusalAt(text, value.at, `unknown capability ${quoted(name)} (${capabilityNames.join(', ')})`);
+  throw createPolicySyntaxError(
+    text,
+    value.at,
+    `unknown capability ${quoteTruncated(name)} (${capabilityNames.join(', ')})`,
+  );
 }
 
-function textsOf(text: string, value: Value, name: string): readonly string[] {
-  return listOf(text, value, name).map((item) => textOf(text, item, `an element of ${name}`));
+function requireStrings(text: string, value: HclValue, name: string): readonly string[] {
+  return requireHclList(text, value, name).map((item) => requireHclString(text, item, `an element of ${name}`));
 }
 
-function objectOf(text: string, value: Value): JsonObject {
-  const json: Json = jsonOf(value);
+function requireObject(text: string, value: HclValue): JsonObject {
+  const json: Json = hclToJson(value);
   if (value.kind === 'block' && typeof json === 'object' && json !== null && !Array.isArray(json))
     return json as JsonObject;
-  throw refusalAt(text, value.at, 'parameters must be a block of values');
+  throw createPolicySyntaxError(text, value.at, 'parameters must be a block of values');
 }
 
 /** A policy's name and text. */
@@ -148,37 +164,42 @@ export interface PolicySource {
 /**
  * Runs test cases against policies and returns one result per capability. Throws `invalid-input` for an invalid policy.
  */
-export function testPolicies(expected: Expectations['expected'], sources: readonly PolicySource[]): readonly Outcome[] {
+export function testPolicies(
+  expected: PolicyTestFile['expected'],
+  sources: readonly PolicySource[],
+): readonly PolicyTestResult[] {
   const policies = sources.map(({ name, text }): NamedPolicy => ({ name, policy: compilePolicy(text) }));
-  return expected.flatMap((one) => {
-    const chosen = policies.filter(({ name }) => one.policies?.includes(name) ?? true);
+  return expected.flatMap((testCase) => {
+    const chosen = policies.filter(({ name }) => testCase.policies?.includes(name) ?? true);
     return [
-      ...one.can.map((capability) => outcomeOf(one, { capability, expected: 'can', policies: chosen })),
-      ...one.cannot.map((capability) => outcomeOf(one, { capability, expected: 'cannot', policies: chosen })),
+      ...testCase.can.map((capability) => runTestCase(testCase, { capability, expected: 'can', policies: chosen })),
+      ...testCase.cannot.map((capability) =>
+        runTestCase(testCase, { capability, expected: 'cannot', policies: chosen }),
+      ),
     ];
   });
 }
 
-function outcomeOf(
-  { path, parameters, wrapSeconds, identity, line }: Expected,
-  of: {
+function runTestCase(
+  { path, parameters, wrapSeconds, identity, line }: PolicyTestCase,
+  options: {
     readonly capability: Capability;
-    readonly expected: Outcome['expected'];
+    readonly expected: PolicyTestResult['expected'];
     readonly policies: readonly NamedPolicy[];
   },
-): Outcome {
-  const { capability, expected, policies } = of;
+): PolicyTestResult {
+  const { capability, expected, policies } = options;
   const isSudo = capability === 'sudo';
   // Add the trailing slash that a node adds to list paths.
-  const asked = isListing(capability) && !path.endsWith('/') ? `${path}/` : path;
-  const found = explain(
-    { path: asked, anyOf: isSudo ? [] : [capability], needsSudo: isSudo, given: { parameters, wrapSeconds } },
+  const requestPath = isListOperation(capability) && !path.endsWith('/') ? `${path}/` : path;
+  const explanation = explainAccess(
+    { path: requestPath, anyOf: isSudo ? [] : [capability], needsSudo: isSudo, given: { parameters, wrapSeconds } },
     { policies, identity },
   );
-  const deciding = found.matched.find(({ decides }) => decides);
+  const effective = explanation.matched.find(({ decides }) => decides);
   const reason =
-    found.isAllowed && deciding !== undefined
-      ? `the rule for "${deciding.path}" (in ${deciding.policy}) allows it`
-      : found.reason;
-  return { line, path, capability, expected, holds: found.isAllowed === (expected === 'can'), reason };
+    explanation.isAllowed && effective !== undefined
+      ? `the rule for "${effective.path}" (in ${effective.policy}) allows it`
+      : explanation.reason;
+  return { line, path, capability, expected, holds: explanation.isAllowed === (expected === 'can'), reason };
 }

@@ -1,24 +1,27 @@
 import type { Capability } from '@lockstep/contract/engine';
 import fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
-import { aclOf } from './acl.ts';
+import { buildAcl } from './acl.ts';
 import { compilePolicy } from './compile.ts';
-import { explain, type Explanation, type Needed } from './explain.ts';
+import { explainAccess, type AccessExplanation, type RequiredAccess } from './explain.ts';
 import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 
-const nobody: TemplateIdentity = { entity: undefined, groups: [] };
+const noIdentity: TemplateIdentity = { entity: undefined, groups: [] };
 
-function explained(policies: { readonly [name: string]: string }, needed: Partial<Needed>): Explanation {
+function explainWith(
+  policies: { readonly [name: string]: string },
+  needed: Partial<RequiredAccess>,
+): AccessExplanation {
   const named = Object.entries(policies).map(([name, text]) => ({ name, policy: compilePolicy(text) }));
-  const asked: Needed = { path: 'kv/a', anyOf: ['update'], needsSudo: false, given: undefined, ...needed };
-  return explain(asked, { policies: named, identity: nobody });
+  const asked: RequiredAccess = { path: 'kv/a', anyOf: ['update'], needsSudo: false, given: undefined, ...needed };
+  return explainAccess(asked, { policies: named, identity: noIdentity });
 }
 
 const web = 'path "kv/*" { capabilities = ["read", "list"] }';
 
 describe('explains a denial', () => {
   test('when no rule matches the path', () => {
-    expect(explained({ web }, { path: 'db/a' })).toEqual({
+    expect(explainWith({ web }, { path: 'db/a' })).toEqual({
       isAllowed: false,
       reason: 'no rule matches "db/a"',
       missing: ['update'],
@@ -28,7 +31,7 @@ describe('explains a denial', () => {
   });
 
   test('when the effective rule lacks the capability, and preserves its grants in the suggestion', () => {
-    expect(explained({ web, wide: 'path "*" { capabilities = ["update"] }' }, {})).toEqual({
+    expect(explainWith({ web, wide: 'path "*" { capabilities = ["update"] }' }, {})).toEqual({
       isAllowed: false,
       reason: 'the rule for "kv/*" (in web) grants read, list, but not update',
       missing: ['update'],
@@ -41,16 +44,16 @@ describe('explains a denial', () => {
   });
 
   test('when an exact rule exists, and suggests only the missing capabilities', () => {
-    const { suggestion } = explained({ web: 'path "kv/a" { capabilities = ["read"] }' }, { needsSudo: true });
+    const { suggestion } = explainWith({ web: 'path "kv/a" { capabilities = ["read"] }' }, { needsSudo: true });
     expect(suggestion).toBe('path "kv/a" {\n  capabilities = ["update", "sudo"]\n}');
   });
 
   test('when a rule denies, and suggests an override only for a wildcard rule', () => {
-    const wide = explained({ web: 'path "kv/*" { capabilities = ["deny"] }' }, {});
+    const wide = explainWith({ web: 'path "kv/*" { capabilities = ["deny"] }' }, {});
     expect(wide.reason).toBe('the rule for "kv/*" denies it (in web)');
     expect(wide.suggestion).toBe('path "kv/a" {\n  capabilities = ["update"]\n}');
     for (const path of ['kv/a', 'KV/A']) {
-      const exact = explained({ web, no: `path "${path}" { capabilities = ["deny"] }` }, {});
+      const exact = explainWith({ web, no: `path "${path}" { capabilities = ["deny"] }` }, {});
       expect(exact.reason).toMatch(/denies it \(in no\)$/);
       expect(exact.matched).toContainEqual({ policy: 'no', path, capabilities: ['deny'], decides: true });
       expect(exact.suggestion).toBeUndefined();
@@ -60,18 +63,18 @@ describe('explains a denial', () => {
   test('when a parameter violates a constraint', () => {
     const text = 'path "kv/*" { capabilities = ["update"] denied_parameters = { "ttl" = [] } }';
     const given = { parameters: { ttl: '1h' }, wrapSeconds: undefined };
-    expect(explained({ web: text }, { given })).toMatchObject({
+    expect(explainWith({ web: text }, { given })).toMatchObject({
       isAllowed: false,
       reason: 'the parameter "ttl" is denied, according to the rule for "kv/*"',
       missing: [],
       suggestion: undefined,
     });
-    expect(explained({ web: text }, { given: { ...given, parameters: {} } }).isAllowed).toBe(true);
+    expect(explainWith({ web: text }, { given: { ...given, parameters: {} } }).isAllowed).toBe(true);
   });
 });
 
 test('reports an allowed request', () => {
-  expect(explained({ web }, { anyOf: ['read'] })).toMatchObject({
+  expect(explainWith({ web }, { anyOf: ['read'] })).toMatchObject({
     isAllowed: true,
     missing: [],
     suggestion: undefined,
@@ -92,11 +95,11 @@ it('a suggested rule grants the missing capabilities and removes none', () => {
   fc.assert(
     fc.property(rules, path, fc.boolean(), (byPath, asked, needsSudo) => {
       const policy = JSON.stringify({ path: byPath });
-      const found = explained({ policy }, { path: asked, needsSudo });
-      const before = aclOf([compilePolicy(policy)]).capabilities(asked);
+      const found = explainWith({ policy }, { path: asked, needsSudo });
+      const before = buildAcl([compilePolicy(policy)]).capabilities(asked);
       expect(found.isAllowed).toBe(before.includes('update') && (!needsSudo || before.includes('sudo')));
       if (found.suggestion === undefined) return;
-      const after = aclOf([compilePolicy(policy), compilePolicy(found.suggestion)]).capabilities(asked);
+      const after = buildAcl([compilePolicy(policy), compilePolicy(found.suggestion)]).capabilities(asked);
       expect(after).toEqual(expect.arrayContaining([...before.filter((name) => name !== 'deny'), ...found.missing]));
     }),
     { numRuns: 300 },

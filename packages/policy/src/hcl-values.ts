@@ -1,17 +1,18 @@
 import type { Json } from '@lockstep/contract/json';
-import { refusalAt, type Value } from './hcl.ts';
+import { createPolicySyntaxError, type HclValue } from './hcl.ts';
 
-export function listOf(text: string, value: Value, name: string): readonly Value[] {
-  if (value.kind !== 'list') throw refusalAt(text, value.at, `${name} must be a list`);
+export function requireHclList(text: string, value: HclValue, name: string): readonly HclValue[] {
+  if (value.kind !== 'list') throw createPolicySyntaxError(text, value.at, `${name} must be a list`);
   return value.items;
 }
 
-export function textOf(text: string, value: Value, what: string): string {
-  if (value.kind !== 'text') throw refusalAt(text, value.at, `${what} must be a string in double quotes`);
+export function requireHclString(text: string, value: HclValue, label: string): string {
+  if (value.kind !== 'text')
+    throw createPolicySyntaxError(text, value.at, `${label} must be a string in double quotes`);
   return value.text;
 }
 
-export function jsonOf(value: Value): Json {
+export function hclToJson(value: HclValue): Json {
   switch (value.kind) {
     case 'text':
       return value.text;
@@ -22,9 +23,9 @@ export function jsonOf(value: Value): Json {
     case 'null':
       return null;
     case 'list':
-      return value.items.map(jsonOf);
+      return value.items.map(hclToJson);
     case 'block':
-      return Object.fromEntries(value.entries.map((entry) => [entry.key, jsonOf(entry.value)]));
+      return Object.fromEntries(value.entries.map((entry) => [entry.key, hclToJson(entry.value)]));
     default:
       return value satisfies never;
   }

@@ -2,27 +2,27 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { nestingMax, quotedLengthMax } from './limits.ts';
 
 /** A value of HCL 1 or JSON, with the offset at which it begins. */
-export type Value =
+export type HclValue =
   | { readonly kind: 'text'; readonly text: string; readonly at: number }
   /** A number as written in the source, including any unit suffix. */
   | { readonly kind: 'number'; readonly text: string; readonly at: number }
   | { readonly kind: 'boolean'; readonly isTrue: boolean; readonly at: number }
   | { readonly kind: 'null'; readonly at: number }
-  | { readonly kind: 'list'; readonly items: readonly Value[]; readonly at: number }
-  | Block;
+  | { readonly kind: 'list'; readonly items: readonly HclValue[]; readonly at: number }
+  | HclBlock;
 
 /** A brace-delimited list of entries, or the whole document. */
-export interface Block {
+export interface HclBlock {
   readonly kind: 'block';
-  readonly entries: readonly Entry[];
+  readonly entries: readonly HclEntry[];
   readonly at: number;
 }
 
 /** An attribute (`key = value`) or a nested block (`key "label" { … }`). */
-export interface Entry {
+export interface HclEntry {
   readonly key: string;
   readonly labels: readonly string[];
-  readonly value: Value;
+  readonly value: HclValue;
   readonly at: number;
 }
 
@@ -32,18 +32,18 @@ export interface Entry {
  *
  * @throws {LockstepError} `invalid-input` for a syntax error or nesting deeper than `nestingMax`.
  */
-export function parseHcl(text: string): Block {
+export function parseHcl(text: string): HclBlock {
   const source = text.startsWith('\ufeff') ? text.slice(1) : text;
   const isJson = /^\s*\{/.test(source);
   if (isJson) requireJson(source);
   const parser = new Parser(source);
   const document = isJson ? parser.value(0) : parser.entries(undefined, 0);
   parser.requireEnd();
-  return document.kind === 'block' ? document : parser.refuse(0, 'a policy must be an object');
+  return document.kind === 'block' ? document : parser.fail(0, 'a policy must be an object');
 }
 
 /** Creates an `invalid-input` error with the line and column of offset `at` in a policy's text. */
-export function refusalAt(text: string, at: number, rule: string): LockstepError {
+export function createPolicySyntaxError(text: string, at: number, rule: string): LockstepError {
   const before = text.slice(0, at);
   const line = before.split('\n').length;
   const column = at - (before.lastIndexOf('\n') + 1) + 1;
@@ -51,7 +51,7 @@ export function refusalAt(text: string, at: number, rule: string): LockstepError
 }
 
 /** Quotes user input for an error message, truncated to `quotedLengthMax` characters. */
-export function quoted(word: string): string {
+export function quoteTruncated(word: string): string {
   return JSON.stringify(word.length > quotedLengthMax ? `${word.slice(0, quotedLengthMax)}…` : word);
 }
 
@@ -71,15 +71,15 @@ interface Token {
   readonly at: number;
 }
 
-const gap = /(?:[ \t\r\n]+|#[^\n]*|\/\/[^\n]*|\/\*[^]*?\*\/)+/y;
+const trivia = /(?:[ \t\r\n]+|#[^\n]*|\/\/[^\n]*|\/\*[^]*?\*\/)+/y;
 const quotedText = /"(?:[^"\\\n]|\\.)*"/y;
 const word = /[A-Za-z_][A-Za-z0-9_.-]*/y;
 const number = /-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?[a-z]*/y;
-const marks = '{}[]=,:';
+const punctuation = '{}[]=,:';
 
 class Parser {
   readonly #text: string;
-  #at = 0;
+  #offset = 0;
   #next: Token;
 
   constructor(text: string) {
@@ -87,54 +87,55 @@ class Parser {
     this.#next = this.#scan();
   }
 
-  refuse(at: number, rule: string): never {
-    throw refusalAt(this.#text, at, rule);
+  fail(at: number, rule: string): never {
+    throw createPolicySyntaxError(this.#text, at, rule);
   }
 
   requireEnd(): void {
     if (this.#next.kind !== 'end')
-      this.refuse(this.#next.at, `${quoted(this.#next.text)} follows the end of the policy`);
+      this.fail(this.#next.at, `${quoteTruncated(this.#next.text)} follows the end of the policy`);
   }
 
   /**
    * Parses entries up to the brace that closes the one at `openOffset`, or to the end of input if that is undefined.
    */
-  entries(opened: number | undefined, depth: number): Block {
-    const entries: Entry[] = [];
-    while (!this.#isAtClose(opened)) {
+  entries(openOffset: number | undefined, depth: number): HclBlock {
+    const entries: HclEntry[] = [];
+    while (!this.#isAtClose(openOffset)) {
       entries.push(this.#entry(depth));
-      if (this.#next.text === ',' && this.#next.kind === 'mark') this.#take();
+      if (this.#next.text === ',' && this.#next.kind === 'mark') this.#consume();
     }
-    return { kind: 'block', entries, at: opened ?? 0 };
+    return { kind: 'block', entries, at: openOffset ?? 0 };
   }
 
-  #isAtClose(opened: number | undefined): boolean {
+  #isAtClose(openOffset: number | undefined): boolean {
     if (this.#next.kind === 'end') {
-      if (opened !== undefined) this.refuse(opened, 'this block is not closed');
+      if (openOffset !== undefined) this.fail(openOffset, 'this block is not closed');
       return true;
     }
     if (!this.#isMark('}')) return false;
-    if (opened === undefined) this.refuse(this.#next.at, 'unmatched "}"');
-    this.#take();
+    if (openOffset === undefined) this.fail(this.#next.at, 'unmatched "}"');
+    this.#consume();
     return true;
   }
 
-  #entry(depth: number): Entry {
-    const key = this.#take();
+  #entry(depth: number): HclEntry {
+    const key = this.#consume();
     if (key.kind !== 'word' && key.kind !== 'text')
-      this.refuse(key.at, `expected a key, found ${quoted(key.text)}`);
+      this.fail(key.at, `expected a key, found ${quoteTruncated(key.text)}`);
     const labels: string[] = [];
-    while (this.#next.kind === 'text') labels.push(this.#take().text);
-    const hasSign = this.#isMark('=') || this.#isMark(':');
-    if (hasSign) this.#take();
-    else if (!this.#isMark('{')) this.refuse(this.#next.at, `"=" or "{" must follow ${quoted(key.text)}`);
-    if (hasSign && labels.length > 0) this.refuse(key.at, `${quoted(key.text)} has more than one key before "="`);
+    while (this.#next.kind === 'text') labels.push(this.#consume().text);
+    const hasAssignment = this.#isMark('=') || this.#isMark(':');
+    if (hasAssignment) this.#consume();
+    else if (!this.#isMark('{')) this.fail(this.#next.at, `"=" or "{" must follow ${quoteTruncated(key.text)}`);
+    if (hasAssignment && labels.length > 0)
+      this.fail(key.at, `${quoteTruncated(key.text)} has more than one key before "="`);
     return { key: key.text, labels, value: this.value(depth + 1), at: key.at };
   }
 
-  value(depth: number): Value {
-    const first = this.#take();
-    if (depth > nestingMax) this.refuse(first.at, `nested deeper than ${nestingMax} levels`);
+  value(depth: number): HclValue {
+    const first = this.#consume();
+    if (depth > nestingMax) this.fail(first.at, `nested deeper than ${nestingMax} levels`);
     if (first.kind === 'text') return { kind: 'text', text: first.text, at: first.at };
     if (first.kind === 'number') return { kind: 'number', text: first.text, at: first.at };
     if (first.text === 'true' || first.text === 'false')
@@ -142,39 +143,39 @@ class Parser {
     if (first.text === 'null') return { kind: 'null', at: first.at };
     if (first.kind === 'mark' && first.text === '[') return this.#list(first.at, depth);
     if (first.kind === 'mark' && first.text === '{') return this.entries(first.at, depth);
-    if (first.kind === 'end') return this.refuse(first.at, 'expected a value, found end of input');
-    return this.refuse(first.at, `expected a value, found ${quoted(first.text)} (strings need double quotes)`);
+    if (first.kind === 'end') return this.fail(first.at, 'expected a value, found end of input');
+    return this.fail(first.at, `expected a value, found ${quoteTruncated(first.text)} (strings need double quotes)`);
   }
 
-  #list(opened: number, depth: number): Value {
-    const items: Value[] = [];
+  #list(openOffset: number, depth: number): HclValue {
+    const items: HclValue[] = [];
     while (!this.#isMark(']')) {
-      if (this.#next.kind === 'end') this.refuse(opened, 'this list is not closed');
+      if (this.#next.kind === 'end') this.fail(openOffset, 'this list is not closed');
       items.push(this.value(depth + 1));
-      if (this.#isMark(',')) this.#take();
-      else if (!this.#isMark(']')) this.refuse(this.#next.at, '"," or "]" must follow a list\'s element');
+      if (this.#isMark(',')) this.#consume();
+      else if (!this.#isMark(']')) this.fail(this.#next.at, '"," or "]" must follow a list\'s element');
     }
-    this.#take();
-    return { kind: 'list', items, at: opened };
+    this.#consume();
+    return { kind: 'list', items, at: openOffset };
   }
 
   #isMark(mark: string): boolean {
     return this.#next.kind === 'mark' && this.#next.text === mark;
   }
 
-  #take(): Token {
-    const taken = this.#next;
-    if (taken.kind !== 'end') this.#next = this.#scan();
-    return taken;
+  #consume(): Token {
+    const token = this.#next;
+    if (token.kind !== 'end') this.#next = this.#scan();
+    return token;
   }
 
   #scan(): Token {
-    this.#match(gap);
-    const at = this.#at;
+    this.#match(trivia);
+    const at = this.#offset;
     const first = this.#text[at];
     if (first === undefined) return { kind: 'end', text: '', at };
-    if (marks.includes(first)) {
-      this.#at += 1;
+    if (punctuation.includes(first)) {
+      this.#offset += 1;
       return { kind: 'mark', text: first, at };
     }
     if (first === '"') return { kind: 'text', text: this.#unquote(this.#match(quotedText), at), at };
@@ -182,25 +183,28 @@ class Parser {
     if (letters !== undefined) return { kind: 'word', text: letters, at };
     const digits = this.#match(number);
     if (digits !== undefined) return { kind: 'number', text: digits, at };
-    if (this.#text.startsWith('/*', at)) this.refuse(at, 'this comment is not closed');
-    if (this.#text.startsWith('<<', at)) this.refuse(at, 'heredocs are not supported');
-    return this.refuse(at, `unexpected character ${quoted(String.fromCodePoint(this.#text.codePointAt(at) ?? 0))}`);
+    if (this.#text.startsWith('/*', at)) this.fail(at, 'this comment is not closed');
+    if (this.#text.startsWith('<<', at)) this.fail(at, 'heredocs are not supported');
+    return this.fail(
+      at,
+      `unexpected character ${quoteTruncated(String.fromCodePoint(this.#text.codePointAt(at) ?? 0))}`,
+    );
   }
 
   #match(pattern: RegExp): string | undefined {
-    pattern.lastIndex = this.#at;
+    pattern.lastIndex = this.#offset;
     const found = pattern.exec(this.#text)?.[0];
-    if (found !== undefined) this.#at += found.length;
+    if (found !== undefined) this.#offset += found.length;
     return found;
   }
 
   #unquote(literal: string | undefined, at: number): string {
-    if (literal === undefined) return this.refuse(at, 'this string is not closed on its line');
+    if (literal === undefined) return this.fail(at, 'this string is not closed on its line');
     // HCL uses JSON's escapes, but also allows literal tabs.
     try {
       return JSON.parse(literal.replaceAll('\t', '\\t'));
     } catch {
-      return this.refuse(at, 'this string has a control character or an unknown escape');
+      return this.fail(at, 'this string has a control character or an unknown escape');
     }
   }
 }

@@ -4,9 +4,9 @@ import { chargeWork } from '@lockstep/contract/work-budget';
 const activity = "checking the policy's parameter constraints";
 
 /** Whether a parameter's value matches a value or pattern that a policy lists. */
-export function isSame(value: unknown, listed: unknown): boolean {
+export function matchesParameterValue(value: unknown, listed: unknown): boolean {
   chargeWork(activity, 150);
-  if (isScalar(value) && isScalar(listed)) return matchesEnds(String(listed), String(value));
+  if (isScalar(value) && isScalar(listed)) return matchesEdgeGlob(String(listed), String(value));
   if (typeof value === 'object' && typeof listed === 'object')
     chargeWork(activity, 1_000 + 80 * JSON.stringify(value).length);
   return isDeepStrictEqual(value, listed);
@@ -18,12 +18,12 @@ export function isScalar(value: unknown): value is string | number | boolean {
 }
 
 /** Matches a pattern with an optional leading or trailing `*`. As in Vault, a lone `*` is a literal. */
-function matchesEnds(pattern: string, text: string): boolean {
+function matchesEdgeGlob(pattern: string, text: string): boolean {
   if (pattern.length < 2) return pattern === text;
-  const [isOpenBefore, isOpenAfter] = [pattern.startsWith('*'), pattern.endsWith('*')];
-  const middle = pattern.slice(isOpenBefore ? 1 : 0, isOpenAfter ? -1 : undefined);
-  chargeWork(activity, isOpenBefore && isOpenAfter ? text.length * (10 + middle.length) : middle.length);
-  if (isOpenBefore && isOpenAfter) return text.includes(middle);
-  if (isOpenBefore) return text.endsWith(middle);
-  return isOpenAfter ? text.startsWith(middle) : text === pattern;
+  const [hasLeadingStar, hasTrailingStar] = [pattern.startsWith('*'), pattern.endsWith('*')];
+  const middle = pattern.slice(hasLeadingStar ? 1 : 0, hasTrailingStar ? -1 : undefined);
+  chargeWork(activity, hasLeadingStar && hasTrailingStar ? text.length * (10 + middle.length) : middle.length);
+  if (hasLeadingStar && hasTrailingStar) return text.includes(middle);
+  if (hasLeadingStar) return text.endsWith(middle);
+  return hasTrailingStar ? text.startsWith(middle) : text === pattern;
 }

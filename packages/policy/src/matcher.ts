@@ -1,25 +1,25 @@
 import { chargeWork } from '@lockstep/contract/work-budget';
 import { PrefixTable } from './prefix-table.ts';
-import { comparePatterns, joinPermissions, type Rule } from './rule.ts';
-import { joinAll } from './join-all.ts';
+import { comparePatterns, mergePermissions, type Rule } from './rule.ts';
+import { mergeAll } from './join-all.ts';
 
 /**
  * An index that finds the most specific rule for a path without scanning all rules. Rules with the same pattern are
  * merged.
  */
-export class Matcher {
+export class RuleMatcher {
   /** The merged rules, one per pattern. */
   readonly rules: readonly Rule[];
   readonly #exact = new Map<string, Rule>();
   /** Rules that end in `*` and contain no `+`, indexed by their literal prefix. */
   readonly #prefixes: PrefixTable<Rule>;
   /** Root of the segment trie for rules that contain `+`. */
-  readonly #root = new Node();
+  readonly #root = new TrieNode();
 
   constructor(rules: readonly Rule[]) {
-    const join = (a: Rule, b: Rule): Rule => ({ ...joinPermissions(a, b), pattern: a.pattern });
+    const join = (a: Rule, b: Rule): Rule => ({ ...mergePermissions(a, b), pattern: a.pattern });
     const byPattern = Map.groupBy(rules, (rule) => rule.pattern.text);
-    this.rules = [...byPattern.values()].flatMap((same) => joinAll(same, join) ?? []);
+    this.rules = [...byPattern.values()].flatMap((same) => mergeAll(same, join) ?? []);
     const prefixes: (readonly [string, Rule])[] = [];
     for (const rule of this.rules) {
       const { pattern } = rule;
@@ -30,31 +30,31 @@ export class Matcher {
     this.#prefixes = new PrefixTable(prefixes);
   }
 
-  exact(path: string): Rule | undefined {
+  matchExact(path: string): Rule | undefined {
     return this.#exact.get(path);
   }
 
   /** Returns the most specific wildcard rule that matches the path. */
-  wild(path: string): Rule | undefined {
-    return moreSpecific(this.#prefixes.longest(path), this.#segmented(path));
+  matchWildcard(path: string): Rule | undefined {
+    return pickMoreSpecificRule(this.#prefixes.findLongest(path), this.#matchSegments(path));
   }
 
   /**
    * Matches the rules that contain `+`. A later first `+` is more specific, so the search starts at the longest literal
    * prefix.
    */
-  #segmented(path: string): Rule | undefined {
+  #matchSegments(path: string): Rule | undefined {
     if (this.#root.isLeaf) return undefined;
     const segments = path.split('/');
-    const plain = [this.#root];
+    const literalNodes = [this.#root];
     for (const segment of segments) {
-      const next = plain.at(-1)?.literal?.get(segment);
+      const next = literalNodes.at(-1)?.literal?.get(segment);
       if (next === undefined) break;
-      plain.push(next);
+      literalNodes.push(next);
     }
-    for (let depth = Math.min(plain.length, segments.length) - 1; depth >= 0; depth--) {
+    for (let depth = Math.min(literalNodes.length, segments.length) - 1; depth >= 0; depth--) {
       const visited = { nodes: 0 };
-      const found = plain[depth]?.plus?.best(segments, depth + 1, visited);
+      const found = literalNodes[depth]?.plus?.findBestMatch(segments, depth + 1, visited);
       chargeWork('matching policy paths', 150 * visited.nodes);
       if (found !== undefined) return found;
     }
@@ -63,19 +63,19 @@ export class Matcher {
 }
 
 /** Returns the more specific of two matching rules. Either may be undefined. */
-export function moreSpecific(a: Rule | undefined, b: Rule | undefined): Rule | undefined {
+export function pickMoreSpecificRule(a: Rule | undefined, b: Rule | undefined): Rule | undefined {
   if (a === undefined || b === undefined) return a ?? b;
   return comparePatterns(a.pattern, b.pattern) >= 0 ? a : b;
 }
 
 /** A node in the trie of rule paths, with one edge per segment. */
-class Node {
-  literal: Map<string, Node> | undefined;
-  plus: Node | undefined;
+class TrieNode {
+  literal: Map<string, TrieNode> | undefined;
+  plus: TrieNode | undefined;
   #exact: Rule | undefined;
   /** Rules whose final segment starts at this node and ends in `*`, paired with that segment's prefix. */
-  #open: (readonly [string, Rule])[] | undefined;
-  #openTable: PrefixTable<Rule> | undefined;
+  #prefixRules: (readonly [string, Rule])[] | undefined;
+  #prefixTable: PrefixTable<Rule> | undefined;
 
   get isLeaf(): boolean {
     return this.literal === undefined && this.plus === undefined;
@@ -84,28 +84,30 @@ class Node {
   add(segments: readonly string[], depth: number, rule: Rule): void {
     const segment = segments[depth];
     if (segment === undefined) this.#exact = rule;
-    else if (rule.pattern.isPrefix && depth === segments.length - 1) (this.#open ??= []).push([segment, rule]);
-    else if (segment === '+') (this.plus ??= new Node()).add(segments, depth + 1, rule);
+    else if (rule.pattern.isPrefix && depth === segments.length - 1) (this.#prefixRules ??= []).push([segment, rule]);
+    else if (segment === '+') (this.plus ??= new TrieNode()).add(segments, depth + 1, rule);
     else {
       this.literal ??= new Map();
-      const next = this.literal.get(segment) ?? new Node();
+      const next = this.literal.get(segment) ?? new TrieNode();
       this.literal.set(segment, next);
       next.add(segments, depth + 1, rule);
     }
   }
 
-  best(segments: readonly string[], depth: number, visited: { nodes: number }): Rule | undefined {
+  findBestMatch(segments: readonly string[], depth: number, visited: { nodes: number }): Rule | undefined {
     visited.nodes++;
     const segment = segments[depth];
     if (segment === undefined) return this.#exact;
-    const literal = this.literal?.get(segment)?.best(segments, depth + 1, visited);
-    const plus = this.plus?.best(segments, depth + 1, visited);
-    const deeper = literal === undefined ? plus : moreSpecific(literal, plus);
-    return this.#open === undefined ? deeper : moreSpecific(deeper, this.#openRule(this.#open, segment));
+    const literal = this.literal?.get(segment)?.findBestMatch(segments, depth + 1, visited);
+    const plus = this.plus?.findBestMatch(segments, depth + 1, visited);
+    const deeper = literal === undefined ? plus : pickMoreSpecificRule(literal, plus);
+    return this.#prefixRules === undefined
+      ? deeper
+      : pickMoreSpecificRule(deeper, this.#matchPrefix(this.#prefixRules, segment));
   }
 
-  #openRule(open: readonly (readonly [string, Rule])[], segment: string): Rule | undefined {
-    this.#openTable ??= new PrefixTable(open);
-    return this.#openTable.longest(segment);
+  #matchPrefix(prefixRules: readonly (readonly [string, Rule])[], segment: string): Rule | undefined {
+    this.#prefixTable ??= new PrefixTable(prefixRules);
+    return this.#prefixTable.findLongest(segment);
   }
 }

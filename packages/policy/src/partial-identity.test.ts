@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { aclOf } from './acl.ts';
+import { buildAcl } from './acl.ts';
 import { compilePolicy } from './compile.ts';
 
 test.each([
@@ -9,7 +9,7 @@ test.each([
 ])('an unresolved template with %j narrows a wider grant to %j', (body, expected) => {
   const policy = compilePolicy(`path "kv/*" { capabilities = ["read", "update"] }
     path "kv/Teams/{{identity.groups.names.a.id}}" { ${body} }`);
-  const acl = aclOf([policy]).of({ entity: undefined, groups: [], isPartial: true });
+  const acl = buildAcl([policy]).forIdentity({ entity: undefined, groups: [], isPartial: true });
   expect(acl.capabilities('kv/Teams/1')).toEqual(expected);
   expect(acl.capabilities('kv/other')).toEqual(['read', 'update']);
 });

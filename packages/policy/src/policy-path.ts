@@ -17,15 +17,15 @@ export interface PathCheck {
  * Returns the checks that a request must all pass. The second compares the canonical path with the rules in lower case,
  * so a rule in another spelling can restrict access but cannot grant it alone.
  */
-export function pathChecks(acl: Acl, { path, canonicalPath }: PolicyPath): readonly [PathCheck, ...PathCheck[]] {
+export function listPathChecks(acl: Acl, { path, canonicalPath }: PolicyPath): readonly [PathCheck, ...PathCheck[]] {
   if (canonicalPath === undefined) return [{ acl, path }];
   const canonical = { acl: acl.inLowerCase(), path: canonicalPath };
-  return canonical.acl.deciding(canonicalPath) === undefined ? [{ acl, path }] : [{ acl, path }, canonical];
+  return canonical.acl.findEffectiveRule(canonicalPath) === undefined ? [{ acl, path }] : [{ acl, path }, canonical];
 }
 
 /** Returns the capabilities that pass every check, in the form of `Acl.capabilities`. */
-export function effectiveCapabilities(acl: Acl, target: PolicyPath): ReturnType<Acl['capabilities']> {
-  const granted = pathChecks(acl, target)
+export function getEffectiveCapabilities(acl: Acl, target: PolicyPath): ReturnType<Acl['capabilities']> {
+  const granted = listPathChecks(acl, target)
     .map((check) => check.acl.capabilities(check.path))
     .reduce((some, others) => some.filter((name) => others.includes(name)));
   return granted.length === 0 ? ['deny'] : granted;

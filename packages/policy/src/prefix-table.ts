@@ -2,7 +2,7 @@ interface Entry<V> {
   readonly prefix: string;
   readonly value: V;
   /** The longest other entry that is a prefix of this one. */
-  readonly shorter: Entry<V> | undefined;
+  readonly parent: Entry<V> | undefined;
 }
 
 /** A table for longest-prefix matching by binary search. */
@@ -14,26 +14,26 @@ export class PrefixTable<V> {
   constructor(prefixes: readonly (readonly [string, V])[]) {
     const entries: Entry<V>[] = [];
     for (const [prefix, value] of [...prefixes].sort(([a], [b]) => (a < b ? -1 : 1))) {
-      const shorter = enclosing(entries.at(-1), prefix);
-      entries.push({ prefix, value, shorter });
+      const shorter = findMatchingAncestor(entries.at(-1), prefix);
+      entries.push({ prefix, value, parent: shorter });
     }
     this.#entries = entries;
   }
 
-  longest(text: string): V | undefined {
+  findLongest(text: string): V | undefined {
     let [low, high] = [0, this.#entries.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#entries[middle]?.prefix ?? '') <= text) low = middle + 1;
       else high = middle;
     }
-    return enclosing(this.#entries[low - 1], text)?.value;
+    return findMatchingAncestor(this.#entries[low - 1], text)?.value;
   }
 }
 
 /** Follows parent links, starting at `from`, to the first entry that is a prefix of `text`. */
-function enclosing<V>(from: Entry<V> | undefined, text: string): Entry<V> | undefined {
+function findMatchingAncestor<V>(from: Entry<V> | undefined, text: string): Entry<V> | undefined {
   let entry = from;
-  while (entry !== undefined && !text.startsWith(entry.prefix)) entry = entry.shorter;
+  while (entry !== undefined && !text.startsWith(entry.prefix)) entry = entry.parent;
   return entry;
 }

@@ -1,5 +1,5 @@
-import { textOf } from './hcl-values.ts';
-import { type Block, type Entry, quoted, refusalAt, type Value } from './hcl.ts';
+import { requireHclString } from './hcl-values.ts';
+import { type HclBlock, type HclEntry, quoteTruncated, createPolicySyntaxError, type HclValue } from './hcl.ts';
 import type { TemplateAlias, TemplateGroup, TemplateIdentity } from '@lockstep/contract/identity-template';
 
 /**
@@ -7,65 +7,72 @@ import type { TemplateAlias, TemplateGroup, TemplateIdentity } from '@lockstep/c
  * mount accessor, each with `id`, `name`, `metadata` and `custom_metadata`) and `groups` (by name, each with `id` and
  * `metadata`).
  */
-export function readIdentity(text: string, value: Value): TemplateIdentity {
-  const fields = fieldsOf(text, value, ['id', 'name', 'metadata', 'aliases', 'groups']);
-  const aliases = entriesIn(text, fields.get('aliases')).map((entry) => aliasOf(text, entry));
+export function parseTestIdentity(text: string, value: HclValue): TemplateIdentity {
+  const fields = parseFieldMap(text, value, ['id', 'name', 'metadata', 'aliases', 'groups']);
+  const aliases = listEntries(text, fields.get('aliases')).map((entry) => parseAlias(text, entry));
   return {
     entity: {
-      id: textIn(text, fields, 'id'),
-      name: textIn(text, fields, 'name'),
-      metadata: textsIn(text, fields),
+      id: readString(text, fields, 'id'),
+      name: readString(text, fields, 'name'),
+      metadata: readStringMap(text, fields),
       aliases,
     },
-    groups: entriesIn(text, fields.get('groups'), groupForm).map((entry) => groupOf(text, entry)),
+    groups: listEntries(text, fields.get('groups'), groupExample).map((entry) => parseGroup(text, entry)),
   };
 }
 
-const usualForm = '{ name = "…" }';
-const groupForm = 'groups = { ops = { metadata = { area = "eu" } } }';
+const defaultExample = '{ name = "…" }';
+const groupExample = 'groups = { ops = { metadata = { area = "eu" } } }';
 
-type FieldsOf = ReadonlyMap<string, Value>;
+type FieldMap = ReadonlyMap<string, HclValue>;
 
-function aliasOf(text: string, { key, value }: Entry): TemplateAlias {
-  const fields = fieldsOf(text, value, ['id', 'name', 'metadata', 'custom_metadata']);
+function parseAlias(text: string, { key, value }: HclEntry): TemplateAlias {
+  const fields = parseFieldMap(text, value, ['id', 'name', 'metadata', 'custom_metadata']);
   return {
-    id: textIn(text, fields, 'id'),
-    name: textIn(text, fields, 'name'),
+    id: readString(text, fields, 'id'),
+    name: readString(text, fields, 'name'),
     mountAccessor: key,
-    metadata: textsIn(text, fields),
-    customMetadata: textsIn(text, fields, 'custom_metadata'),
+    metadata: readStringMap(text, fields),
+    customMetadata: readStringMap(text, fields, 'custom_metadata'),
   };
 }
 
-function groupOf(text: string, { key, value }: Entry): TemplateGroup {
-  const fields = fieldsOf(text, value, ['id', 'metadata'], groupForm);
-  return { id: textIn(text, fields, 'id'), name: key, metadata: textsIn(text, fields) };
+function parseGroup(text: string, { key, value }: HclEntry): TemplateGroup {
+  const fields = parseFieldMap(text, value, ['id', 'metadata'], groupExample);
+  return { id: readString(text, fields, 'id'), name: key, metadata: readStringMap(text, fields) };
 }
 
-function fieldsOf(text: string, value: Value, known: readonly string[], form = usualForm): FieldsOf {
-  const { entries } = blockOf(text, value, form);
+function parseFieldMap(text: string, value: HclValue, known: readonly string[], example = defaultExample): FieldMap {
+  const { entries } = requireBlock(text, value, example);
   const unknown = entries.find(({ key }) => !known.includes(key));
   if (unknown !== undefined)
-    throw refusalAt(text, unknown.at, `unknown key ${quoted(unknown.key)} (${known.join(', ')} are known)`);
+    throw createPolicySyntaxError(
+      text,
+      unknown.at,
+      `unknown key ${quoteTruncated(unknown.key)} (${known.join(', ')} are known)`,
+    );
   return new Map(entries.map((entry) => [entry.key, entry.value]));
 }
 
-function entriesIn(text: string, value: Value | undefined, form = usualForm): readonly Entry[] {
-  return value === undefined ? [] : blockOf(text, value, form).entries;
+function listEntries(text: string, value: HclValue | undefined, example = defaultExample): readonly HclEntry[] {
+  return value === undefined ? [] : requireBlock(text, value, example).entries;
 }
 
-function blockOf(text: string, value: Value, form: string): Block {
-  if (value.kind !== 'block') throw refusalAt(text, value.at, `expected a block: ${form}`);
+function requireBlock(text: string, value: HclValue, example: string): HclBlock {
+  if (value.kind !== 'block') throw createPolicySyntaxError(text, value.at, `expected a block: ${example}`);
   return value;
 }
 
-function textIn(text: string, fields: FieldsOf, name: string): string {
+function readString(text: string, fields: FieldMap, name: string): string {
   const value = fields.get(name);
-  return value === undefined ? '' : textOf(text, value, name);
+  return value === undefined ? '' : requireHclString(text, value, name);
 }
 
-function textsIn(text: string, fields: FieldsOf, name = 'metadata'): ReadonlyMap<string, string> {
+function readStringMap(text: string, fields: FieldMap, name = 'metadata'): ReadonlyMap<string, string> {
   return new Map(
-    entriesIn(text, fields.get(name)).map((entry) => [entry.key, textOf(text, entry.value, quoted(entry.key))]),
+    listEntries(text, fields.get(name)).map((entry) => [
+      entry.key,
+      requireHclString(text, entry.value, quoteTruncated(entry.key)),
+    ]),
   );
 }

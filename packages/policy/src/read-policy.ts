@@ -1,4 +1,4 @@
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   defaultPolicyName,
   defaultPolicyText,
@@ -12,7 +12,7 @@ import { policyKey } from './keys.ts';
 import { missingPolicySize } from './limits.ts';
 import { requireAclSize } from './acl-size.ts';
 
-const compileBytes = memoise((bytes) => compilePolicy(Buffer.from(bytes).toString('utf8')));
+const compileBytes = memoizeParser((bytes) => compilePolicy(Buffer.from(bytes).toString('utf8')));
 const defaultPolicy: CompiledPolicy = compilePolicy(defaultPolicyText);
 const responseWrappingPolicy: CompiledPolicy = compilePolicy(responseWrappingPolicyText);
 

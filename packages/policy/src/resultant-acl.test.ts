@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { aclOf } from './acl.ts';
+import { buildAcl } from './acl.ts';
 import { compilePolicy, rootPolicy } from './compile.ts';
-import { resultantAcl } from './resultant-acl.ts';
+import { formatResultantAcl } from './resultant-acl.ts';
 
 test('matches the response of OpenBao 2.7', () => {
   const text = `path "kv/*" { capabilities = ["update", "read"] }
@@ -9,10 +9,12 @@ test('matches the response of OpenBao 2.7', () => {
     path "x" { capabilities = ["deny"] }
     path "p" { capabilities = ["update"] allowed_parameters = { "a" = ["x"] } }
     path "*" { capabilities = ["sudo"] }`;
-  expect(resultantAcl(aclOf([compilePolicy(text), compilePolicy('path "kv/*" { capabilities = ["list"] }')]))).toEqual({
+  expect(
+    formatResultantAcl(buildAcl([compilePolicy(text), compilePolicy('path "kv/*" { capabilities = ["list"] }')])),
+  ).toEqual({
     root: false,
     exact_paths: { x: { capabilities: ['deny'] }, p: { capabilities: ['update'], allowed_parameters: { a: ['x'] } } },
     glob_paths: { 'kv/': { capabilities: ['list', 'read', 'update'] }, '': { capabilities: ['sudo'] } },
   });
-  expect(resultantAcl(aclOf([rootPolicy]))).toEqual({ root: true });
+  expect(formatResultantAcl(buildAcl([rootPolicy]))).toEqual({ root: true });
 });

@@ -8,28 +8,28 @@ import { capabilityNames } from './rule-body.ts';
  * Formats an ACL for `sys/internal/ui/resultant-acl`. Glob paths omit their `*`. Rules with `+` are left out, because
  * Vault's UI does not support them.
  */
-export function resultantAcl(acl: Acl): JsonObject {
+export function formatResultantAcl(acl: Acl): JsonObject {
   if (acl.capabilities('')[0] === 'root') return { root: true };
   const rules = acl.rules().filter(({ pattern }) => pattern.segments === undefined);
   const byPath = (isPrefix: boolean): JsonObject =>
     Object.fromEntries(
-      rules.filter(({ pattern }) => pattern.isPrefix === isPrefix).map((rule) => [rule.pattern.stem, ruleReply(rule)]),
+      rules.filter(({ pattern }) => pattern.isPrefix === isPrefix).map((rule) => [rule.pattern.stem, formatRule(rule)]),
     );
   return { root: false, exact_paths: byPath(false), glob_paths: byPath(true) };
 }
 
-function ruleReply({ isDeny, capabilities, demands }: Rule): JsonObject {
+function formatRule({ isDeny, capabilities, constraints: demands }: Rule): JsonObject {
   const granted = capabilityNames.filter((name) => capabilities.has(name)).sort();
   return {
     capabilities: isDeny || granted.length === 0 ? ['deny'] : granted,
     ...(demands === undefined || demands.allowed.size === 0
       ? {}
-      : { allowed_parameters: valuesReply(demands.allowed) }),
-    ...(demands === undefined || demands.denied.size === 0 ? {} : { denied_parameters: valuesReply(demands.denied) }),
+      : { allowed_parameters: formatValues(demands.allowed) }),
+    ...(demands === undefined || demands.denied.size === 0 ? {} : { denied_parameters: formatValues(demands.denied) }),
     ...(demands === undefined || demands.required.length === 0 ? {} : { required_parameters: demands.required }),
   };
 }
 
-function valuesReply(values: ParameterValues): JsonObject {
+function formatValues(values: ParameterValues): JsonObject {
   return Object.fromEntries(values);
 }

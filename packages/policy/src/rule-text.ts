@@ -1,33 +1,39 @@
 import type { Capability } from '@lockstep/contract/engine';
-import type { Demands, ParameterValues } from './demands.ts';
+import type { RuleConstraints, ParameterValues } from './demands.ts';
 
 /** Formats a path rule as indented HCL. */
-export function ruleText(
+export function formatRuleAsHcl(
   path: string,
-  { capabilities, demands }: { readonly capabilities: readonly Capability[]; readonly demands: Demands | undefined },
+  {
+    capabilities,
+    constraints: demands,
+  }: { readonly capabilities: readonly Capability[]; readonly constraints: RuleConstraints | undefined },
 ): string {
-  const lines = [`capabilities = ${listText(capabilities)}`, ...(demands === undefined ? [] : demandLines(demands))];
+  const lines = [
+    `capabilities = ${formatList(capabilities)}`,
+    ...(demands === undefined ? [] : formatConstraints(demands)),
+  ];
   return `path ${JSON.stringify(path)} {\n${lines.map((line) => `  ${line}\n`).join('')}}`;
 }
 
-function demandLines(demands: Demands): readonly string[] {
+function formatConstraints(demands: RuleConstraints): readonly string[] {
   const { allowed, denied, required, minWrappingSeconds: min, maxWrappingSeconds: max, eventTypes } = demands;
   return [
-    ...parameterLines('allowed_parameters', allowed),
-    ...parameterLines('denied_parameters', denied),
-    ...(required.length === 0 ? [] : [`required_parameters = ${listText(required)}`]),
+    ...formatParameters('allowed_parameters', allowed),
+    ...formatParameters('denied_parameters', denied),
+    ...(required.length === 0 ? [] : [`required_parameters = ${formatList(required)}`]),
     ...(min === 0 ? [] : [`min_wrapping_ttl = "${min}s"`]),
     ...(max === 0 ? [] : [`max_wrapping_ttl = "${max}s"`]),
-    ...(eventTypes.length === 0 ? [] : [`subscribe_event_types = ${listText(eventTypes)}`]),
+    ...(eventTypes.length === 0 ? [] : [`subscribe_event_types = ${formatList(eventTypes)}`]),
   ];
 }
 
-function parameterLines(name: string, values: ParameterValues): readonly string[] {
+function formatParameters(name: string, values: ParameterValues): readonly string[] {
   if (values.size === 0) return [];
-  return [`${name} = {`, ...[...values].map(([key, list]) => `  ${JSON.stringify(key)} = ${listText(list)}`), '}'];
+  return [`${name} = {`, ...[...values].map(([key, list]) => `  ${JSON.stringify(key)} = ${formatList(list)}`), '}'];
 }
 
 /** Formats an HCL list. JSON values are valid HCL, and JSON escapes any newlines in strings. */
-function listText(list: readonly unknown[]): string {
+function formatList(list: readonly unknown[]): string {
   return `[${list.map((item) => JSON.stringify(item)).join(', ')}]`;
 }

@@ -1,34 +1,34 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { chargeWork } from '@lockstep/contract/work-budget';
-import { type Demands, joinDemands } from './demands.ts';
+import { type RuleConstraints, mergeConstraints } from './demands.ts';
 
 /** The capabilities and constraints of a rule, without its path. */
 export interface Permissions {
   /** Whether the rule denies access, which overrides grants with the same pattern. */
   readonly isDeny: boolean;
   readonly capabilities: ReadonlySet<Capability>;
-  readonly demands: Demands | undefined;
+  readonly constraints: RuleConstraints | undefined;
 }
 
 /** The permissions for all paths that match `pattern`. */
 export interface Rule extends Permissions {
-  readonly pattern: Pattern;
+  readonly pattern: PathPattern;
 }
 
 /** Merges the permissions of two rules with the same pattern. A `deny` wins. */
-export function joinPermissions(a: Permissions, b: Permissions): Permissions {
-  if (a.isDeny || b.isDeny) return denied;
+export function mergePermissions(a: Permissions, b: Permissions): Permissions {
+  if (a.isDeny || b.isDeny) return denyPermissions;
   return {
     isDeny: false,
     capabilities: new Set([...a.capabilities, ...b.capabilities]),
-    demands: joinDemands(a.demands, b.demands),
+    constraints: mergeConstraints(a.constraints, b.constraints),
   };
 }
 
-export const denied: Permissions = { isDeny: true, capabilities: new Set(), demands: undefined };
+export const denyPermissions: Permissions = { isDeny: true, capabilities: new Set(), constraints: undefined };
 
 /** A parsed rule path. A trailing `*` matches any suffix, and a `+` segment matches any one segment. */
-export interface Pattern {
+export interface PathPattern {
   readonly text: string;
   /** The pattern without its trailing `*`. */
   readonly stem: string;
@@ -40,7 +40,7 @@ export interface Pattern {
   readonly wildcardSegments: number;
 }
 
-export function patternOf(text: string): Pattern {
+export function parsePathPattern(text: string): PathPattern {
   const isPrefix = text.endsWith('*');
   const stem = isPrefix ? text.slice(0, -1) : text;
   const segments = stem.includes('+') ? stem.split('/') : [];
@@ -63,7 +63,7 @@ export function patternOf(text: string): Pattern {
  *
  * @returns A positive number if `a` is more specific, a negative number if `b` is, and 0 if they are equal.
  */
-export function comparePatterns(a: Pattern, b: Pattern): number {
+export function comparePatterns(a: PathPattern, b: PathPattern): number {
   if (a.firstWildcardAt !== b.firstWildcardAt) return a.firstWildcardAt < b.firstWildcardAt ? -1 : 1;
   if (a.isPrefix !== b.isPrefix) return a.isPrefix ? -1 : 1;
   if (a.wildcardSegments !== b.wildcardSegments) return b.wildcardSegments - a.wildcardSegments;
@@ -72,32 +72,33 @@ export function comparePatterns(a: Pattern, b: Pattern): number {
 }
 
 /** Reports whether one pattern matches a path. Use `RuleMatcher` to search many patterns. */
-export function matchesPath({ stem, isPrefix, segments: wanted }: Pattern, path: string): boolean {
-  if (wanted === undefined) return isPrefix ? path.startsWith(stem) : path === stem;
+export function matchesPath({ stem, isPrefix, segments: patternSegments }: PathPattern, path: string): boolean {
+  if (patternSegments === undefined) return isPrefix ? path.startsWith(stem) : path === stem;
   const segments = path.split('/');
-  if (isPrefix ? segments.length < wanted.length : segments.length !== wanted.length) return false;
-  return wanted.every((want, at) => {
+  if (isPrefix ? segments.length < patternSegments.length : segments.length !== patternSegments.length) return false;
+  return patternSegments.every((want, at) => {
     const got = segments[at] ?? '';
-    return want === '+' || got === want || (isPrefix && at === wanted.length - 1 && got.startsWith(want));
+    return want === '+' || got === want || (isPrefix && at === patternSegments.length - 1 && got.startsWith(want));
   });
 }
 
 /** Whether the pattern matches any path that begins with `prefix`. */
-export function canMatchBelow(pattern: Pattern, prefix: string): boolean {
-  const { stem, segments: wanted } = pattern;
-  chargeWork('matching policy paths', wanted === undefined ? 50 : 300 + 10 * prefix.length);
-  if (wanted === undefined) return stem.startsWith(prefix) || (pattern.isPrefix && prefix.startsWith(stem));
-  const given = prefix.split('/');
-  const shorter = Math.min(wanted.length, given.length);
+export function canMatchBelow(pattern: PathPattern, prefix: string): boolean {
+  const { stem, segments: patternSegments } = pattern;
+  chargeWork('matching policy paths', patternSegments === undefined ? 50 : 300 + 10 * prefix.length);
+  if (patternSegments === undefined) return stem.startsWith(prefix) || (pattern.isPrefix && prefix.startsWith(stem));
+  const prefixSegments = prefix.split('/');
+  const shorter = Math.min(patternSegments.length, prefixSegments.length);
   for (let i = 0; i < shorter; i++) {
-    const want = wanted[i] ?? '';
-    const got = given[i] ?? '';
+    const want = patternSegments[i] ?? '';
+    const got = prefixSegments[i] ?? '';
     if (want === '+') continue;
-    const isWantedOpen = pattern.isPrefix && i === wanted.length - 1;
-    const isGivenOpen = i === given.length - 1;
-    const matches = want === got || (isWantedOpen && got.startsWith(want)) || (isGivenOpen && want.startsWith(got));
+    const isPatternPartial = pattern.isPrefix && i === patternSegments.length - 1;
+    const isPrefixPartial = i === prefixSegments.length - 1;
+    const matches =
+      want === got || (isPatternPartial && got.startsWith(want)) || (isPrefixPartial && want.startsWith(got));
     if (!matches) return false;
   }
   // A pattern with fewer segments than the prefix can match only if it ends in `*`.
-  return wanted.length >= given.length || pattern.isPrefix;
+  return patternSegments.length >= prefixSegments.length || pattern.isPrefix;
 }

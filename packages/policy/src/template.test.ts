@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { aclOf } from './acl.ts';
+import { buildAcl } from './acl.ts';
 import { compilePolicy } from './compile.ts';
 import type { TemplateEntity, TemplateIdentity } from '@lockstep/contract/identity-template';
 
@@ -30,8 +30,8 @@ const identity: TemplateIdentity = {
   groups: [{ id: 'g-1', name: 'ops.night', metadata: new Map([['area', 'eu']]) }],
 };
 
-function mayRead(path: string, rule: string, who: TemplateIdentity = identity): boolean {
-  const acl = aclOf([compilePolicy(`path "${rule}" { capabilities = ["read"] }`)]).of(who);
+function mayRead(path: string, rule: string, caller: TemplateIdentity = identity): boolean {
+  const acl = buildAcl([compilePolicy(`path "${rule}" { capabilities = ["read"] }`)]).forIdentity(caller);
   return acl.allows(path, 'read', { parameters: {}, wrapSeconds: undefined });
 }
 
@@ -75,9 +75,9 @@ describe('a templated rule is ignored', () => {
   });
 
   it('for a token without an entity, or before an identity is supplied', () => {
-    const nobody: TemplateIdentity = { entity: undefined, groups: [] };
-    expect(mayRead('kv/anna', 'kv/{{identity.entity.name}}', nobody)).toBe(false);
-    const acl = aclOf([compilePolicy('path "kv/{{identity.entity.name}}" { capabilities = ["read"] }')]);
+    const noIdentity: TemplateIdentity = { entity: undefined, groups: [] };
+    expect(mayRead('kv/anna', 'kv/{{identity.entity.name}}', noIdentity)).toBe(false);
+    const acl = buildAcl([compilePolicy('path "kv/{{identity.entity.name}}" { capabilities = ["read"] }')]);
     expect(acl.capabilities('kv/anna')).toEqual(['deny']);
   });
 });
@@ -86,7 +86,7 @@ it('a deny rule expands values that contain wildcards or slashes', () => {
   const text = `path "kv/*" { capabilities = ["read"] }
     path "kv/{{identity.entity.metadata.deep}}" { capabilities = ["deny"] }
     path "kv/{{identity.entity.metadata.wide}}" { capabilities = ["deny"] }`;
-  const acl = aclOf([compilePolicy(text)]).of(identity);
+  const acl = buildAcl([compilePolicy(text)]).forIdentity(identity);
   expect(acl.capabilities('kv/a/b')).toEqual(['deny']);
   expect(acl.capabilities('kv/anything')).toEqual(['deny']);
 });
@@ -96,14 +96,14 @@ it('merges expanded and literal rules for the same path', () => {
     path "kv/{{identity.entity.name}}" { capabilities = ["update"] }
     path "kv/+" { capabilities = ["list"] }`;
   expect(
-    aclOf([compilePolicy(text)])
-      .of(identity)
+    buildAcl([compilePolicy(text)])
+      .forIdentity(identity)
       .capabilities('kv/anna'),
   ).toEqual(['read', 'update']);
   const denied = `${text}\npath "kv/{{identity.entity.name}}" { capabilities = ["deny"] }`;
   expect(
-    aclOf([compilePolicy(denied)])
-      .of(identity)
+    buildAcl([compilePolicy(denied)])
+      .forIdentity(identity)
       .capabilities('kv/anna'),
   ).toEqual(['deny']);
 });

@@ -1,4 +1,4 @@
-import type { Template, TemplateIdentity } from '@lockstep/contract/identity-template';
+import type { IdentityTemplate, TemplateIdentity } from '@lockstep/contract/identity-template';
 import { rulePathLengthMax } from './limits.ts';
 
 /**
@@ -6,15 +6,15 @@ import { rulePathLengthMax } from './limits.ts';
  * could widen a grant (it is empty or contains `*`, `+` or `/`). A `deny` rule accepts such values, because they can
  * only deny more.
  */
-export function fillIn(
-  template: Template,
+export function expandPathTemplate(
+  template: IdentityTemplate,
   identity: TemplateIdentity,
   { isDeny }: { readonly isDeny: boolean },
 ): string | undefined {
   let path = '';
   for (const part of template) {
     const value = typeof part === 'string' ? part : part(identity);
-    if (value === undefined || (typeof part !== 'string' && !isDeny && !isPlain(value))) return undefined;
+    if (value === undefined || (typeof part !== 'string' && !isDeny && !isSafeSegment(value))) return undefined;
     path += value;
   }
   return path.length > rulePathLengthMax ? undefined : path;
@@ -23,11 +23,11 @@ export function fillIn(
 /**
  * Returns a glob that covers every possible expansion. It ends at the first missing value, which could contain slashes.
  */
-export function widestPath(template: Template, identity: TemplateIdentity): string {
+export function getWidestPathPattern(template: IdentityTemplate, identity: TemplateIdentity): string {
   const values = template.map((part) => (typeof part === 'string' ? part : part(identity)));
   return `${values.slice(0, values.indexOf(undefined)).join('').slice(0, rulePathLengthMax)}*`;
 }
 
-function isPlain(value: string): boolean {
+function isSafeSegment(value: string): boolean {
   return value !== '' && !/[*+/]/.test(value);
 }

@@ -2,7 +2,7 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
-import { policyName } from '@lockstep/contract/policy-name';
+import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
 import { compilePolicy } from './compile.ts';
 import type { PolicyFact } from './facts.generated.ts';
@@ -17,15 +17,15 @@ export function writePolicy(
   call: Call,
   request: { readonly name: string; readonly text: string },
 ): Decision<PolicyFact> {
-  const name = policyName('name', request.name);
+  const name = parsePolicyName('name', request.name);
   if (name === rootPolicyName || name === responseWrappingPolicyName)
     throw new LockstepError('invalid-input', `cannot update "${name}" policy`);
-  const text = decoded(request.text);
+  const text = decodeIfBase64(request.text);
   if (text.trim() === '') throw new LockstepError('invalid-input', "'policy' parameter not supplied or empty");
   compilePolicy(text);
   // An older node can't compile such a policy, so it would refuse every token that has it.
-  const [newWord] = /"scan"|"subscribe"|subscribe_event_types/.exec(text) ?? [];
-  if (newWord !== undefined) requireFactVersion(call, 3, `a policy with ${newWord}`);
+  const [newKeyword] = /"scan"|"subscribe"|subscribe_event_types/.exec(text) ?? [];
+  if (newKeyword !== undefined) requireFactVersion(call, 3, `a policy with ${newKeyword}`);
   const isNew = call.state.get(policyKey(name)) === undefined;
   if (isNew && readCounter(call.state.get(policyCountKey)) >= policiesMax)
     throw new LockstepError('failed-precondition', `the limit of ${policiesMax} policies has been reached`);
@@ -40,6 +40,6 @@ export function writePolicy(
  * Decodes a base64 policy, which Vault also accepts. This is unambiguous, because every rule contains non-base64
  * characters.
  */
-function decoded(text: string): string {
+function decodeIfBase64(text: string): string {
   return /^[A-Za-z0-9+/]+={0,2}$/.test(text) ? Buffer.from(text, 'base64').toString('utf8') : text;
 }

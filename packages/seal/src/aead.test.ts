@@ -2,34 +2,37 @@ import { createSecretKey, type KeyObject } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BatchSealer, type RecordContext, RecordOpener, recordOverheadBytes } from './aead.ts';
-import { contextBytesMax, derivedKeysKept, placeBytesMax, recordBytesMax } from './limits.ts';
-import { pooledRandom } from './random.ts';
+import { contextBytesMax, derivedKeyCacheSize, locationBytesMax, recordBytesMax } from './limits.ts';
+import { createPooledRandom } from './random.ts';
 
-const random = pooledRandom();
+const random = createPooledRandom();
 const key = createSecretKey(Buffer.alloc(32, 7));
 const otherKey = createSecretKey(Buffer.alloc(32, 8));
 const context: RecordContext = { clusterId: 'c1', purpose: 'state' };
-const place = 's/root/kv1/a';
+const location = 's/root/kv1/a';
 
-const sealerOf = (change: { context?: RecordContext; version?: number; key?: KeyObject } = {}): BatchSealer =>
+const createSealer = (overrides: { context?: RecordContext; version?: number; key?: KeyObject } = {}): BatchSealer =>
   new BatchSealer({
-    useKey: { version: change.version ?? 3, key: change.key ?? key },
-    context: change.context ?? context,
+    purposeKey: { version: overrides.version ?? 3, key: overrides.key ?? key },
+    context: overrides.context ?? context,
     salt: random(24),
   });
-const openerOf = (change: { context?: RecordContext; key?: KeyObject } = {}): RecordOpener =>
+const createOpener = (overrides: { context?: RecordContext; key?: KeyObject } = {}): RecordOpener =>
   new RecordOpener({
-    context: change.context ?? context,
-    keyOf: (version) => (version >= 3 && version < 9 ? (change.key ?? key) : undefined),
+    context: overrides.context ?? context,
+    getKey: (version) => (version >= 3 && version < 9 ? (overrides.key ?? key) : undefined),
   });
-const record = sealerOf().seal(place, Buffer.from('the secret'));
-const broken = expect.objectContaining({ code: 'internal', message: expect.stringContaining('does not open') });
+const record = createSealer().seal(location, Buffer.from('the secret'));
+const decryptionError = expect.objectContaining({
+  code: 'internal',
+  message: expect.stringContaining('does not open'),
+});
 
 describe('a sealed record', () => {
   it('matches a test vector generated with Python hashlib and cryptography', () => {
     const use = Buffer.from('fc802984d0d80e45f3d413d98e853613b775629a46d443242050c92850223530', 'hex');
     const salt = Buffer.from(Array.from({ length: 24 }, (_, i) => 100 + i));
-    const sealer = new BatchSealer({ useKey: { version: 1, key: createSecretKey(use) }, context, salt });
+    const sealer = new BatchSealer({ purposeKey: { version: 1, key: createSecretKey(use) }, context, salt });
     const sealed = sealer.seal('s/root/kv1/a', Buffer.from('hello'));
     expect(sealed.toString('hex')).toBe(
       `01${'00000001'}${salt.toString('hex')}b6a04feec218936010f667bb87bf98d0${'00000001'}f46470f3b4c2d33c86d9db3c739a6fda4034dfa5e0`,
@@ -40,64 +43,72 @@ describe('a sealed record', () => {
     for (let bit = 0; bit < record.length * 8; bit++) {
       const changed = Buffer.from(record);
       changed[bit >> 3] = (changed[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-      expect(() => openerOf().open(place, changed), `bit ${bit}`).toThrow();
+      expect(() => createOpener().open(location, changed), `bit ${bit}`).toThrow();
     }
   });
 
   it('does not open if it is truncated or has trailing bytes', () => {
     for (const length of [0, 1, recordOverheadBytes - 1, recordOverheadBytes, record.length - 1])
-      expect(() => openerOf().open(place, record.subarray(0, length))).toThrow(broken);
-    expect(() => openerOf().open(place, Buffer.concat([record, Buffer.alloc(1)]))).toThrow(broken);
+      expect(() => createOpener().open(location, record.subarray(0, length))).toThrow(decryptionError);
+    expect(() => createOpener().open(location, Buffer.concat([record, Buffer.alloc(1)]))).toThrow(decryptionError);
   });
 
   it('does not open at another location', () => {
-    expect(() => openerOf().open('s/root/kv1/b', record)).toThrow(broken);
-    expect(() => openerOf().open('', record)).toThrow(broken);
+    expect(() => createOpener().open('s/root/kv1/b', record)).toThrow(decryptionError);
+    expect(() => createOpener().open('', record)).toThrow(decryptionError);
   });
 
   it('does not open in another cluster or for another purpose, even with the same key', () => {
-    expect(() => openerOf({ context: { ...context, clusterId: 'c2' } }).open(place, record)).toThrow(broken);
-    expect(() => openerOf({ context: { ...context, purpose: 'log' } }).open(place, record)).toThrow(broken);
+    expect(() => createOpener({ context: { ...context, clusterId: 'c2' } }).open(location, record)).toThrow(
+      decryptionError,
+    );
+    expect(() => createOpener({ context: { ...context, purpose: 'log' } }).open(location, record)).toThrow(
+      decryptionError,
+    );
   });
 
   it('encodes cluster ID, purpose and location unambiguously', () => {
-    const sealed = sealerOf({ context: { clusterId: 'ab', purpose: 'c' } }).seal('de', Buffer.from('x'));
-    expect(() => openerOf({ context: { clusterId: 'a', purpose: 'bc' } }).open('de', sealed)).toThrow(broken);
-    expect(() => openerOf({ context: { clusterId: 'ab', purpose: 'cd' } }).open('e', sealed)).toThrow(broken);
+    const sealed = createSealer({ context: { clusterId: 'ab', purpose: 'c' } }).seal('de', Buffer.from('x'));
+    expect(() => createOpener({ context: { clusterId: 'a', purpose: 'bc' } }).open('de', sealed)).toThrow(
+      decryptionError,
+    );
+    expect(() => createOpener({ context: { clusterId: 'ab', purpose: 'cd' } }).open('e', sealed)).toThrow(
+      decryptionError,
+    );
   });
 
   it('reports a key version that is missing from the keyring', () => {
-    const sealed = sealerOf({ version: 9 }).seal(place, Buffer.from('x'));
-    expect(() => openerOf().open(place, sealed)).toThrow(
+    const sealed = createSealer({ version: 9 }).seal(location, Buffer.from('x'));
+    expect(() => createOpener().open(location, sealed)).toThrow(
       expect.objectContaining({ code: 'unavailable', message: expect.stringContaining('key version 9') }),
     );
   });
 
   it('does not open when its key version is rewritten, though both versions have the same key', () => {
-    const sealed = sealerOf({ version: 3 }).seal(place, Buffer.from('x'));
+    const sealed = createSealer({ version: 3 }).seal(location, Buffer.from('x'));
     sealed.writeUInt32BE(4, 1);
-    expect(() => openerOf().open(place, sealed)).toThrow(broken);
+    expect(() => createOpener().open(location, sealed)).toThrow(decryptionError);
   });
 
   it('commits to its key, so a wrong key is rejected before decryption', () => {
-    expect(() => openerOf({ key: otherKey }).open(place, record)).toThrow(/belongs to another key/);
+    expect(() => createOpener({ key: otherKey }).open(location, record)).toThrow(/belongs to another key/);
   });
 
   it('cannot be swapped with another record in its batch', () => {
-    const sealer = sealerOf();
+    const sealer = createSealer();
     const a = sealer.seal('a', Buffer.from('for a'));
     const b = sealer.seal('b', Buffer.from('for b'));
-    const opener = openerOf();
-    expect(() => opener.open('a', b)).toThrow(broken);
-    expect(() => opener.open('b', a)).toThrow(broken);
+    const opener = createOpener();
+    expect(() => opener.open('a', b)).toThrow(decryptionError);
+    expect(() => opener.open('b', a)).toThrow(decryptionError);
     expect(opener.open('a', a).toString()).toBe('for a');
   });
 
   it('round-trips any plaintext at any location', () => {
-    const opener = openerOf();
+    const opener = createOpener();
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2000 }), fc.string({ unit: 'binary', maxLength: 300 }), (plain, where) => {
-        const sealed = sealerOf().seal(where, plain);
+        const sealed = createSealer().seal(where, plain);
         expect(sealed.length).toBe(plain.length + recordOverheadBytes);
         expect(opener.open(where, sealed)).toEqual(Buffer.from(plain));
       }),
@@ -108,8 +119,8 @@ describe('a sealed record', () => {
   it('never reuses a key and nonce pair', () => {
     const seen = new Set<string>();
     for (let batch = 0; batch < 100; batch++) {
-      const sealer = sealerOf();
-      for (let i = 0; i < 20; i++) seen.add(sealer.seal(place, Buffer.from('same')).toString('hex', 5, 49));
+      const sealer = createSealer();
+      for (let i = 0; i < 20; i++) seen.add(sealer.seal(location, Buffer.from('same')).toString('hex', 5, 49));
     }
     expect(seen.size).toBe(2000);
   });
@@ -118,37 +129,37 @@ describe('a sealed record', () => {
 describe('bounds', () => {
   it('accepts a plaintext of recordBytesMax and rejects one byte more', () => {
     const largest = Buffer.alloc(recordBytesMax, 1);
-    expect(openerOf().open(place, sealerOf().seal(place, largest)).equals(largest)).toBe(true);
-    expect(() => sealerOf().seal(place, Buffer.alloc(recordBytesMax + 1))).toThrow(
+    expect(createOpener().open(location, createSealer().seal(location, largest)).equals(largest)).toBe(true);
+    expect(() => createSealer().seal(location, Buffer.alloc(recordBytesMax + 1))).toThrow(
       expect.objectContaining({ code: 'too-large' }),
     );
   });
 
   it('authenticates a location of locationBytesMax in full and rejects one byte more', () => {
-    const longest = 'é'.repeat(placeBytesMax / 2);
-    const sealed = sealerOf().seal(longest, Buffer.from('x'));
-    expect(openerOf().open(longest, sealed).toString()).toBe('x');
-    expect(() => openerOf().open(`${longest.slice(0, -1)}e`, sealed)).toThrow(broken);
-    expect(() => sealerOf().seal(`${longest}e`, Buffer.from('x'))).toThrow(
+    const longest = 'é'.repeat(locationBytesMax / 2);
+    const sealed = createSealer().seal(longest, Buffer.from('x'));
+    expect(createOpener().open(longest, sealed).toString()).toBe('x');
+    expect(() => createOpener().open(`${longest.slice(0, -1)}e`, sealed)).toThrow(decryptionError);
+    expect(() => createSealer().seal(`${longest}e`, Buffer.from('x'))).toThrow(
       expect.objectContaining({ code: 'too-large' }),
     );
   });
 
   it('a cluster id is 1 to contextBytesMax bytes long', () => {
-    expect(() => sealerOf({ context: { ...context, clusterId: '' } })).toThrow(/cluster id/);
-    expect(() => sealerOf({ context: { ...context, clusterId: 'c'.repeat(contextBytesMax + 1) } })).toThrow(
+    expect(() => createSealer({ context: { ...context, clusterId: '' } })).toThrow(/cluster id/);
+    expect(() => createSealer({ context: { ...context, clusterId: 'c'.repeat(contextBytesMax + 1) } })).toThrow(
       /cluster id/,
     );
-    expect(() => sealerOf({ context: { ...context, clusterId: 'c'.repeat(contextBytesMax) } })).not.toThrow();
+    expect(() => createSealer({ context: { ...context, clusterId: 'c'.repeat(contextBytesMax) } })).not.toThrow();
   });
 
   it('derives a key again after it is evicted from the cache', () => {
-    const opener = openerOf();
-    for (let i = 0; i <= derivedKeysKept; i++) {
-      const sealed = sealerOf().seal(place, Buffer.from([i & 255]));
-      expect(opener.open(place, sealed)[0]).toBe(i & 255);
+    const opener = createOpener();
+    for (let i = 0; i <= derivedKeyCacheSize; i++) {
+      const sealed = createSealer().seal(location, Buffer.from([i & 255]));
+      expect(opener.open(location, sealed)[0]).toBe(i & 255);
     }
-    expect(opener.open(place, record).toString()).toBe('the secret');
+    expect(opener.open(location, record).toString()).toBe('the secret');
   });
 
   it('the random pool returns distinct values and serves large requests', () => {

@@ -7,7 +7,13 @@ import {
   timingSafeEqual,
 } from 'node:crypto';
 import { assert, LockstepError } from '@lockstep/contract/errors';
-import { contextBytesMax, derivedKeysKept, placeBytesMax, recordBytesMax, recordsPerBatchMax } from './limits.ts';
+import {
+  contextBytesMax,
+  derivedKeyCacheSize,
+  locationBytesMax,
+  recordBytesMax,
+  recordsPerBatchMax,
+} from './limits.ts';
 
 // Authenticated encryption for all stored data. AES-256-GCM never uses a long-lived key: each batch derives its own key
 // from a random 192-bit salt, so nonces can be counters and per-key message limits are never approached. The derivation
@@ -19,10 +25,10 @@ import { contextBytesMax, derivedKeysKept, placeBytesMax, recordBytesMax, record
 //  AAD    = version(1) | key version(4) | len(1) cluster id | len(1) purpose | location
 
 const formatVersion = 1;
-const saltAt = 5;
-const commitAt = 29;
-const counterAt = 45;
-const bodyAt = 49;
+const saltOffset = 5;
+const commitmentOffset = 29;
+const counterOffset = 45;
+const bodyOffset = 49;
 const tagBytes = 16;
 const cipher = 'aes-256-gcm';
 /** Explicit GCM tag length. Without it, Node.js accepts tags as short as four bytes. */
@@ -31,10 +37,10 @@ const derivationLabel = Buffer.from('lockstep record 1');
 
 export const saltBytes = 24;
 /** Number of bytes that the header and tag add to a plaintext. */
-export const recordOverheadBytes: number = bodyAt + tagBytes;
+export const recordOverheadBytes: number = bodyOffset + tagBytes;
 
 /** A key derived for one purpose, with the version of its parent keyring key (0 if it is not from a keyring). */
-export interface UseKey {
+export interface PurposeKey {
   readonly version: number;
   readonly key: KeyObject;
 }
@@ -48,7 +54,7 @@ export interface RecordContext {
 /**
  * A record's storage location, such as a state key or log position. It is authenticated and must match on decryption.
  */
-export type Place = string | Uint8Array;
+export type RecordLocation = string | Uint8Array;
 
 interface DerivedKey {
   readonly key: KeyObject;
@@ -66,27 +72,27 @@ export class BatchSealer {
 
   /** `options.salt` must be 24 bytes and unique to this batch. */
   constructor(options: {
-    readonly useKey: UseKey;
+    readonly purposeKey: PurposeKey;
     readonly context: RecordContext | AdditionalData;
     readonly salt: Uint8Array;
   }) {
-    const { useKey, context, salt } = options;
+    const { purposeKey, context, salt } = options;
     assert(salt.length === saltBytes, `a salt has ${saltBytes} bytes`);
-    this.#derived = deriveKey(useKey.key, salt);
-    this.#keyVersion = useKey.version;
-    this.#aad = additionalData(context);
-    this.#head = Buffer.allocUnsafeSlow(counterAt);
+    this.#derived = deriveKey(purposeKey.key, salt);
+    this.#keyVersion = purposeKey.version;
+    this.#aad = toAdditionalData(context);
+    this.#head = Buffer.allocUnsafeSlow(counterOffset);
     this.#head[0] = formatVersion;
-    this.#head.writeUInt32BE(useKey.version, 1);
-    this.#head.set(salt, saltAt);
-    this.#head.set(this.#derived.commit, commitAt);
+    this.#head.writeUInt32BE(purposeKey.version, 1);
+    this.#head.set(salt, saltOffset);
+    this.#head.set(this.#derived.commit, commitmentOffset);
   }
 
   /**
    * Encrypts a record. Throws `too-large` if the plaintext exceeds `recordBytesMax` or the location exceeds
    * `locationBytesMax`.
    */
-  seal(place: Place, plaintext: Uint8Array): Buffer {
+  seal(location: RecordLocation, plaintext: Uint8Array): Buffer {
     if (plaintext.length > recordBytesMax)
       throw new LockstepError(
         'too-large',
@@ -96,14 +102,14 @@ export class BatchSealer {
     this.#counter += 1;
     this.#nonce.writeUInt32BE(this.#counter, 8);
     const gcm = createCipheriv(cipher, this.#derived.key, this.#nonce, tagLength);
-    gcm.setAAD(this.#aad.of(this.#keyVersion, place));
+    gcm.setAAD(this.#aad.build(this.#keyVersion, location));
     const ciphertext = gcm.update(plaintext);
     gcm.final();
-    const record = Buffer.allocUnsafe(bodyAt + ciphertext.length + tagBytes);
+    const record = Buffer.allocUnsafe(bodyOffset + ciphertext.length + tagBytes);
     record.set(this.#head);
-    record.writeUInt32BE(this.#counter, counterAt);
-    record.set(ciphertext, bodyAt);
-    record.set(gcm.getAuthTag(), bodyAt + ciphertext.length);
+    record.writeUInt32BE(this.#counter, counterOffset);
+    record.set(ciphertext, bodyOffset);
+    record.set(gcm.getAuthTag(), bodyOffset + ciphertext.length);
     return record;
   }
 }
@@ -113,17 +119,17 @@ export class BatchSealer {
  * together.
  */
 export class RecordOpener {
-  readonly #keyOf: (version: number) => KeyObject | undefined;
+  readonly #getKey: (version: number) => KeyObject | undefined;
   readonly #aad: AdditionalData;
   readonly #derived = new Map<string, DerivedKey>();
   readonly #nonce = Buffer.alloc(12);
 
   constructor(options: {
     readonly context: RecordContext | AdditionalData;
-    readonly keyOf: (version: number) => KeyObject | undefined;
+    readonly getKey: (version: number) => KeyObject | undefined;
   }) {
-    this.#keyOf = options.keyOf;
-    this.#aad = additionalData(options.context);
+    this.#getKey = options.getKey;
+    this.#aad = toAdditionalData(options.context);
   }
 
   /**
@@ -132,42 +138,43 @@ export class RecordOpener {
    * @throws {LockstepError} `unavailable` if the key version is not in the keyring, or `internal` if the record was
    * truncated, modified or moved, or belongs to another cluster, purpose or key.
    */
-  open(place: Place, record: Uint8Array): Buffer {
+  open(location: RecordLocation, record: Uint8Array): Buffer {
     if (record.length < recordOverheadBytes || record.length > recordOverheadBytes + recordBytesMax)
-      throw broken(`has ${record.length} bytes`);
-    if (record[0] !== formatVersion) throw broken(`has format ${record[0]}, not ${formatVersion}`);
+      throw createOpenError(`has ${record.length} bytes`);
+    if (record[0] !== formatVersion) throw createOpenError(`has format ${record[0]}, not ${formatVersion}`);
     const view = Buffer.from(record.buffer, record.byteOffset, record.length);
     const derived = this.#deriveFor(view);
-    if (!timingSafeEqual(view.subarray(commitAt, counterAt), derived.commit)) throw broken('belongs to another key');
-    view.copy(this.#nonce, 8, counterAt, bodyAt);
+    if (!timingSafeEqual(view.subarray(commitmentOffset, counterOffset), derived.commit))
+      throw createOpenError('belongs to another key');
+    view.copy(this.#nonce, 8, counterOffset, bodyOffset);
     const gcm = createDecipheriv(cipher, derived.key, this.#nonce, tagLength);
-    gcm.setAAD(this.#aad.of(view.readUInt32BE(1), place));
+    gcm.setAAD(this.#aad.build(view.readUInt32BE(1), location));
     gcm.setAuthTag(view.subarray(view.length - tagBytes));
-    const plaintext = gcm.update(view.subarray(bodyAt, view.length - tagBytes));
+    const plaintext = gcm.update(view.subarray(bodyOffset, view.length - tagBytes));
     try {
       gcm.final();
     } catch {
       plaintext.fill(0);
-      throw broken('was changed, moved, or sealed for another cluster or purpose');
+      throw createOpenError('was changed, moved, or sealed for another cluster or purpose');
     }
     return plaintext;
   }
 
   /** Clears the cache of derived keys. */
-  forget(): void {
+  clearCache(): void {
     this.#derived.clear();
   }
 
   #deriveFor(record: Buffer): DerivedKey {
-    const name = record.toString('latin1', 1, commitAt);
-    const known = this.#derived.get(name);
-    if (known !== undefined) return known;
+    const name = record.toString('latin1', 1, commitmentOffset);
+    const cached = this.#derived.get(name);
+    if (cached !== undefined) return cached;
     const version = record.readUInt32BE(1);
-    const useKey = this.#keyOf(version);
-    if (useKey === undefined)
+    const purposeKey = this.#getKey(version);
+    if (purposeKey === undefined)
       throw new LockstepError('unavailable', `a sealed record needs key version ${version}, which the keyring lacks`);
-    const derived = deriveKey(useKey, record.subarray(saltAt, commitAt));
-    if (this.#derived.size >= derivedKeysKept) {
+    const derived = deriveKey(purposeKey, record.subarray(saltOffset, commitmentOffset));
+    if (this.#derived.size >= derivedKeyCacheSize) {
       // Evict the oldest entry. A Map iterates in insertion order.
       for (const oldest of this.#derived.keys()) {
         this.#derived.delete(oldest);
@@ -179,16 +186,16 @@ export class RecordOpener {
   }
 }
 
-function deriveKey(useKey: KeyObject, salt: Uint8Array): DerivedKey {
-  const d = createHmac('sha512', useKey).update(derivationLabel).update(salt).digest();
+function deriveKey(purposeKey: KeyObject, salt: Uint8Array): DerivedKey {
+  const d = createHmac('sha512', purposeKey).update(derivationLabel).update(salt).digest();
   const key = createSecretKey(d.subarray(0, 32));
   const commit = Buffer.from(d.subarray(32, 48));
   d.fill(0);
   return { key, commit };
 }
 
-function broken(how: string): LockstepError {
-  return new LockstepError('internal', `a sealed record does not open: it ${how}`);
+function createOpenError(reason: string): LockstepError {
+  return new LockstepError('internal', `a sealed record does not open: it ${reason}`);
 }
 
 /**
@@ -197,35 +204,38 @@ function broken(how: string): LockstepError {
  */
 export class AdditionalData {
   readonly #buffer: Buffer;
-  readonly #placeAt: number;
+  readonly #locationOffset: number;
 
   constructor(context: RecordContext) {
-    const clusterId = checkedName(context.clusterId, 'cluster id');
-    const purpose = checkedName(context.purpose, 'purpose');
+    const clusterId = encodeName(context.clusterId, 'cluster id');
+    const purpose = encodeName(context.purpose, 'purpose');
     const head = Buffer.concat([Buffer.from([formatVersion, 0, 0, 0, 0]), clusterId, purpose]);
-    this.#placeAt = head.length;
-    this.#buffer = Buffer.alloc(head.length + placeBytesMax);
+    this.#locationOffset = head.length;
+    this.#buffer = Buffer.alloc(head.length + locationBytesMax);
     this.#buffer.set(head);
   }
 
-  of(keyVersion: number, place: Place): Buffer {
-    const length = typeof place === 'string' ? Buffer.byteLength(place) : place.length;
-    if (length > placeBytesMax)
-      throw new LockstepError('too-large', `a sealed record's location must be at most ${placeBytesMax} bytes, got ${length}`);
+  build(keyVersion: number, location: RecordLocation): Buffer {
+    const length = typeof location === 'string' ? Buffer.byteLength(location) : location.length;
+    if (length > locationBytesMax)
+      throw new LockstepError(
+        'too-large',
+        `a sealed record's location must be at most ${locationBytesMax} bytes, got ${length}`,
+      );
     this.#buffer.writeUInt32BE(keyVersion, 1);
-    if (typeof place === 'string') this.#buffer.write(place, this.#placeAt, 'utf8');
-    else this.#buffer.set(place, this.#placeAt);
-    return this.#buffer.subarray(0, this.#placeAt + length);
+    if (typeof location === 'string') this.#buffer.write(location, this.#locationOffset, 'utf8');
+    else this.#buffer.set(location, this.#locationOffset);
+    return this.#buffer.subarray(0, this.#locationOffset + length);
   }
 }
 
-function additionalData(of: RecordContext | AdditionalData): AdditionalData {
-  return of instanceof AdditionalData ? of : new AdditionalData(of);
+function toAdditionalData(context: RecordContext | AdditionalData): AdditionalData {
+  return context instanceof AdditionalData ? context : new AdditionalData(context);
 }
 
-function checkedName(name: string, what: string): Buffer {
+function encodeName(name: string, label: string): Buffer {
   const bytes = Buffer.from(name);
   if (bytes.length === 0 || bytes.length > contextBytesMax)
-    throw new LockstepError('invalid-input', `${what} must have 1 to ${contextBytesMax} bytes, not ${bytes.length}`);
+    throw new LockstepError('invalid-input', `${label} must have 1 to ${contextBytesMax} bytes, not ${bytes.length}`);
   return Buffer.concat([Buffer.from([bytes.length]), bytes]);
 }

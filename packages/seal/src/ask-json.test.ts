@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { askJson } from './ask-json.ts';
+import { requestJson } from './ask-json.ts';
 
 test('an error that echoes the request contains neither the token nor the key', async ({ signal }) => {
   const server = createServer((request, response) => {
@@ -13,7 +13,7 @@ test('an error that echoes the request contains neither the token nor the key', 
   onTestFinished(() => void server.close());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const request = { headers: { Authorization: 'Bearer a-token' }, body: { plaintext: 'a-key' } };
-  await expect(askJson({ name: 'a', url, method: 'POST', signal, ...request })).rejects.toThrow(
+  await expect(requestJson({ name: 'a', url, method: 'POST', signal, ...request })).rejects.toThrow(
     'Bearer [secret] {"plaintext":"[secret]"}',
   );
 });

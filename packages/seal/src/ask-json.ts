@@ -1,10 +1,10 @@
 import { redact } from '@lockstep/contract/redact';
 import { SealError } from '@lockstep/contract/seal';
 import { sendRequest } from '@lockstep/net/http-client';
-import { answerBytesMax } from './limits.ts';
-import { faultOfStatus, kmsError } from './kms-error.ts';
+import { kmsResponseBytesMax } from './limits.ts';
+import { classifyHttpStatus, createKmsError } from './kms-error.ts';
 
-export interface Question {
+export interface KmsRequest {
   /** Seal name, used in error messages. */
   readonly name: string;
   readonly url: string;
@@ -21,20 +21,23 @@ export interface Question {
  * Sends one HTTP request to a key service and returns its JSON response. Throws `SealError` with the service's
  * redacted, truncated error text.
  */
-export async function askJson(question: Question): Promise<{ readonly [name: string]: unknown }> {
-  const { name } = question;
-  const { status, text } = await send(question).catch((error: unknown) => {
-    throw kmsError('down', { name, error });
+export async function requestJson(options: KmsRequest): Promise<{ readonly [name: string]: unknown }> {
+  const { name } = options;
+  const { status, text } = await send(options).catch((error: unknown) => {
+    throw createKmsError('down', { name, error });
   });
   if (status < 200 || status > 299)
-    throw kmsError(faultOfStatus(status), { name, error: `status ${status}: ${redact(text, secretsIn(question))}` });
-  const answer = parsed(text);
+    throw createKmsError(classifyHttpStatus(status), {
+      name,
+      error: `status ${status}: ${redact(text, collectSecrets(options))}`,
+    });
+  const answer = parseJsonObject(text);
   if (answer === undefined) throw new SealError('nonsense', `seal "${name}" did not return a JSON object`);
   return answer;
 }
 
 /** Lists the credentials and body values to redact from errors, because a service or proxy may echo the request. */
-function secretsIn({ headers, body = {} }: Question): readonly unknown[] {
+function collectSecrets({ headers, body = {} }: KmsRequest): readonly unknown[] {
   const credentials = Object.entries(headers)
     .filter(([name]) => /authorization|token/i.test(name))
     .map(([, value]) => value.replace(/^Bearer /, ''));
@@ -42,13 +45,13 @@ function secretsIn({ headers, body = {} }: Question): readonly unknown[] {
 }
 
 /** Returns a non-empty string field of a response, or throws `SealError`. */
-export function textIn(answer: { readonly [name: string]: unknown }, field: string, name: string): string {
+export function requireStringField(answer: { readonly [name: string]: unknown }, field: string, name: string): string {
   const value = answer[field];
   if (typeof value === 'string' && value !== '') return value;
   throw new SealError('nonsense', `seal "${name}" returned a response without ${field}`);
 }
 
-function parsed(text: string): { readonly [name: string]: unknown } | undefined {
+function parseJsonObject(text: string): { readonly [name: string]: unknown } | undefined {
   try {
     const answer: unknown = JSON.parse(text);
     return typeof answer === 'object' && answer !== null && !Array.isArray(answer) ? { ...answer } : undefined;
@@ -57,8 +60,8 @@ function parsed(text: string): { readonly [name: string]: unknown } | undefined 
   }
 }
 
-async function send(question: Question): Promise<{ readonly status: number; readonly text: string }> {
-  const { url, method, headers, body, ca, signal } = question;
+async function send(options: KmsRequest): Promise<{ readonly status: number; readonly text: string }> {
+  const { url, method, headers, body, ca, signal } = options;
   const isForm = typeof body === 'string';
   const content = body === undefined ? undefined : isForm ? body : JSON.stringify(body);
   const type = isForm ? 'application/x-www-form-urlencoded' : 'application/json';
@@ -68,7 +71,7 @@ async function send(question: Question): Promise<{ readonly status: number; read
     body: content,
     ca,
     signal,
-    responseBytesMax: answerBytesMax,
+    responseBytesMax: kmsResponseBytesMax,
   });
   return { status: response.status, text: response.body.toString() };
 }

@@ -2,43 +2,47 @@ import { LogIndex, Term } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { describe, expect, it } from 'vitest';
 import { Barrier } from './barrier.ts';
-import { initialise, type Initialised } from './initialise.ts';
+import { initialiseSeals, type InitialSealState } from './initialise.ts';
 import { transactionsPerEntryMax } from './limits.ts';
-import { pooledRandom } from './random.ts';
+import { createPooledRandom } from './random.ts';
 import { openRootKey } from './open-root-key.ts';
-import { guardRootKey, type SealChoice, unwrapWithKey } from './root-key.ts';
+import { wrapRootKey, type SealMethod, unwrapWithKey } from './root-key.ts';
 import {
   decodeSealConfiguration,
   encodeSealConfiguration,
   type SealConfiguration,
-  sharesOf,
+  findShamirSeal,
 } from './seal-configuration.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { ShareCollection } from './shamir/share-collection.ts';
-import { shareTexts } from './shamir/share.ts';
-import { staticSeal } from './static/static-seal.ts';
+import { formatShare } from './shamir/share.ts';
+import { createStaticSeal } from './static/static-seal.ts';
 
-const random = pooledRandom();
+const random = createPooledRandom();
 const clusterId = 'c1';
-const staticOf = (byte: number) => staticSeal({ key: new Secret(Buffer.alloc(32, byte)), random });
+const createTestSeal = (byte: number) => createStaticSeal({ key: new Secret(Buffer.alloc(32, byte)), random });
 const { signal } = new AbortController();
-const init = (...seals: readonly SealChoice[]): Promise<Initialised> =>
-  initialise({
+const init = (...seals: readonly SealMethod[]): Promise<InitialSealState> =>
+  initialiseSeals({
     clusterId,
-    seals: seals.length === 0 ? [{ kind: 'auto', seal: staticOf(1) }] : seals,
+    seals: seals.length === 0 ? [{ kind: 'auto', seal: createTestSeal(1) }] : seals,
     nowMs: 1000,
     random,
     signal,
   });
-const sharesIn = (configuration: SealConfiguration): WrappedRootKey => sharesOf(configuration) ?? expect.unreachable();
+const requireShamirSeal = (configuration: SealConfiguration): WrappedRootKey =>
+  findShamirSeal(configuration) ?? expect.unreachable();
 
 /** Returns a copy of the configuration with `change` applied to its first seal. */
-function changed(configuration: SealConfiguration, change: Partial<WrappedRootKey>): SealConfiguration {
+function withFirstSeal(configuration: SealConfiguration, change: Partial<WrappedRootKey>): SealConfiguration {
   const [first, ...others] = configuration.seals;
   return { ...configuration, seals: [{ ...(first ?? expect.unreachable()), ...change }, ...others] };
 }
 
-async function opened(): Promise<{ readonly barrier: Barrier; readonly configuration: SealConfiguration }> {
+async function createUnsealedBarrier(): Promise<{
+  readonly barrier: Barrier;
+  readonly configuration: SealConfiguration;
+}> {
   const { configuration, rootKey } = await init();
   const barrier = new Barrier({ clusterId, random });
   barrier.unseal(configuration, rootKey);
@@ -46,10 +50,10 @@ async function opened(): Promise<{ readonly barrier: Barrier; readonly configura
 }
 
 async function sharesToRootKey(configuration: SealConfiguration, texts: readonly string[]): Promise<Secret> {
-  const guarded = sharesIn(configuration);
+  const guarded = requireShamirSeal(configuration);
   const collection = new ShareCollection(guarded, random);
   for (const text of texts) {
-    const outcome = collection.give(text);
+    const outcome = collection.submit(text);
     if (outcome.kind === 'complete') return unwrapWithKey({ clusterId, guarded }, outcome.key);
   }
   throw new Error('not enough shares');
@@ -74,7 +78,7 @@ describe('initialise', () => {
     [255, 255],
   ])('with %d shares, any %d of them unseal', async (shares, threshold) => {
     const { configuration, shares: made } = await init({ kind: 'shamir', shares, threshold });
-    const texts = made.map((share, at) => (at % 2 === 0 ? shareTexts(share).hex : shareTexts(share).base64));
+    const texts = made.map((share, at) => (at % 2 === 0 ? formatShare(share).hex : formatShare(share).base64));
     expect(new Set(texts).size).toBe(shares);
     const rootKey = await sharesToRootKey(configuration, texts.reverse());
     const barrier = new Barrier({ clusterId, random });
@@ -93,30 +97,30 @@ describe('initialise', () => {
     const ours = await init({ kind: 'shamir', shares: 2, threshold: 2 });
     const theirs = await init({ kind: 'shamir', shares: 2, threshold: 2 });
     const [share] = theirs.shares;
-    expect(() => new ShareCollection(sharesIn(ours.configuration), random).give(shareTexts(share!).hex)).toThrow(
-      'unseal key is not part of the current share set',
-    );
     expect(() =>
-      unwrapWithKey({ clusterId, guarded: sharesIn(ours.configuration) }, new Secret(Buffer.alloc(32))),
+      new ShareCollection(requireShamirSeal(ours.configuration), random).submit(formatShare(share!).hex),
+    ).toThrow('unseal key is not part of the current share set');
+    expect(() =>
+      unwrapWithKey({ clusterId, guarded: requireShamirSeal(ours.configuration) }, new Secret(Buffer.alloc(32))),
     ).toThrow(/at least one of them is wrong/);
   });
 
   it('auto-unseals only with the same key, set ID and seal kind', async () => {
     const { configuration } = await init();
-    const rootKey = await openRootKey(configuration, [staticOf(1)], signal);
+    const rootKey = await openRootKey(configuration, [createTestSeal(1)], signal);
     const barrier = new Barrier({ clusterId, random });
     barrier.unseal(configuration, rootKey);
-    await expect(openRootKey(configuration, [staticOf(2)], signal)).rejects.toMatchObject({ code: 'denied' });
+    await expect(openRootKey(configuration, [createTestSeal(2)], signal)).rejects.toMatchObject({ code: 'denied' });
     await expect(
-      openRootKey(changed(configuration, { setId: random(16) }), [staticOf(1)], signal),
+      openRootKey(withFirstSeal(configuration, { setId: random(16) }), [createTestSeal(1)], signal),
     ).rejects.toMatchObject({
       code: 'denied',
     });
-    await expect(openRootKey(changed(configuration, { kind: 'aws-kms' }), [staticOf(1)], signal)).rejects.toMatchObject(
-      {
-        code: 'failed-precondition',
-      },
-    );
+    await expect(
+      openRootKey(withFirstSeal(configuration, { kind: 'aws-kms' }), [createTestSeal(1)], signal),
+    ).rejects.toMatchObject({
+      code: 'failed-precondition',
+    });
   });
 });
 
@@ -153,7 +157,7 @@ describe('seal configuration', () => {
     ['wrapped_root_key', { kind: 'static', shares: 0, threshold: 0, wrappedRootKey: Buffer.alloc(16 * 1024 + 1) }],
   ])('rejects an invalid seal field: %s', async (named, change) => {
     const { configuration } = await init({ kind: 'shamir', shares: 5, threshold: 3 });
-    expect(() => encodeSealConfiguration(changed(configuration, change))).toThrow(
+    expect(() => encodeSealConfiguration(withFirstSeal(configuration, change))).toThrow(
       expect.objectContaining({ code: 'invalid-input', message: expect.stringContaining(named) }),
     );
   });
@@ -169,7 +173,7 @@ describe('seal configuration', () => {
 
   it('decodes the legacy format with one unnamed seal', async () => {
     const { configuration } = await init();
-    const bytes = encodeSealConfiguration(changed(configuration, { name: 'other' }));
+    const bytes = encodeSealConfiguration(withFirstSeal(configuration, { name: 'other' }));
     const name = Buffer.from([10 * 8 + 2, 5, ...Buffer.from('other')]);
     const at = bytes.indexOf(name);
     const old = Buffer.concat([bytes.subarray(0, at)]);
@@ -191,17 +195,19 @@ describe('seal configuration', () => {
 });
 
 describe('barrier', () => {
-  const place = { index: LogIndex(7), term: Term(2) };
+  const position = { index: LogIndex(7), term: Term(2) };
   const transactions = [Buffer.from('one'), Buffer.alloc(0), Buffer.from('three')];
 
   it('cannot encrypt, decrypt or rotate while sealed', () => {
     const barrier = new Barrier({ clusterId, random });
     expect(barrier.entryEncoder()).toBeUndefined();
     expect(barrier.values()).toBeUndefined();
-    expect(() => barrier.openEntry({ ...place, sealed: Buffer.alloc(100) })).toThrow(
+    expect(() => barrier.openEntry({ ...position, sealed: Buffer.alloc(100) })).toThrow(
       expect.objectContaining({ code: 'sealed' }),
     );
-    expect(() => barrier.rotated({ nowMs: 1, lastIndex: 1 })).toThrow(expect.objectContaining({ code: 'sealed' }));
+    expect(() => barrier.prepareRotation({ nowMs: 1, lastIndex: 1 })).toThrow(
+      expect.objectContaining({ code: 'sealed' }),
+    );
   });
 
   it('rejects a wrong root key, a configuration from another cluster and a second unseal', async () => {
@@ -217,45 +223,45 @@ describe('barrier', () => {
   });
 
   it('binds an entry to its log position', async () => {
-    const { barrier } = await opened();
-    const sealed = barrier.entryEncoder()!.encode(place, 123, transactions);
-    expect(barrier.openEntry({ ...place, sealed })).toEqual({ timeMs: 123, transactions });
-    expect(() => barrier.openEntry({ ...place, index: LogIndex(8), sealed })).toThrow(/does not open/);
-    expect(() => barrier.openEntry({ ...place, term: Term(3), sealed })).toThrow(/does not open/);
+    const { barrier } = await createUnsealedBarrier();
+    const sealed = barrier.entryEncoder()!.encode(position, 123, transactions);
+    expect(barrier.openEntry({ ...position, sealed })).toEqual({ timeMs: 123, transactions });
+    expect(() => barrier.openEntry({ ...position, index: LogIndex(8), sealed })).toThrow(/does not open/);
+    expect(() => barrier.openEntry({ ...position, term: Term(3), sealed })).toThrow(/does not open/);
     expect(() => barrier.values()!.open('k', sealed)).toThrow(/does not open/);
   });
 
   it('accepts transactionsPerEntryMax transactions and rejects one more', async () => {
-    const { barrier } = await opened();
+    const { barrier } = await createUnsealedBarrier();
     const many = Array.from({ length: transactionsPerEntryMax }, () => Buffer.from('t'));
-    const sealed = barrier.entryEncoder()!.encode(place, 1, many);
-    expect(barrier.openEntry({ ...place, sealed }).transactions.length).toBe(transactionsPerEntryMax);
-    expect(() => barrier.entryEncoder()!.encode(place, 1, [...many, Buffer.from('t')])).toThrow(
+    const sealed = barrier.entryEncoder()!.encode(position, 1, many);
+    expect(barrier.openEntry({ ...position, sealed }).transactions.length).toBe(transactionsPerEntryMax);
+    expect(() => barrier.entryEncoder()!.encode(position, 1, [...many, Buffer.from('t')])).toThrow(
       expect.objectContaining({ code: 'too-large' }),
     );
   });
 
   it('encrypts with the new key version after rotation and still decrypts older entries', async () => {
-    const { barrier, configuration } = await opened();
-    const before = barrier.entryEncoder()!.encode(place, 1, transactions);
-    const next = barrier.rotated({ nowMs: 2000, lastIndex: 1 });
-    expect(barrier.entryEncoder()!.encode(place, 1, []).at(4)).toBe(1);
+    const { barrier, configuration } = await createUnsealedBarrier();
+    const before = barrier.entryEncoder()!.encode(position, 1, transactions);
+    const next = barrier.prepareRotation({ nowMs: 2000, lastIndex: 1 });
+    expect(barrier.entryEncoder()!.encode(position, 1, []).at(4)).toBe(1);
     barrier.adopt(decodeSealConfiguration(encodeSealConfiguration(next)));
     barrier.adopt(configuration);
-    const after = barrier.entryEncoder()!.encode(place, 1, transactions);
+    const after = barrier.entryEncoder()!.encode(position, 1, transactions);
     expect(after.at(4)).toBe(2);
-    expect(barrier.openEntry({ ...place, sealed: before }).timeMs).toBe(1);
-    expect(barrier.openEntry({ ...place, sealed: after }).timeMs).toBe(1);
+    expect(barrier.openEntry({ ...position, sealed: before }).timeMs).toBe(1);
+    expect(barrier.openEntry({ ...position, sealed: after }).timeMs).toBe(1);
     const other = new Barrier({ clusterId, random });
-    other.unseal(next, await openRootKey(next, [staticOf(1)], signal));
-    expect(other.openEntry({ ...place, sealed: after }).timeMs).toBe(1);
+    other.unseal(next, await openRootKey(next, [createTestSeal(1)], signal));
+    expect(other.openEntry({ ...position, sealed: after }).timeMs).toBe(1);
   });
 
   it('keeps existing sealers usable across a rotation', async () => {
-    const { barrier } = await opened();
+    const { barrier } = await createUnsealedBarrier();
     const values = barrier.values()!;
     const before = values.startBatch().seal('k', Buffer.from('a'));
-    barrier.adopt(barrier.rotated({ nowMs: 2000, lastIndex: 1 }));
+    barrier.adopt(barrier.prepareRotation({ nowMs: 2000, lastIndex: 1 }));
     expect(values.open('k', before).toString()).toBe('a');
     const after = values.startBatch().seal('k', Buffer.from('b'));
     expect([after.at(4), barrier.values()!.open('k', after).toString()]).toEqual([2, 'b']);
@@ -265,39 +271,39 @@ describe('barrier', () => {
   });
 
   it('propagates a new root key to unsealed nodes and invalidates the old one', async () => {
-    const { barrier, configuration } = await opened();
+    const { barrier, configuration } = await createUnsealedBarrier();
     const { barrier: follower } = await (async () => {
       const other = new Barrier({ clusterId, random });
-      other.unseal(configuration, await openRootKey(configuration, [staticOf(1)], signal));
+      other.unseal(configuration, await openRootKey(configuration, [createTestSeal(1)], signal));
       return { barrier: other };
     })();
-    const oldRootKey = await openRootKey(configuration, [staticOf(1)], signal);
+    const oldRootKey = await openRootKey(configuration, [createTestSeal(1)], signal);
     const rootKey = new Secret(Buffer.from(random(32)));
-    const by = { kind: 'auto', seal: staticOf(1) } as const;
-    const rekeyed = await barrier.rekeyed(rootKey, async () => [
-      (await guardRootKey({ rootKey, clusterId, by, random, signal })).guarded,
+    const method = { kind: 'auto', seal: createTestSeal(1) } as const;
+    const rekeyed = await barrier.prepareRekey(rootKey, async () => [
+      (await wrapRootKey({ rootKey, clusterId, by: method, random, signal })).guarded,
     ]);
     for (const one of [barrier, follower]) one.adopt(decodeSealConfiguration(encodeSealConfiguration(rekeyed)));
-    const rotated = barrier.rotated({ nowMs: 2, lastIndex: 1 });
+    const rotated = barrier.prepareRotation({ nowMs: 2, lastIndex: 1 });
     for (const one of [barrier, follower]) one.adopt(rotated);
-    const sealed = barrier.entryEncoder()!.encode(place, 5, transactions);
-    expect(follower.openEntry({ ...place, sealed }).timeMs).toBe(5);
-    expect((await openRootKey(rotated, [staticOf(1)], signal)).equals(rootKey)).toBe(true);
+    const sealed = barrier.entryEncoder()!.encode(position, 5, transactions);
+    expect(follower.openEntry({ ...position, sealed }).timeMs).toBe(5);
+    expect((await openRootKey(rotated, [createTestSeal(1)], signal)).equals(rootKey)).toBe(true);
     expect(() => new Barrier({ clusterId, random }).unseal(rotated, oldRootKey)).toThrow(/another key/);
   });
 
   it('seals itself if it missed a root key change', async () => {
-    const { barrier, configuration } = await opened();
+    const { barrier, configuration } = await createUnsealedBarrier();
     const { configuration: foreign } = await init();
     barrier.adopt({ ...foreign, version: configuration.version + 1 });
     expect(barrier.state).toEqual({ state: 'sealed' });
   });
 
   it('discards its keys when sealed', async () => {
-    const { barrier } = await opened();
+    const { barrier } = await createUnsealedBarrier();
     const encoder = barrier.entryEncoder()!;
     barrier.seal();
     expect(barrier.state).toEqual({ state: 'sealed' });
-    expect(() => encoder.encode(place, 1, transactions)).toThrow(expect.objectContaining({ code: 'sealed' }));
+    expect(() => encoder.encode(position, 1, transactions)).toThrow(expect.objectContaining({ code: 'sealed' }));
   });
 });

@@ -3,12 +3,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex, Term } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import type { KeyRotation } from './key-rotation.ts';
-import { freshKey, type Keyring, openKeyring, sealKeyring } from './keyring.ts';
+import { generateSymmetricKey, type Keyring, openKeyring, sealKeyring } from './keyring.ts';
 import { MemberSealer } from './member-sealer.ts';
 import type { Random } from './random.ts';
 import { RecordSealer } from './record-sealer.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
-import { type EntryPlace, openEntry, sealEntry } from './sealed-entry.ts';
+import { type EntryPosition, openEntry, sealEntry } from './sealed-entry.ts';
 import type { EntryBody, WrappedRootKey } from '@lockstep/contract/log.generated';
 
 export type BarrierState =
@@ -26,7 +26,7 @@ export type BarrierState =
 /** Encrypts a log entry's transactions for its index and term. The Raft driver calls it on the leader. */
 export interface BarrierEncoder {
   readonly encode: (
-    place: { readonly index: LogIndex; readonly term: Term },
+    position: { readonly index: LogIndex; readonly term: Term },
     timeMs: number,
     transactions: readonly Uint8Array[],
   ) => Uint8Array;
@@ -49,7 +49,8 @@ export class Barrier {
   }
 
   readonly #encoder: BarrierEncoder = {
-    encode: (place, timeMs, transactions) => sealEntry(this.#requireOpen().log, { ...place, timeMs, transactions }),
+    encode: (position, timeMs, transactions) =>
+      sealEntry(this.#requireUnsealed().log, { ...position, timeMs, transactions }),
   };
 
   /**
@@ -74,7 +75,7 @@ export class Barrier {
     if (this.#state.state === 'sealed' || this.#rootKey === undefined) return;
     const { configuration: before, keyring: old, ...sealers } = this.#state;
     if (configuration.version <= before.version) return;
-    const handedOver = this.#takeOver(configuration, old);
+    const handedOver = this.#decryptNewRootKey(configuration, old);
     let keyring: Keyring;
     try {
       keyring = this.#openKeyring(configuration, handedOver ?? this.#rootKey);
@@ -89,7 +90,7 @@ export class Barrier {
     }
     // Update the sealers in place, because callers may hold references to them.
     const { log, values, snapshots, members } = sealers;
-    for (const sealer of [log, values, snapshots, members]) sealer.renew(keyring);
+    for (const sealer of [log, values, snapshots, members]) sealer.setKeyring(keyring);
     this.#state = { ...sealers, configuration, keyring };
     old.wipe();
   }
@@ -99,10 +100,10 @@ export class Barrier {
     const { state } = this;
     if (state.state === 'unsealed') {
       state.keyring.wipe();
-      state.log.forget();
-      state.values.forget();
-      state.snapshots.forget();
-      state.members.forget();
+      state.log.clearCache();
+      state.values.clearCache();
+      state.snapshots.clearCache();
+      state.members.clearCache();
     }
     this.#rootKey?.wipe();
     this.#rootKey = undefined;
@@ -113,26 +114,26 @@ export class Barrier {
    * Returns a configuration with a new key version. It takes effect once committed and adopted. Throws `sealed` if the
    * barrier is sealed.
    */
-  rotated({ nowMs, lastIndex }: { readonly nowMs: number; readonly lastIndex: number }): SealConfiguration {
-    const { configuration, keyring } = this.#requireOpen();
-    const next = keyring.withVersion({ key: freshKey(this.#random), createdMs: nowMs });
+  prepareRotation({ nowMs, lastIndex }: { readonly nowMs: number; readonly lastIndex: number }): SealConfiguration {
+    const { configuration, keyring } = this.#requireUnsealed();
+    const next = keyring.withVersion({ key: generateSymmetricKey(this.#random), createdMs: nowMs });
     const sealedKeyring = sealKeyring({ keyring: next, rootKey: this.#requireRootKey(), random: this.#random });
     next.wipe();
-    return { ...after(configuration), sealedKeyring, keyFromIndex: lastIndex };
+    return { ...nextConfiguration(configuration), sealedKeyring, keyFromIndex: lastIndex };
   }
 
   /**
    * Returns a configuration to propose, with the seals that `buildSeals` creates for the root key. Throws `sealed` if
    * the barrier is sealed.
    */
-  async resealed(
-    choose: (rootKey: Secret, inForce: SealConfiguration) => Promise<readonly WrappedRootKey[]>,
+  async prepareSealChange(
+    buildSeals: (rootKey: Secret, current: SealConfiguration) => Promise<readonly WrappedRootKey[]>,
   ): Promise<SealConfiguration> {
-    const { configuration } = this.#requireOpen();
+    const { configuration } = this.#requireUnsealed();
     // Copy the key, because the node may be sealed, wiping the original, while a seal call is in flight.
     const rootKey = this.#requireRootKey().copy();
     try {
-      return { ...after(configuration), seals: await choose(rootKey, configuration) };
+      return { ...nextConfiguration(configuration), seals: await buildSeals(rootKey, configuration) };
     } finally {
       rootKey.wipe();
     }
@@ -143,22 +144,22 @@ export class Barrier {
    * with their current keyring. Data written after the next rotation does not reveal it to a holder of the old root
    * key. Throws `sealed` if the barrier is sealed.
    */
-  async rekeyed(
+  async prepareRekey(
     rootKey: Secret,
-    choose: (inForce: SealConfiguration) => Promise<readonly WrappedRootKey[]>,
+    buildSeals: (current: SealConfiguration) => Promise<readonly WrappedRootKey[]>,
   ): Promise<SealConfiguration> {
-    const { configuration, keyring } = this.#requireOpen();
-    const next = after(configuration);
+    const { configuration, keyring } = this.#requireUnsealed();
+    const next = nextConfiguration(configuration);
     const sealedKeyring = sealKeyring({ keyring, rootKey, random: this.#random });
-    const handedOver = this.#rootKeySealer(keyring).startBatch().seal(placeOf(next), rootKey.reveal());
-    return { ...next, sealedKeyring, encryptedNewRootKey: handedOver, seals: await choose(configuration) };
+    const handedOver = this.#rootKeySealer(keyring).startBatch().seal(getHandoverLocation(next), rootKey.reveal());
+    return { ...next, sealedKeyring, encryptedNewRootKey: handedOver, seals: await buildSeals(configuration) };
   }
 
   /**
    * Returns a configuration to propose, with a new automatic rotation policy. Throws `sealed` if the barrier is sealed.
    */
   withRotation(rotation: KeyRotation): SealConfiguration {
-    return { ...after(this.#requireOpen().configuration), rotation };
+    return { ...nextConfiguration(this.#requireUnsealed().configuration), rotation };
   }
 
   /** Returns the log entry encoder, or undefined while sealed. */
@@ -172,8 +173,8 @@ export class Barrier {
   }
 
   /** Decrypts a log entry. Throws `sealed` if the barrier is sealed, and propagates decryption errors. */
-  openEntry(entry: EntryPlace & { readonly sealed: Uint8Array }): EntryBody {
-    return openEntry(this.#requireOpen().log, entry);
+  openEntry(entry: EntryPosition & { readonly sealed: Uint8Array }): EntryBody {
+    return openEntry(this.#requireUnsealed().log, entry);
   }
 
   /** Returns the sealer for state values, or undefined while sealed. */
@@ -188,7 +189,7 @@ export class Barrier {
 
   /** Returns the key for the state digest, which never rotates, or undefined while sealed. */
   stateHashKey(): KeyObject | undefined {
-    return this.#state.state === 'unsealed' ? this.#state.keyring.lastingKey('state-hash') : undefined;
+    return this.#state.state === 'unsealed' ? this.#state.keyring.getStableKey('state-hash') : undefined;
   }
 
   #open(configuration: SealConfiguration, rootKey: Secret): BarrierState {
@@ -206,20 +207,23 @@ export class Barrier {
   }
 
   #openKeyring(configuration: SealConfiguration, rootKey: Secret): Keyring {
-    const own = this.#clusterId;
+    const localClusterId = this.#clusterId;
     // Records stay bound to their original cluster ID, even after a restore into another cluster.
     const { clusterId } = configuration;
-    if (clusterId !== own && configuration.restoredInto !== own)
-      throw new LockstepError('invalid-input', `seal configuration belongs to cluster ${clusterId}, not ${own}`);
+    if (clusterId !== localClusterId && configuration.restoredInto !== localClusterId)
+      throw new LockstepError(
+        'invalid-input',
+        `seal configuration belongs to cluster ${clusterId}, not ${localClusterId}`,
+      );
     return openKeyring({ sealed: configuration.sealedKeyring, rootKey, clusterId });
   }
 
   /** Returns the configuration's replacement root key, or undefined if there is none or this node cannot decrypt it. */
-  #takeOver(configuration: SealConfiguration, keyring: Keyring): Secret | undefined {
+  #decryptNewRootKey(configuration: SealConfiguration, keyring: Keyring): Secret | undefined {
     const { encryptedNewRootKey: handedOver } = configuration;
     if (handedOver.length === 0) return undefined;
     try {
-      return new Secret(this.#rootKeySealer(keyring).open(placeOf(configuration), handedOver));
+      return new Secret(this.#rootKeySealer(keyring).open(getHandoverLocation(configuration), handedOver));
     } catch (error) {
       if (error instanceof LockstepError) return undefined;
       throw error;
@@ -235,19 +239,19 @@ export class Barrier {
     return this.#rootKey;
   }
 
-  #requireOpen(): BarrierState & { readonly state: 'unsealed' } {
+  #requireUnsealed(): BarrierState & { readonly state: 'unsealed' } {
     if (this.#state.state === 'sealed') throw sealedError();
     return this.#state;
   }
 }
 
 /** Copies a configuration, incrementing its version and clearing the root key handover. */
-function after(configuration: SealConfiguration): SealConfiguration {
+function nextConfiguration(configuration: SealConfiguration): SealConfiguration {
   return { ...configuration, version: configuration.version + 1, encryptedNewRootKey: new Uint8Array(0) };
 }
 
 /** Returns the authenticated label that binds a root key handover to one configuration version. */
-function placeOf({ version }: Pick<SealConfiguration, 'version'>): string {
+function getHandoverLocation({ version }: Pick<SealConfiguration, 'version'>): string {
   return `handed over with version ${version}`;
 }
 

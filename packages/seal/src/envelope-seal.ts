@@ -4,9 +4,9 @@ import { Secret } from '@lockstep/contract/secret';
 import { WireError } from '@lockstep/contract/wire';
 import { type EnvelopedRootKey, envelopedRootKeyCodec } from '@lockstep/contract/log.generated';
 import { BatchSealer, RecordOpener, saltBytes } from './aead.ts';
-import { freshKey, keyBytes } from './keyring.ts';
-import { kmsError } from './kms-error.ts';
-import { keyObjectOf } from './key-object.ts';
+import { generateSymmetricKey, keyBytes } from './keyring.ts';
+import { createKmsError } from './kms-error.ts';
+import { toKeyObject } from './key-object.ts';
 import type { Random } from './random.ts';
 
 /** A data key encrypted by a key service, with the ID of the service key that encrypted it. */
@@ -31,18 +31,18 @@ export interface KeyService {
  * Creates an auto seal that uses envelope encryption. The service sees only a fresh data key, which is useless without
  * the cluster's log. The context is authenticated locally, because not every service supports associated data.
  */
-export function envelopeSeal(service: KeyService, random: Random): AutoSeal {
+export function createEnvelopeSeal(service: KeyService, random: Random): AutoSeal {
   const { name, kind } = service;
   const context = { clusterId: 'envelope', purpose: 'root-key' };
   return {
     name,
     kind,
     wrap: async (rootKey, place, signal) => {
-      const key = freshKey(random);
+      const key = generateSymmetricKey(random);
       try {
-        const { keyId, ciphertext: encryptedKey } = await sensible(name, service.encrypt(key, signal));
+        const { keyId, ciphertext: encryptedKey } = await mapUnexpectedErrors(name, service.encrypt(key, signal));
         const sealer = new BatchSealer({
-          useKey: { version: 0, key: keyObjectOf(key) },
+          purposeKey: { version: 0, key: toKeyObject(key) },
           context,
           salt: random(saltBytes),
         });
@@ -57,12 +57,12 @@ export function envelopeSeal(service: KeyService, random: Random): AutoSeal {
     },
     unwrap: async (wrapped, place, signal) => {
       const { keyId, encryptedKey, sealedRootKey } = decode(wrapped, name);
-      const key = await sensible(name, service.decrypt({ keyId, ciphertext: encryptedKey }, signal));
+      const key = await mapUnexpectedErrors(name, service.decrypt({ keyId, ciphertext: encryptedKey }, signal));
       try {
         if (key.reveal().length !== keyBytes)
           throw new SealError('nonsense', `seal "${name}" decrypted to a key of the wrong length`);
-        const useKey = keyObjectOf(key);
-        return new Secret(new RecordOpener({ context, keyOf: () => useKey }).open(place, sealedRootKey));
+        const useKey = toKeyObject(key);
+        return new Secret(new RecordOpener({ context, getKey: () => useKey }).open(place, sealedRootKey));
       } catch (cause) {
         if (cause instanceof SealError) throw cause;
         throw new SealError('nonsense', `the key that seal "${name}" returned does not open the root key`, { cause });
@@ -74,11 +74,11 @@ export function envelopeSeal(service: KeyService, random: Random): AutoSeal {
 }
 
 /** Reports any unexpected exception from a key service call as an invalid response. */
-async function sensible<T>(name: string, call: Promise<T>): Promise<T> {
+async function mapUnexpectedErrors<T>(name: string, call: Promise<T>): Promise<T> {
   try {
     return await call;
   } catch (error) {
-    throw error instanceof SealError ? error : kmsError('nonsense', { name, error });
+    throw error instanceof SealError ? error : createKmsError('nonsense', { name, error });
   }
 }
 

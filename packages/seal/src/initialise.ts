@@ -1,11 +1,11 @@
 import type { Secret } from '@lockstep/contract/secret';
 import { defaultRotation } from './key-rotation.ts';
-import { freshKey, newKeyring, sealKeyring } from './keyring.ts';
+import { generateSymmetricKey, createKeyring, sealKeyring } from './keyring.ts';
 import type { Random } from './random.ts';
-import { guardRootKey, type RootKeyGuard, type SealChoice } from './root-key.ts';
+import { wrapRootKey, type RootKeyWrapResult, type SealMethod } from './root-key.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
 
-export interface Initialised {
+export interface InitialSealState {
   /** Seal configuration to replicate as a control entry. The cluster is initialized once that entry commits. */
   readonly configuration: SealConfiguration;
   /** The plaintext root key. The caller must pass it to the barrier or wipe it. */
@@ -15,25 +15,25 @@ export interface Initialised {
 }
 
 /** Generates a new cluster's root key, keyring and shares, and wraps the root key with each seal. Persists nothing. */
-export async function initialise(options: {
+export async function initialiseSeals(options: {
   readonly clusterId: string;
-  readonly seals: readonly SealChoice[];
+  readonly seals: readonly SealMethod[];
   readonly nowMs: number;
   readonly random: Random;
   readonly signal: AbortSignal;
-}): Promise<Initialised> {
+}): Promise<InitialSealState> {
   const { clusterId, seals, nowMs, random, signal } = options;
-  const rootKey = freshKey(random);
-  const keyring = newKeyring({ clusterId, nowMs, random });
+  const rootKey = generateSymmetricKey(random);
+  const keyring = createKeyring({ clusterId, nowMs, random });
   const sealedKeyring = sealKeyring({ keyring, rootKey, random });
   keyring.wipe();
-  const guards: RootKeyGuard[] = [];
-  for (const by of seals) guards.push(await guardRootKey({ rootKey, clusterId, by, random, signal }));
+  const results: RootKeyWrapResult[] = [];
+  for (const method of seals) results.push(await wrapRootKey({ rootKey, clusterId, by: method, random, signal }));
   return {
     configuration: {
       clusterId,
       version: 1,
-      seals: guards.map(({ guarded }) => guarded),
+      seals: results.map(({ guarded }) => guarded),
       sealedKeyring,
       restoredInto: '',
       rotation: defaultRotation,
@@ -41,6 +41,6 @@ export async function initialise(options: {
       encryptedNewRootKey: new Uint8Array(0),
     },
     rootKey,
-    shares: guards.flatMap(({ shares }) => shares),
+    shares: results.flatMap(({ shares }) => shares),
   };
 }

@@ -9,12 +9,7 @@ test.each([
   ['at the operation limit', daily, { ageMs: 0, operations: 1_000_000 }, true],
   ['no age limit', { ...daily, intervalSeconds: 0 }, { ageMs: 1e15, operations: 0 }, false],
   ['rotation disabled', { ...daily, isEnabled: false }, { ageMs: 1e15, operations: 1e15 }, false],
-  [
-    'at the default operation limit',
-    defaultRotation,
-    { ageMs: 0, operations: defaultRotation.operationsMax },
-    true,
-  ],
-])('determines whether rotation is due: %s', (_, rotation, by, isDue) => {
-  expect(isRotationDue(rotation, by)).toBe(isDue);
+  ['at the default operation limit', defaultRotation, { ageMs: 0, operations: defaultRotation.operationsMax }, true],
+])('determines whether rotation is due: %s', (_, rotation, usage, isDue) => {
+  expect(isRotationDue(rotation, usage)).toBe(isDue);
 });

@@ -1,12 +1,12 @@
 import { createSecretKey, hkdfSync, type KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import { BatchSealer, RecordOpener, recordOverheadBytes, saltBytes, type UseKey } from './aead.ts';
+import { BatchSealer, RecordOpener, recordOverheadBytes, saltBytes, type PurposeKey } from './aead.ts';
 import { keyVersionsMax } from './limits.ts';
 import type { Random } from './random.ts';
 
 /** Purposes for which separate keys are derived from each key version with HKDF (RFC 5869). */
-export type KeyUse =
+export type KeyPurpose =
   | 'log'
   | 'state'
   | 'snapshot'
@@ -34,7 +34,7 @@ export interface KeyVersion {
 export class Keyring {
   readonly clusterId: string;
   readonly #versions: readonly KeyVersion[];
-  readonly #useKeys = new Map<string, UseKey>();
+  readonly #purposeKeys = new Map<string, PurposeKey>();
   #isWiped = false;
 
   constructor(clusterId: string, versions: readonly KeyVersion[]) {
@@ -65,16 +65,16 @@ export class Keyring {
    * Returns the key derived for a purpose from `version` (by default the active one), or undefined if the version is
    * unknown.
    */
-  useKey(use: KeyUse, version: number = this.activeVersion): UseKey | undefined {
+  getPurposeKey(use: KeyPurpose, version: number = this.activeVersion): PurposeKey | undefined {
     const name = `${version}/${use}`;
-    const known = this.#useKeys.get(name);
-    if (known !== undefined) return known;
+    const cached = this.#purposeKeys.get(name);
+    if (cached !== undefined) return cached;
     const from = this.#versions[version - 1];
     if (from === undefined) return undefined;
     // A wiped key is all zeros and must never be used for encryption.
     if (this.#isWiped) throw new LockstepError('sealed', 'this node is sealed');
-    const useKey = { version, key: deriveUseKey(from.key, { clusterId: this.clusterId, use }) };
-    this.#useKeys.set(name, useKey);
+    const useKey = { version, key: derivePurposeKey(from.key, { clusterId: this.clusterId, use }) };
+    this.#purposeKeys.set(name, useKey);
     return useKey;
   }
 
@@ -82,15 +82,15 @@ export class Keyring {
    * Returns a key derived from version 1, which rotation does not change. Used for values that must stay reproducible:
    * token IDs, audit HMACs and state digests.
    */
-  lastingKey(use: 'audit' | 'token' | 'state-hash' | 'fencing'): KeyObject {
-    const first = this.useKey(use, 1);
+  getStableKey(use: 'audit' | 'token' | 'state-hash' | 'fencing'): KeyObject {
+    const first = this.getPurposeKey(use, 1);
     if (first === undefined) throw new Error('invariant broken: a keyring has a first version');
     return first.key;
   }
 
   /** Returns a new keyring with copies of the existing keys and `next` as the active version. */
   withVersion(next: { readonly key: Secret; readonly createdMs: number }): Keyring {
-    const copies = this.#versions.map((one) => ({ ...one, key: new Secret(copyOf(one.key.reveal())) }));
+    const copies = this.#versions.map((one) => ({ ...one, key: new Secret(copyBytes(one.key.reveal())) }));
     return new Keyring(this.clusterId, [...copies, { version: this.activeVersion + 1, ...next }]);
   }
 
@@ -110,7 +110,7 @@ export class Keyring {
 
   wipe(): void {
     for (const { key } of this.#versions) key.wipe();
-    this.#useKeys.clear();
+    this.#purposeKeys.clear();
     this.#isWiped = true;
   }
 }
@@ -122,19 +122,19 @@ export const sealedKeyringBytesMax: number =
   recordOverheadBytes + encodedHeadBytes + keyVersionsMax * encodedVersionBytes;
 
 /** Creates a keyring with one random key. */
-export function newKeyring(options: {
+export function createKeyring(options: {
   readonly clusterId: string;
   readonly nowMs: number;
   readonly random: Random;
 }): Keyring {
   const { clusterId, nowMs, random } = options;
-  return new Keyring(clusterId, [{ version: 1, key: freshKey(random), createdMs: nowMs }]);
+  return new Keyring(clusterId, [{ version: 1, key: generateSymmetricKey(random), createdMs: nowMs }]);
 }
 
 /** Generates a random 32-byte key in an unshared buffer, so that wiping it leaves no copy. */
-export function freshKey(random: Random): Secret {
+export function generateSymmetricKey(random: Random): Secret {
   const drawn = random(keyBytes);
-  const key = new Secret(copyOf(drawn));
+  const key = new Secret(copyBytes(drawn));
   drawn.fill(0);
   return key;
 }
@@ -147,9 +147,9 @@ export function sealKeyring(options: {
 }): Buffer {
   const { keyring, rootKey, random } = options;
   const { clusterId } = keyring;
-  const key = deriveUseKey(rootKey, { clusterId, use: keyringPurpose });
+  const key = derivePurposeKey(rootKey, { clusterId, use: keyringPurpose });
   const sealer = new BatchSealer({
-    useKey: { version: 0, key },
+    purposeKey: { version: 0, key },
     context: { clusterId, purpose: keyringPurpose },
     salt: random(saltBytes),
   });
@@ -168,10 +168,10 @@ export function openKeyring(options: {
   readonly clusterId: string;
 }): Keyring {
   const { sealed, rootKey, clusterId } = options;
-  const key = deriveUseKey(rootKey, { clusterId, use: keyringPurpose });
+  const key = derivePurposeKey(rootKey, { clusterId, use: keyringPurpose });
   const opener = new RecordOpener({
     context: { clusterId, purpose: keyringPurpose },
-    keyOf: (version) => (version === 0 ? key : undefined),
+    getKey: (version) => (version === 0 ? key : undefined),
   });
   const plain = opener.open(keyringPurpose, sealed);
   try {
@@ -192,13 +192,13 @@ function decodeVersions(bytes: Buffer): readonly KeyVersion[] {
     return {
       version: bytes.readUInt32BE(at),
       createdMs: Number(bytes.readBigUInt64BE(at + 4)),
-      key: new Secret(copyOf(bytes.subarray(at + 12, at + encodedVersionBytes))),
+      key: new Secret(copyBytes(bytes.subarray(at + 12, at + encodedVersionBytes))),
     };
   });
 }
 
 /** Derives a purpose key with HKDF-SHA256. The cluster ID is the salt, so two clusters never derive the same key. */
-export function deriveUseKey(
+export function derivePurposeKey(
   from: Secret,
   { clusterId, use }: { readonly clusterId: string; readonly use: string },
 ): KeyObject {
@@ -208,7 +208,7 @@ export function deriveUseKey(
   return key;
 }
 
-function copyOf(bytes: Uint8Array): Buffer {
+function copyBytes(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   copy.set(bytes);
   return copy;

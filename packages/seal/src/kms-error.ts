@@ -1,7 +1,7 @@
 import { SealError, type SealFault } from '@lockstep/contract/seal';
 
 /** Maps an HTTP status to a seal failure category, for responses without a more specific error code. */
-export function faultOfStatus(status: number): SealFault {
+export function classifyHttpStatus(status: number): SealFault {
   if (status === 429) return 'throttled';
   if (status === 408 || status === 504) return 'slow';
   if (status >= 500) return 'down';
@@ -12,18 +12,18 @@ export function faultOfStatus(status: number): SealFault {
  * Builds a `SealError` that includes the key service's truncated message. Malformed responses are never quoted, because
  * they may contain a key.
  */
-export function kmsError(fault: SealFault, of: { readonly name: string; readonly error: unknown }): SealError {
+export function createKmsError(kind: SealFault, of: { readonly name: string; readonly error: unknown }): SealError {
   const { name, error } = of;
-  if (fault === 'nonsense') return new SealError(fault, `seal "${name}" ${sentences.nonsense}`);
-  const said = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-  const why = said.replaceAll(/\s+/g, ' ').slice(0, saidCharsMax);
-  return new SealError(fault, `seal "${name}" ${sentences[fault]} (${why})`);
+  if (kind === 'nonsense') return new SealError(kind, `seal "${name}" ${descriptions.nonsense}`);
+  const serviceMessage = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+  const detail = serviceMessage.replaceAll(/\s+/g, ' ').slice(0, detailCharsMax);
+  return new SealError(kind, `seal "${name}" ${descriptions[kind]} (${detail})`);
 }
 
 /** Maximum length of a quoted service error, which could otherwise be an entire HTML page. */
-const saidCharsMax = 300;
+const detailCharsMax = 300;
 
-const sentences: { readonly [fault in SealFault]: string } = {
+const descriptions: { readonly [cause in SealFault]: string } = {
   down: 'is unavailable',
   throttled: 'is rate-limiting requests',
   forbidden: 'denied access',

@@ -10,7 +10,7 @@ export const recordsPerBatchMax: number = 2 ** 20;
 export const recordBytesMax: number = 8 * MiB;
 
 /** Maximum size of the location (state key or log position) that a record is bound to. Sizes a preallocated buffer. */
-export const placeBytesMax: number = 4 * KiB;
+export const locationBytesMax: number = 4 * KiB;
 
 /** Maximum size of a cluster ID or record purpose. Each has a one-byte length prefix in the AAD. */
 export const contextBytesMax = 64;
@@ -19,13 +19,13 @@ export const contextBytesMax = 64;
  * Number of derived keys that a `RecordOpener` caches, at about 300 bytes each. Records of one batch are often read
  * together.
  */
-export const derivedKeysKept = 1024;
+export const derivedKeyCacheSize = 1024;
 
 /**
  * Maximum messages between members per derived key. About one second at peak rate, enough for a rotation to reach all
  * members before the new key is used.
  */
-export const memberBatchRecords = 4096;
+export const memberMessagesPerKeyMax = 4096;
 
 /** Size of the random byte pool. One refill provides 170 salts. */
 export const randomPoolBytes: number = 4 * KiB;
@@ -56,19 +56,19 @@ export const sealsMax = 8;
 /**
  * Timeout for one wrap or unwrap attempt. A KMS normally responds in tens of milliseconds, so a slower call is retried.
  */
-export const sealTryMs = 5_000;
+export const sealAttemptTimeoutMs = 5_000;
 
 /** Maximum attempts per seal call, and the initial backoff, which doubles. The total backoff is about 1.5 seconds. */
-export const sealTriesMax = 4;
-export const sealPauseMs = 250;
+export const sealAttemptsMax = 4;
+export const sealBackoffMs = 250;
 
 /** Maximum size of a key service response, which contains only a key or token and some metadata. */
-export const answerBytesMax: number = 64 * KiB;
+export const kmsResponseBytesMax: number = 64 * KiB;
 
 /** Time before expiry at which a cloud access token is refreshed. */
-export const tokenReserveMs = 60_000;
+export const tokenRefreshMarginMs = 60_000;
 /** Maximum length of a base64 PGP public key. A key with many signatures has tens of kilobytes. */
 export const pgpKeyCharsMax: number = 64 * 1024;
 
 /** Timeout for renewing the transit seal's token. It is short so that renewal does not delay unsealing. */
-export const tokenRenewalMs = 1_000;
+export const tokenRenewalTimeoutMs = 1_000;

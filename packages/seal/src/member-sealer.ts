@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { BatchSealer } from './aead.ts';
-import { memberBatchRecords } from './limits.ts';
+import { memberMessagesPerKeyMax } from './limits.ts';
 import type { Keyring } from './keyring.ts';
 import type { RecordSealer } from './record-sealer.ts';
 
@@ -32,16 +32,16 @@ export class MemberSealer {
    * logs diverged.
    */
   mac(message: Uint8Array): Uint8Array {
-    const hmac = createHmac('sha256', this.#keyring.lastingKey('fencing'));
+    const hmac = createHmac('sha256', this.#keyring.getStableKey('fencing'));
     return hmac.update(JSON.stringify(this.#clusterId)).update(message).digest();
   }
 
   /** Every member has the `first` key version. It is never rotated, so use it only for messages without secret content. */
-  seal(place: Uint8Array, words: Uint8Array, keyVersion?: 'first'): Uint8Array {
-    if (keyVersion === 'first') return this.#records.startBatch(1).seal(place, words);
+  seal(place: Uint8Array, plaintext: Uint8Array, keyVersion?: 'first'): Uint8Array {
+    if (keyVersion === 'first') return this.#records.startBatch(1).seal(place, plaintext);
     const batch = this.#currentBatch();
     batch.sealed++;
-    return batch.sealer.seal(place, words);
+    return batch.sealer.seal(place, plaintext);
   }
 
   /**
@@ -60,20 +60,20 @@ export class MemberSealer {
    * Switches to a rotated keyring, but encrypts one more batch with the previous version. The leader rotates first, and
    * a follower that could not decrypt its response would have to report the write's outcome as unknown.
    */
-  renew(keyring: Keyring): void {
+  setKeyring(keyring: Keyring): void {
     this.#currentBatch().sealed = 0;
     this.#keyring = keyring;
-    this.#records.renew(keyring);
+    this.#records.setKeyring(keyring);
   }
 
   #currentBatch(): Batch {
-    if (this.#batch === undefined || this.#batch.sealed >= memberBatchRecords)
+    if (this.#batch === undefined || this.#batch.sealed >= memberMessagesPerKeyMax)
       this.#batch = { sealer: this.#records.startBatch(), sealed: 0 };
     return this.#batch;
   }
 
-  forget(): void {
+  clearCache(): void {
     this.#batch = undefined;
-    this.#records.forget();
+    this.#records.clearCache();
   }
 }

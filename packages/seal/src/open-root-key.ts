@@ -6,11 +6,11 @@ import type { SealConfiguration } from './seal-configuration.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 
 /** Returns the node's seals that also appear in the cluster's seal configuration, each with its wrapped root key. */
-export function sealsInCommon(
+export function findMatchingSeals(
   { seals }: Pick<SealConfiguration, 'seals'>,
-  own: readonly AutoSeal[],
+  localSeals: readonly AutoSeal[],
 ): readonly { readonly guarded: WrappedRootKey; readonly seal: AutoSeal }[] {
-  return own.flatMap((seal) => {
+  return localSeals.flatMap((seal) => {
     const guarded = seals.find(({ name, kind }) => name === seal.name && kind === seal.kind);
     return guarded === undefined ? [] : [{ guarded, seal }];
   });
@@ -22,34 +22,34 @@ export function sealsInCommon(
  */
 export async function openRootKey(
   configuration: SealConfiguration,
-  own: readonly AutoSeal[],
+  localSeals: readonly AutoSeal[],
   signal: AbortSignal,
 ): Promise<Secret> {
-  const common = sealsInCommon(configuration, own);
+  const common = findMatchingSeals(configuration, localSeals);
   if (common.length === 0) {
     const names = configuration.seals.map(({ name }) => name).join(', ');
     throw new LockstepError('failed-precondition', `the cluster is sealed by ${names}, and this node has no such seal`);
   }
-  const found = new AbortController();
+  const controller = new AbortController();
   let first: Secret | undefined;
-  const asked = common.map(async ({ guarded, seal }) => {
+  const attempts = common.map(async ({ guarded, seal }) => {
     const { clusterId } = configuration;
-    const rootKey = await unwrapWithSeal({ clusterId, guarded }, seal, AbortSignal.any([signal, found.signal]));
+    const rootKey = await unwrapWithSeal({ clusterId, guarded }, seal, AbortSignal.any([signal, controller.signal]));
     if (first === undefined) first = rootKey;
     else rootKey.wipe();
     return first;
   });
   try {
-    return await Promise.any(asked);
+    return await Promise.any(attempts);
   } catch (error) {
-    throw error instanceof AggregateError ? oneOf(error.errors) : error;
+    throw error instanceof AggregateError ? combineErrors(error.errors) : error;
   } finally {
-    found.abort();
+    controller.abort();
   }
 }
 
 /** Combines the seals' messages into one error with the first error's category. */
-function oneOf(errors: readonly unknown[]): unknown {
+function combineErrors(errors: readonly unknown[]): unknown {
   const [first] = errors;
   const messages = errors.map((error) => (error instanceof Error ? error.message : String(error)));
   const isPlain = errors.length === 1 || !(first instanceof SealError);

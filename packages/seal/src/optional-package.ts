@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
 /** Loads an optional dependency, such as a cloud SDK. Throws `failed-precondition` if it is not installed. */
-export async function optionalPackage<T>(name: string, load: () => Promise<T>): Promise<T> {
+export async function loadOptionalPackage<T>(name: string, load: () => Promise<T>): Promise<T> {
   try {
     return await load();
   } catch (cause) {

@@ -1,69 +1,71 @@
 import { type AutoSeal, SealError, type SealFault } from '@lockstep/contract/seal';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { sealPauseMs, sealTriesMax, sealTryMs } from './limits.ts';
+import { sealBackoffMs, sealAttemptsMax, sealAttemptTimeoutMs } from './limits.ts';
 
 /** Outcome and duration of one wrap or unwrap attempt. */
-export interface SealCall {
+export interface SealAttempt {
   readonly seal: string;
   readonly operation: 'wrap' | 'unwrap';
   readonly outcome: 'ok' | SealFault;
   readonly seconds: number;
 }
 
-export interface Patience {
+export interface SealRetryOptions {
   /** Returns monotonic time in milliseconds. */
   readonly nowMs: () => number;
   /** Resolves after `ms`, or rejects when the signal aborts. */
   readonly pause: (ms: number, signal: AbortSignal) => Promise<void>;
   /** Returns a random number in [0, 1), so that nodes that start together do not retry simultaneously. */
-  readonly chance: () => number;
-  readonly onCall: (call: SealCall) => void;
+  readonly jitter: () => number;
+  readonly onCall: (call: SealAttempt) => void;
 }
 
 /** Failures that a retry may resolve. */
-const passing: ReadonlySet<SealFault> = new Set(['down', 'throttled', 'slow']);
+const transientFaults: ReadonlySet<SealFault> = new Set(['down', 'throttled', 'slow']);
 
 /** Adds per-attempt timeouts and retries with exponential backoff to a seal. Reports each attempt to `onCall`. */
-export function patientSeal(seal: AutoSeal, by: Patience): AutoSeal {
+export function createRetryingSeal(seal: AutoSeal, options: SealRetryOptions): AutoSeal {
   const { name, kind } = seal;
-  const often = async <T>(
-    operation: SealCall['operation'],
-    once: (signal: AbortSignal) => Promise<T>,
+  const withRetries = async <T>(
+    operation: SealAttempt['operation'],
+    attempt: (signal: AbortSignal) => Promise<T>,
     signal: AbortSignal,
   ): Promise<T> => {
     for (let tries = 1; ; tries++) {
-      const startedMs = by.nowMs();
-      const ended = (outcome: SealCall['outcome']): void =>
-        by.onCall({ seal: name, operation, outcome, seconds: (by.nowMs() - startedMs) / 1000 });
+      const startedMs = options.nowMs();
+      const report = (outcome: SealAttempt['outcome']): void =>
+        options.onCall({ seal: name, operation, outcome, seconds: (options.nowMs() - startedMs) / 1000 });
       try {
-        const result = await within(once, { name, signal });
-        ended('ok');
+        const result = await withTimeout(attempt, { name, signal });
+        report('ok');
         return result;
       } catch (error) {
         if (!(error instanceof SealError)) throw error;
-        ended(error.fault);
-        if (!passing.has(error.fault) || tries >= sealTriesMax || signal.aborted) throw error;
+        report(error.fault);
+        if (!transientFaults.has(error.fault) || tries >= sealAttemptsMax || signal.aborted) throw error;
       }
-      await by.pause(sealPauseMs * 2 ** (tries - 1) * (0.5 + by.chance() / 2), signal);
+      await options.pause(sealBackoffMs * 2 ** (tries - 1) * (0.5 + options.jitter() / 2), signal);
     }
   };
   return {
     name,
     kind,
-    wrap: (rootKey, context, signal) => often('wrap', (tried) => seal.wrap(rootKey, context, tried), signal),
-    unwrap: (wrapped, context, signal) => often('unwrap', (tried) => seal.unwrap(wrapped, context, tried), signal),
+    wrap: (rootKey, context, signal) =>
+      withRetries('wrap', (attemptSignal) => seal.wrap(rootKey, context, attemptSignal), signal),
+    unwrap: (wrapped, context, signal) =>
+      withRetries('unwrap', (attemptSignal) => seal.unwrap(wrapped, context, attemptSignal), signal),
   };
 }
 
 /** Runs one attempt and enforces its deadline, even if the callee ignores the abort signal. */
-async function within<T>(
-  once: (signal: AbortSignal) => Promise<T>,
+async function withTimeout<T>(
+  attempt: (signal: AbortSignal) => Promise<T>,
   of: { readonly name: string; readonly signal: AbortSignal },
 ): Promise<T> {
-  const tried = AbortSignal.any([of.signal, AbortSignal.timeout(sealTryMs)]);
-  const slow = new SealError('slow', `seal "${of.name}" did not answer in time`);
-  if (tried.aborted) throw slow;
-  return await untilAborted(once(tried), tried).catch((error: unknown) => {
-    throw tried.aborted ? slow : error;
+  const attemptSignal = AbortSignal.any([of.signal, AbortSignal.timeout(sealAttemptTimeoutMs)]);
+  const timeoutError = new SealError('slow', `seal "${of.name}" did not answer in time`);
+  if (attemptSignal.aborted) throw timeoutError;
+  return await untilAborted(attempt(attemptSignal), attemptSignal).catch((error: unknown) => {
+    throw attemptSignal.aborted ? timeoutError : error;
   });
 }

@@ -3,8 +3,8 @@ import { fieldError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { checkPgpKey } from '@lockstep/x509/untrusted-key';
 import { pgpKeyCharsMax } from './limits.ts';
-import { optionalPackage } from './optional-package.ts';
-import { shareTexts } from './shamir/share.ts';
+import { loadOptionalPackage } from './optional-package.ts';
+import { formatShare } from './shamir/share.ts';
 
 /** A validated OpenPGP public key. */
 export interface PgpKey {
@@ -25,36 +25,36 @@ export async function readPgpKeys(field: string, given: readonly string[]): Prom
       throw fieldError(field, 'must be public keys in base64, as produced by gpg --export NAME | base64');
     const binaryKey = Buffer.from(base64, 'base64');
     checkPgpKey(binaryKey, field);
-    const pgp = await openPgp();
+    const pgp = await loadOpenPgp();
     try {
       const key = await pgp.readKey({ binaryKey });
       // Test encryption now, because a failure after the shares are generated would lose them.
-      await encryptedFor({ fingerprint: '', base64 }, Buffer.from('test'));
+      await encryptWithPgp({ fingerprint: '', base64 }, Buffer.from('test'));
       keys.push({ fingerprint: key.getFingerprint(), base64 });
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : 'unreadable';
-      throw fieldError(field, `must be public keys that encrypt: ${why}`, { cause });
+      const reason = cause instanceof Error ? cause.message : 'unreadable';
+      throw fieldError(field, `must be public keys that encrypt: ${reason}`, { cause });
     }
   }
   return keys;
 }
 
 /** Encrypts data to a PGP key as a binary message that `gpg --decrypt` can read. */
-export async function encryptedFor({ base64 }: PgpKey, plain: Uint8Array): Promise<Buffer> {
+export async function encryptWithPgp({ base64 }: PgpKey, plain: Uint8Array): Promise<Buffer> {
   // Yield to the event loop: OpenPGP.js may run entirely in microtasks, and a request can have 255 keys.
   await setImmediate();
-  const pgp = await openPgp();
+  const pgp = await loadOpenPgp();
   const encryptionKeys = await pgp.readKey({ binaryKey: Buffer.from(base64, 'base64') });
   const message = await pgp.createMessage({ binary: plain });
   return Buffer.from(await pgp.encrypt({ message, encryptionKeys, format: 'binary' }));
 }
 
-async function openPgp(): Promise<typeof import('openpgp')> {
-  return await optionalPackage('openpgp', () => import('openpgp'));
+async function loadOpenPgp(): Promise<typeof import('openpgp')> {
+  return await loadOptionalPackage('openpgp', () => import('openpgp'));
 }
 
 /** Key shares in hex and base64, as returned to operators. */
-export interface ShownShares {
+export interface FormattedShares {
   readonly hex: readonly string[];
   readonly base64: readonly string[];
   /** Fingerprints of the recipients' PGP keys. Undefined if the shares are not encrypted. */
@@ -64,12 +64,12 @@ export interface ShownShares {
 /**
  * Formats shares for a response. If `keys` is not empty, encrypts each share's hex form to the key at the same index.
  */
-export async function showShares(shares: readonly Secret[], keys: readonly PgpKey[]): Promise<ShownShares> {
-  const texts = shares.map(shareTexts);
+export async function formatShares(shares: readonly Secret[], keys: readonly PgpKey[]): Promise<FormattedShares> {
+  const texts = shares.map(formatShare);
   if (keys.length === 0)
     return { hex: texts.map(({ hex }) => hex), base64: texts.map(({ base64 }) => base64), fingerprints: undefined };
   const encrypted: Buffer[] = [];
-  for (const [at, key] of keys.entries()) encrypted.push(await encryptedFor(key, Buffer.from(texts[at]?.hex ?? '')));
+  for (const [at, key] of keys.entries()) encrypted.push(await encryptWithPgp(key, Buffer.from(texts[at]?.hex ?? '')));
   return {
     hex: encrypted.map((one) => one.toString('hex')),
     base64: encrypted.map((one) => one.toString('base64')),
@@ -78,7 +78,7 @@ export async function showShares(shares: readonly Secret[], keys: readonly PgpKe
 }
 
 /** Throws `invalid-input` unless there are no PGP keys or exactly one per share, as Vault requires. */
-export function requireKeyForEach(field: string, keys: readonly PgpKey[], shares: number): void {
+export function requirePgpKeyPerShare(field: string, keys: readonly PgpKey[], shares: number): void {
   if (keys.length > 0 && keys.length !== shares)
     throw fieldError(field, `must be as many as there are shares: ${shares}, not ${keys.length}`);
 }

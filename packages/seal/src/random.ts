@@ -8,7 +8,7 @@ export type Random = (size: number) => Buffer;
  * Creates a buffered secure random source, which cuts the cost of 24 bytes from 4 µs to 0.1 µs. Results are views of
  * the pool, so wiping one leaves no copy.
  */
-export function pooledRandom(): Random {
+export function createPooledRandom(): Random {
   let pool = Buffer.alloc(0);
   let used = 0;
   return (size) => {

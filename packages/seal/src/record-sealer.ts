@@ -1,17 +1,17 @@
 import { assert } from '@lockstep/contract/errors';
-import { AdditionalData, BatchSealer, type Place, RecordOpener, saltBytes } from './aead.ts';
-import type { Keyring, KeyUse } from './keyring.ts';
+import { AdditionalData, BatchSealer, type RecordLocation, RecordOpener, saltBytes } from './aead.ts';
+import type { Keyring, KeyPurpose } from './keyring.ts';
 import type { Random } from './random.ts';
 
 /** Encrypts and decrypts the records of one purpose (log, state or snapshot) with the current keyring. */
 export class RecordSealer {
   #keyring: Keyring;
-  readonly #use: KeyUse;
+  readonly #use: KeyPurpose;
   readonly #random: Random;
   readonly #context: AdditionalData;
   readonly #opener: RecordOpener;
 
-  constructor(options: { readonly keyring: Keyring; readonly use: KeyUse; readonly random: Random }) {
+  constructor(options: { readonly keyring: Keyring; readonly use: KeyPurpose; readonly random: Random }) {
     const { keyring, use, random } = options;
     this.#keyring = keyring;
     this.#use = use;
@@ -19,29 +19,29 @@ export class RecordSealer {
     this.#context = new AdditionalData({ clusterId: keyring.clusterId, purpose: use });
     this.#opener = new RecordOpener({
       context: this.#context,
-      keyOf: (version) => this.#keyring.useKey(use, version)?.key,
+      getKey: (version) => this.#keyring.getPurposeKey(use, version)?.key,
     });
   }
 
   /** Switches to a rotated keyring. Existing records remain readable. */
-  renew(keyring: Keyring): void {
+  setKeyring(keyring: Keyring): void {
     assert(keyring.clusterId === this.#keyring.clusterId, 'the new keyring must belong to the same cluster');
     this.#keyring = keyring;
   }
 
   /** Returns a sealer for one batch of records. Uses the active key version by default. */
   startBatch(version: number = this.#keyring.activeVersion): BatchSealer {
-    const useKey = this.#keyring.useKey(this.#use, version);
+    const useKey = this.#keyring.getPurposeKey(this.#use, version);
     assert(useKey !== undefined, 'the key version must exist in the keyring');
-    return new BatchSealer({ useKey, context: this.#context, salt: this.#random(saltBytes) });
+    return new BatchSealer({ purposeKey: useKey, context: this.#context, salt: this.#random(saltBytes) });
   }
 
   /** Decrypts a record. See `RecordOpener.open` for errors. */
-  open(place: Place, record: Uint8Array): Buffer {
+  open(place: RecordLocation, record: Uint8Array): Buffer {
     return this.#opener.open(place, record);
   }
 
-  forget(): void {
-    this.#opener.forget();
+  clearCache(): void {
+    this.#opener.clearCache();
   }
 }

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { BatchSealer, RecordOpener, saltBytes } from './aead.ts';
-import { deriveUseKey, freshKey, keyBytes } from './keyring.ts';
+import { derivePurposeKey, generateSymmetricKey, keyBytes } from './keyring.ts';
 import type { Random } from './random.ts';
 import { setIdBytes, shamirKind } from './seal-configuration.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
@@ -10,17 +10,17 @@ import { checkShareCounts } from './shamir/share-counts.ts';
 import { splitKey } from './shamir/split-key.ts';
 
 /** The mechanism that protects the root key: Shamir shares or an auto seal. */
-export type SealChoice =
+export type SealMethod =
   | { readonly kind: 'shamir'; readonly shares: number; readonly threshold: number }
   | { readonly kind: 'auto'; readonly seal: AutoSeal };
 
-export interface RootKeyGuard {
+export interface RootKeyWrapResult {
   readonly guarded: WrappedRootKey;
   /** Key shares, to return to the operator once. Empty for an auto seal. */
   readonly shares: readonly Secret[];
 }
 
-interface RootKeyPlace {
+interface RootKeyBinding {
   readonly clusterId: string;
   readonly setId: Uint8Array;
 }
@@ -31,19 +31,19 @@ const purpose = 'root-key';
  * Wraps the root key with one seal and, for an auto seal, verifies the round trip. Throws the seal's errors, or
  * `invalid-input` for invalid share counts.
  */
-export async function guardRootKey(options: {
+export async function wrapRootKey(options: {
   readonly rootKey: Secret;
   readonly clusterId: string;
-  readonly by: SealChoice;
+  readonly by: SealMethod;
   readonly random: Random;
   readonly signal: AbortSignal;
-}): Promise<RootKeyGuard> {
+}): Promise<RootKeyWrapResult> {
   const { rootKey, clusterId, by, random, signal } = options;
   if (by.kind === 'shamir') return splitRootKey({ rootKey, clusterId, by, random });
   const { name, kind } = by.seal;
   if (kind === shamirKind) throw new LockstepError('invalid-input', 'an auto seal must not be called shamir');
   const setId = Buffer.from(random(setIdBytes));
-  const wrappedRootKey = await by.seal.wrap(rootKey, contextOf({ clusterId, setId }), signal);
+  const wrappedRootKey = await by.seal.wrap(rootKey, buildWrapContext({ clusterId, setId }), signal);
   const guarded = { name, kind, shares: 0, threshold: 0, setId, wrappedRootKey };
   // Permission to encrypt does not imply permission to decrypt. Detect that now rather than at the next restart.
   const opened = await unwrapWithSeal({ clusterId, guarded }, by.seal, signal);
@@ -59,14 +59,14 @@ export function splitRootKey(options: {
   readonly clusterId: string;
   readonly by: { readonly shares: number; readonly threshold: number };
   readonly random: Random;
-}): RootKeyGuard {
+}): RootKeyWrapResult {
   const { rootKey, clusterId, random } = options;
   const { shares: count, threshold } = options.by;
   checkShareCounts({ shares: count, threshold });
   const setId = Buffer.from(random(setIdBytes));
-  const wrappingKey = freshKey(random);
+  const wrappingKey = generateSymmetricKey(random);
   try {
-    const wrappedRootKey = wrapWithKey({ rootKey, wrappingKey, place: { clusterId, setId }, random });
+    const wrappedRootKey = wrapWithKey({ rootKey, wrappingKey, binding: { clusterId, setId }, random });
     const shares = splitKey({ key: wrappingKey, shares: count, threshold, setId, random });
     return { guarded: { name: shamirKind, kind: shamirKind, shares: count, threshold, setId, wrappedRootKey }, shares };
   } finally {
@@ -78,14 +78,14 @@ export function splitRootKey(options: {
 function wrapWithKey(options: {
   readonly rootKey: Secret;
   readonly wrappingKey: Secret;
-  readonly place: RootKeyPlace;
+  readonly binding: RootKeyBinding;
   readonly random: Random;
 }): Buffer {
-  const { rootKey, wrappingKey, place, random } = options;
-  const { clusterId } = place;
-  const useKey = { version: 0, key: deriveUseKey(wrappingKey, { clusterId, use: purpose }) };
-  const sealer = new BatchSealer({ useKey, context: { clusterId, purpose }, salt: random(saltBytes) });
-  return sealer.seal(place.setId, rootKey.reveal());
+  const { rootKey, wrappingKey, binding, random } = options;
+  const { clusterId } = binding;
+  const useKey = { version: 0, key: derivePurposeKey(wrappingKey, { clusterId, use: purpose }) };
+  const sealer = new BatchSealer({ purposeKey: useKey, context: { clusterId, purpose }, salt: random(saltBytes) });
+  return sealer.seal(binding.setId, rootKey.reveal());
 }
 
 /** Decrypts the root key with the key reconstructed from shares. Throws `invalid-input` if that key is wrong. */
@@ -94,10 +94,10 @@ export function unwrapWithKey(
   wrappingKey: Secret,
 ): Secret {
   const { setId, wrappedRootKey } = guarded;
-  const key = deriveUseKey(wrappingKey, { clusterId, use: purpose });
+  const key = derivePurposeKey(wrappingKey, { clusterId, use: purpose });
   const opener = new RecordOpener({
     context: { clusterId, purpose },
-    keyOf: (version) => (version === 0 ? key : undefined),
+    getKey: (version) => (version === 0 ? key : undefined),
   });
   try {
     return new Secret(opener.open(setId, wrappedRootKey));
@@ -119,13 +119,13 @@ export async function unwrapWithSeal(
   signal: AbortSignal,
 ): Promise<Secret> {
   const { setId, wrappedRootKey } = guarded;
-  const rootKey = await seal.unwrap(wrappedRootKey, contextOf({ clusterId, setId }), signal);
+  const rootKey = await seal.unwrap(wrappedRootKey, buildWrapContext({ clusterId, setId }), signal);
   if (rootKey.reveal().length !== keyBytes)
     throw new SealError('nonsense', `seal "${seal.name}" returned a root key of the wrong length`);
   return rootKey;
 }
 
 /** Builds the associated data that binds a wrapped root key to its cluster and set ID. */
-function contextOf({ clusterId, setId }: RootKeyPlace): Buffer {
+function buildWrapContext({ clusterId, setId }: RootKeyBinding): Buffer {
   return Buffer.concat([Buffer.from(`lockstep root key 1\0${clusterId}\0`), setId]);
 }

@@ -40,12 +40,12 @@ export const shamirKind = 'shamir';
  * Returns the Shamir seal, whose shares operators use to unseal and to authorize key operations, or undefined if there
  * is none.
  */
-export function sharesOf({ seals }: Pick<SealConfiguration, 'seals'>): WrappedRootKey | undefined {
+export function findShamirSeal({ seals }: Pick<SealConfiguration, 'seals'>): WrappedRootKey | undefined {
   return seals.find(({ kind }) => kind === shamirKind);
 }
 
 export function encodeSealConfiguration(configuration: SealConfiguration): Buffer {
-  const { seals, ...rest } = checked(configuration);
+  const { seals, ...rest } = validateConfiguration(configuration);
   const [first, ...otherSeals] = seals;
   if (first === undefined) throw new LockstepError('invalid-input', 'seal configuration: it has no seal');
   return sealConfigurationCodec.encode({ ...rest, ...first, otherSeals });
@@ -58,49 +58,58 @@ export function decodeSealConfiguration(input: Uint8Array): SealConfiguration {
       sealConfigurationCodec.decode(Buffer.from(input));
     // The single-seal format has no name field, so fall back to the kind.
     const first = { name: name === '' ? kind : name, kind, shares, threshold, setId, wrappedRootKey };
-    return checked({ ...rest, seals: [first, ...otherSeals], rotation: rotation ?? defaultRotation });
+    return validateConfiguration({ ...rest, seals: [first, ...otherSeals], rotation: rotation ?? defaultRotation });
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;
     throw new LockstepError('invalid-input', `seal configuration is not a valid message: ${cause.message}`, { cause });
   }
 }
 
-function rule(holds: boolean, message: string): void {
-  if (!holds) throw new LockstepError('invalid-input', `seal configuration: ${message}`);
+function requireValid(condition: boolean, message: string): void {
+  if (!condition) throw new LockstepError('invalid-input', `seal configuration: ${message}`);
 }
 
-function checked(configuration: SealConfiguration): SealConfiguration {
+function validateConfiguration(configuration: SealConfiguration): SealConfiguration {
   const { clusterId, version, seals, sealedKeyring, restoredInto, encryptedNewRootKey: handedOver } = configuration;
   const idBytes = Buffer.byteLength(clusterId);
-  rule(idBytes > 0 && idBytes <= contextBytesMax, `cluster_id must have 1 to ${contextBytesMax} bytes`);
-  rule(Buffer.byteLength(restoredInto) <= contextBytesMax, `restored_into must have at most ${contextBytesMax} bytes`);
-  rule(version > 0, 'version must be at least 1');
-  rule(sealedKeyring.length > recordOverheadBytes, 'sealed_keyring is too short');
-  rule(sealedKeyring.length <= sealedKeyringBytesMax, `sealed_keyring has more than ${sealedKeyringBytesMax} bytes`);
+  requireValid(idBytes > 0 && idBytes <= contextBytesMax, `cluster_id must have 1 to ${contextBytesMax} bytes`);
+  requireValid(
+    Buffer.byteLength(restoredInto) <= contextBytesMax,
+    `restored_into must have at most ${contextBytesMax} bytes`,
+  );
+  requireValid(version > 0, 'version must be at least 1');
+  requireValid(sealedKeyring.length > recordOverheadBytes, 'sealed_keyring is too short');
+  requireValid(
+    sealedKeyring.length <= sealedKeyringBytesMax,
+    `sealed_keyring has more than ${sealedKeyringBytesMax} bytes`,
+  );
   const handedOverBytes = handedOver.length;
-  rule(handedOverBytes === 0 || handedOverBytes === recordOverheadBytes + keyBytes, 'handed_over has the wrong length');
-  rule(seals.length > 0 && seals.length <= sealsMax, `it must have 1 to ${sealsMax} seals`);
-  rule(new Set(seals.map(({ name }) => name)).size === seals.length, 'its seals must have different names');
-  rule(seals.filter(({ kind }) => kind === shamirKind).length <= 1, 'it must have at most one set of shares');
+  requireValid(
+    handedOverBytes === 0 || handedOverBytes === recordOverheadBytes + keyBytes,
+    'handed_over has the wrong length',
+  );
+  requireValid(seals.length > 0 && seals.length <= sealsMax, `it must have 1 to ${sealsMax} seals`);
+  requireValid(new Set(seals.map(({ name }) => name)).size === seals.length, 'its seals must have different names');
+  requireValid(seals.filter(({ kind }) => kind === shamirKind).length <= 1, 'it must have at most one set of shares');
   for (const seal of seals) checkSeal(seal);
   return configuration;
 }
 
 /** Pattern for valid seal names, which appear in paths, metrics and logs. */
-export const sealNameShape: RegExp = /^[a-z0-9][a-z0-9-]{0,31}$/;
+export const sealNamePattern: RegExp = /^[a-z0-9][a-z0-9-]{0,31}$/;
 
 function checkSeal({ name, kind, shares, threshold, setId, wrappedRootKey }: WrappedRootKey): void {
-  rule(sealNameShape.test(name), 'name must be a short lower-case name');
-  rule(/^[a-z][a-z0-9-]{0,31}$/.test(kind), 'kind must be a short lower-case name');
-  rule(setId.length === setIdBytes, `set_id must have ${setIdBytes} bytes`);
+  requireValid(sealNamePattern.test(name), 'name must be a short lower-case name');
+  requireValid(/^[a-z][a-z0-9-]{0,31}$/.test(kind), 'kind must be a short lower-case name');
+  requireValid(setId.length === setIdBytes, `set_id must have ${setIdBytes} bytes`);
   if (kind === shamirKind) {
     checkShareCounts({ shares, threshold });
-    rule(wrappedRootKey.length === recordOverheadBytes + keyBytes, 'wrapped_root_key has the wrong length');
+    requireValid(wrappedRootKey.length === recordOverheadBytes + keyBytes, 'wrapped_root_key has the wrong length');
     return;
   }
-  rule(shares === 0 && threshold === 0, `a ${kind} seal has no shares`);
-  rule(wrappedRootKey.length > 0, 'wrapped_root_key is missing');
-  rule(
+  requireValid(shares === 0 && threshold === 0, `a ${kind} seal has no shares`);
+  requireValid(wrappedRootKey.length > 0, 'wrapped_root_key is missing');
+  requireValid(
     wrappedRootKey.length <= wrappedRootKeyBytesMax,
     `wrapped_root_key has more than ${wrappedRootKeyBytesMax} bytes`,
   );

@@ -5,7 +5,7 @@ import { Secret } from '@lockstep/contract/secret';
  * Reads one `seal` entry of a node's configuration, with environment variable fallbacks. Errors name the invalid
  * setting.
  */
-export interface SealEntry {
+export interface SealConfigEntry {
   /** Seal name. Defaults to the type, so two seals of the same type need explicit names. */
   readonly name: string;
   readonly isDev: boolean;
@@ -22,7 +22,7 @@ export interface SealEntry {
   readonly refuse: (key: string, rule: string) => never;
 }
 
-export interface SealWorld {
+export interface SealDependencies {
   readonly random: (size: number) => Buffer;
   readonly wallMs: () => number;
 }
@@ -33,7 +33,7 @@ export interface ConfiguredSeal {
   readonly name: string;
   readonly settings: object;
   /** Creates the seal without contacting its key service. */
-  readonly open: (world: SealWorld) => Promise<AutoSeal>;
+  readonly open: (dependencies: SealDependencies) => Promise<AutoSeal>;
 }
 
 /** Definition of an auto seal type. */
@@ -42,14 +42,14 @@ export interface SealKind {
   readonly type: string;
   /** Description of each configuration key, other than `type` and `name`. */
   readonly keys: { readonly [key: string]: string };
-  readonly configure: (entry: SealEntry) => ConfiguredSeal;
+  readonly configure: (entry: SealConfigEntry) => ConfiguredSeal;
 }
 
 export function defineSeal<S extends object>(spec: {
   readonly type: string;
   readonly keys: SealKind['keys'];
-  readonly read: (entry: SealEntry) => S;
-  readonly open: (settings: S, world: SealWorld) => AutoSeal | Promise<AutoSeal>;
+  readonly read: (entry: SealConfigEntry) => S;
+  readonly open: (settings: S, dependencies: SealDependencies) => AutoSeal | Promise<AutoSeal>;
 }): SealKind {
   const { type, keys } = spec;
   return {
@@ -57,11 +57,16 @@ export function defineSeal<S extends object>(spec: {
     keys,
     configure: (entry) => {
       const settings = spec.read(entry);
-      return { type, name: entry.name, settings, open: async (world) => await spec.open(settings, world) };
+      return {
+        type,
+        name: entry.name,
+        settings,
+        open: async (dependencies) => await spec.open(settings, dependencies),
+      };
     },
   };
 }
 
-export function secretOf(text: string | undefined): Secret | undefined {
+export function toOptionalSecret(text: string | undefined): Secret | undefined {
   return text === undefined ? undefined : Secret.fromText(text);
 }

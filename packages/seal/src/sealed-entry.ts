@@ -6,25 +6,25 @@ import { transactionsPerEntryMax } from './limits.ts';
 import type { RecordSealer } from './record-sealer.ts';
 
 /** An entry's position in the Raft log. The entry cannot be decrypted at any other position. */
-export interface EntryPlace {
+export interface EntryPosition {
   readonly index: LogIndex;
   readonly term: Term;
 }
 
 /** Encrypts a log entry as one record with its own derived key, bound to the cluster, index and term. */
-export function sealEntry(sealer: RecordSealer, entry: EntryPlace & EntryBody): Buffer {
+export function sealEntry(sealer: RecordSealer, entry: EntryPosition & EntryBody): Buffer {
   const { timeMs, transactions } = entry;
   if (transactions.length > transactionsPerEntryMax)
     throw new LockstepError('too-large', `an entry holds at most ${transactionsPerEntryMax} transactions`);
-  return sealer.startBatch().seal(placeOf(entry), entryBodyCodec.encode({ timeMs, transactions }));
+  return sealer.startBatch().seal(encodePosition(entry), entryBodyCodec.encode({ timeMs, transactions }));
 }
 
 /**
  * Decrypts a log entry. Throws `internal` for a wrong position, cluster or key, and `unavailable` for an unknown key
  * version.
  */
-export function openEntry(sealer: RecordSealer, entry: EntryPlace & { readonly sealed: Uint8Array }): EntryBody {
-  const plain = sealer.open(placeOf(entry), entry.sealed);
+export function openEntry(sealer: RecordSealer, entry: EntryPosition & { readonly sealed: Uint8Array }): EntryBody {
+  const plain = sealer.open(encodePosition(entry), entry.sealed);
   try {
     return entryBodyCodec.decode(plain);
   } catch (cause) {
@@ -35,9 +35,9 @@ export function openEntry(sealer: RecordSealer, entry: EntryPlace & { readonly s
   }
 }
 
-function placeOf({ index, term }: EntryPlace): Uint8Array {
-  const place = Buffer.allocUnsafe(16);
-  place.writeBigUInt64BE(BigInt(index));
-  place.writeBigUInt64BE(BigInt(term), 8);
-  return place;
+function encodePosition({ index, term }: EntryPosition): Uint8Array {
+  const position = Buffer.allocUnsafe(16);
+  position.writeBigUInt64BE(BigInt(index));
+  position.writeBigUInt64BE(BigInt(term), 8);
+  return position;
 }

@@ -109,13 +109,13 @@ export function readJsonFile(file: string): unknown {
     text = readFileSync(file, 'utf8');
     return JSON.parse(text);
   } catch (cause) {
-    const why = cause instanceof Error ? withoutQuote(cause.message, text) : String(cause);
-    throw new LockstepError('invalid-input', `${file} can't be read as JSON: ${why}`, { cause });
+    const reason = cause instanceof Error ? redactParseError(cause.message, text) : String(cause);
+    throw new LockstepError('invalid-input', `${file} can't be read as JSON: ${reason}`, { cause });
   }
 }
 
 /** Replaces the source excerpt in a JSON parse error with a line number, because the excerpt may contain a secret. */
-function withoutQuote(message: string, text: string): string {
+function redactParseError(message: string, text: string): string {
   const quote = /, (?:\.{3})?"(.+)"(?:\.{3})? is not valid JSON$/s.exec(message)?.[1];
   if (quote === undefined) return message;
   const upTo = text.slice(0, text.indexOf(quote) + Math.floor(quote.length / 2));

@@ -4,31 +4,31 @@ export const decisionAttemptsMax = 8;
 export const requestDeadlineMs = 30_000;
 
 /** Delay between attempts to initialize a new cluster while the bootstrap node waits to be elected. */
-export const initialiseAgainMs = 250;
+export const initializeRetryMs = 250;
 /** Longest deadline that a caller may ask for; Vault's default_max_request_duration. */
 export const requestDeadlineMsMax = 90_000;
 /** Delay between attempts to end an undelivered lease. A node that was paused finds the leader within this time. */
 export const abandonRetryMs = 250;
 /** Request duration after which an issued credential is revalidated, because it may have expired or been revoked. */
-export const promptAnswerMs = 1_000;
+export const revalidateAfterMs = 1_000;
 /** Maximum in-flight requests per node. At 2 ms each, a longer backlog would only time out. */
-export const requestsUnderWayMax = 20_000;
+export const requestsInFlightMax = 20_000;
 /**
  * Number of recent entries whose results are cached, for proposals that are applied before the leader's response
  * arrives.
  */
 export const recentEntriesMax = 1024;
 /** Lifetime of an idempotency record, in log time. */
-export const rememberedMs = 600_000;
+export const idempotencyTtlMs = 600_000;
 /** Maximum length of an idempotency key. Keys are hashed, so longer ones have no benefit. */
 export const idempotencyKeyLengthMax = 255;
 /**
  * Time a retry waits to detect a client disconnect before it replaces a credential. Covers several turns of a busy
  * event loop.
  */
-export const repeaterLeavesMs = 25;
+export const disconnectDetectionMs = 25;
 /** Maximum size of a reply stored in an idempotency record, to keep the log small. */
-export const rememberedReplyBytesMax: number = 64 * 1024;
+export const idempotencyReplyBytesMax: number = 64 * 1024;
 /** The state is fsynced at least this often while it changes, so that compaction can proceed. */
 export const stateSyncMs = 1_000;
 /** Maximum tasks, such as RSA key generation, queued for worker threads. About one second of signing. */
@@ -37,40 +37,40 @@ export const offloadQueueMax = 512;
  * Maximum queued worker tasks of unauthenticated clients. At 100 ms per password check, they take under half a request
  * deadline.
  */
-export const strangersOffloadQueueMax = 256;
+export const unauthenticatedOffloadQueueMax = 256;
 /**
  * Maximum queued slow tasks, such as SLH-DSA signatures. At half a second each, their single worker needs one request
  * deadline.
  */
 export const slowOffloadQueueMax = 64;
 /** Time per event loop turn for starting unauthenticated requests. One tenth of the tolerated heartbeat delay. */
-export const strangersTurnMs = 5;
+export const unauthenticatedTimeSliceMs = 5;
 /** Maximum steps of one effect, each with its own log entry. A rotation needs three. */
 export const effectStepsMax = 8;
 /** Maximum concurrent scheduled jobs that call external systems. */
-export const dueRunningMax = 1_024;
+export const externalJobsMax = 1_024;
 /** Slots that external systems share. The remaining slots are reserved, one for each system with no running job. */
-export const dueSharedMax = 64;
+export const sharedJobSlotsMax = 64;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
-export const dueRunningPerSystemMax = 16;
+export const jobsPerSystemMax = 16;
 /** Maximum concurrent scheduled jobs that call no external system. They can share one log entry and fsync. */
-export const dueOwnRunningMax = 512;
+export const internalJobsMax = 512;
 /** Maximum keys read in one scan of the schedule index. */
-export const dueKeysMax = 1_024;
+export const jobScanKeysMax = 1_024;
 /** Interval between the leader's scans for due jobs. */
-export const dueEveryMs = 1_000;
+export const jobScanIntervalMs = 1_000;
 /** Deadline for one scheduled job. A job that times out is retried later. */
-export const dueDeadlineMs = 60_000;
+export const jobDeadlineMs = 60_000;
 /** Maximum backoff for a failed job. The delay starts at one second and doubles. */
-export const dueRetryMsMax: number = 5 * 60_000;
+export const jobRetryMsMax: number = 5 * 60_000;
 /** Maximum characters stored of a failed job's error message. */
-export const dueCauseLengthMax = 500;
+export const jobErrorLengthMax = 500;
 /** Maximum client addresses tracked for rate limit quotas (about 10 MiB). */
-export const countedAddressesMax = 50_000;
+export const rateLimitAddressesMax = 50_000;
 /** Maximum leases listed or revoked in one batch. */
-export const leasesAtOnceMax = 1_000;
+export const leaseBatchMax = 1_000;
 /** Default size limit for responses to outbound HTTP requests. A key set or token review is a few kilobytes. */
-export const outsideAnswerBytesMax: number = 1024 * 1024;
+export const outboundResponseBytesMax: number = 1024 * 1024;
 /** Maximum worker threads, kept low to leave CPU time for consensus. */
 export const offloadWorkersMax = 2;
 /** Maximum resident memory of the process that runs user-supplied programs. Node and the interpreter use about half. */
@@ -92,7 +92,7 @@ export const listedTokensMax = 100_000;
 /** Maximum keys deleted per sweep transaction. A batch applies in a few milliseconds, so it does not stall requests. */
 export const sweepKeysMax = 512;
 /** Maximum tokens checked per sweep round for revoked or expired ancestors, which keeps the full scan cheap. */
-export const sweepWalkMax = 256;
+export const sweepTokenScanMax = 256;
 /** Maximum ended tokens whose dependents are cleaned up per sweep round. */
 export const endedTokensMax = 64;
 /** Maximum disabled mounts purged per sweep round. */
@@ -101,12 +101,12 @@ export const disabledMountsMax = 1;
  * How long an unmounted mount is retained, because in-flight external calls may still complete. Covers the longest
  * request and its cleanup retries.
  */
-export const leftMountStaysMs: number = requestDeadlineMsMax + requestDeadlineMs;
+export const unmountGraceMs: number = requestDeadlineMsMax + requestDeadlineMs;
 /**
  * Interval between the leader's scans for expired records. Expired tokens are rejected immediately, and the sweep
  * revokes their leases.
  */
-export const sweepEveryMs = 1_000;
+export const sweepIntervalMs = 1_000;
 /** Deadline for one sweep round. Exceeding it indicates a lost quorum. */
 export const sweepDeadlineMs = 10_000;
 /**
@@ -114,25 +114,25 @@ export const sweepDeadlineMs = 10_000;
  */
 export const unmountWaitMs = 20_000;
 /** Polling interval while an unmount waits for lease revocation. */
-export const unmountLookMs = 100;
+export const unmountPollMs = 100;
 /** Minimum interval between log messages about a failing audit sink, which fails on every request. */
 export const sinkFailureLogMs = 10_000;
 /** Timeout for one round of auto-unseal attempts, including retries. */
-export const unsealTryMs = 25_000;
+export const unsealTimeoutMs = 25_000;
 /**
  * Initial delay between auto-unseal rounds. It grows to `unsealPauseMsMax` to avoid flooding a KMS during an outage.
  */
 export const unsealPauseMs = 500;
 export const unsealPauseMsMax = 30_000;
 /** Interval between seal health checks. Matches Vault, and is frequent enough for one-hour tokens. */
-export const sealWatchMs = 600_000;
+export const sealCheckIntervalMs = 600_000;
 /** Idle time after which a rekey or root token generation is canceled. Long enough for key holders to coordinate. */
 export const ceremonyIdleMs = 900_000;
 /**
  * Maximum unauthenticated generate-root requests per address and minute. Each is audited, so a flood could fill the
  * disk.
  */
-export const openStepsPerMinute = 100;
+export const generateRootRequestsPerMinute = 100;
 /** Timeout for the seals to wrap a new root key. Shorter than a node's timeout for the leader's response. */
 export const ceremonySealMs = 8_000;
 /** Interval between the leader's checks for a due keyring rotation. Vault checks every five minutes. */
@@ -146,7 +146,7 @@ export const deviceRetryMs = 10_000;
  * Interval at which a node replicates the heads of its audit chains. Limits undetectable truncation to one second of
  * lines.
  */
-export const auditHeadsMs = 500;
+export const auditHeadIntervalMs = 500;
 
 /**
  * Maximum shutdown time before a forced exit. Covers a leadership transfer, `closeGraceMs` and three times
@@ -174,9 +174,9 @@ export const auditSearchMs = 20_000;
  * Maximum entries after a restore that may still be encrypted with the old keys. Far more than a leader appends during
  * one commit.
  */
-export const sealedBeforeRestoreMax = 10_000;
+export const oldKeyEntriesMax = 10_000;
 /** Keys that `sys/internal/counters` reads in one step: other requests run between the steps. */
-export const countedKeysAtOnce = 1_000;
+export const counterScanBatchSize = 1_000;
 
 /**
  * Maximum size of the replayable event history. It holds over 100,000 events: minutes at full write load, otherwise

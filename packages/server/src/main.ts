@@ -1,17 +1,17 @@
 // Entry point of a node process. Usage: `node main.ts --config FILE`.
 import { parseArgs } from 'node:util';
-import { failForeignCode } from '@lockstep/contract/foreign-code';
+import { handleUncaughtDriverError } from '@lockstep/contract/foreign-code';
 import type { Secret } from '@lockstep/contract/secret';
-import { type ConfigSource, type NodeConfig, readStart } from './node/config.ts';
+import { type ConfigSource, type NodeConfig, readStartConfig } from './node/config.ts';
 import { OutdatedBuild } from './apply/outdated-build.ts';
 import { stopMsMax } from './limits.ts';
-import { exitDiskFailed, exitOutdated } from './node/exit-codes.ts';
-import { faultFields, type Log, openLog } from './telemetry/log.ts';
-import { enterCluster } from './node/bootstrap/enter-cluster.ts';
-import { firstRootToken } from './features/cluster/auto-join/first-root-token.ts';
-import { type OpenNode, openNode } from './node/open-node.ts';
-import { startFailure } from './node/start-failure.ts';
-import { exitHurried, onStopSignals } from './node/stop-signals.ts';
+import { exitCodeDiskFailure, exitCodeOutdated } from './node/exit-codes.ts';
+import { toErrorLogFields, type Logger, createLogger } from './telemetry/log.ts';
+import { resolveNodeConfig } from './node/bootstrap/enter-cluster.ts';
+import { deriveInitialRootToken } from './features/cluster/auto-join/first-root-token.ts';
+import { type RunningNode, openNode } from './node/open-node.ts';
+import { describeStartFailure } from './node/start-failure.ts';
+import { exitCodeInterrupted, onStopSignals } from './node/stop-signals.ts';
 
 /** Runs a node until SIGTERM or SIGINT, a disk failure (exit 74), or data that needs a newer build (exit 78). */
 export async function runServer(source: ConfigSource, options: ServerOptions = {}): Promise<void> {
@@ -19,8 +19,8 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   process.umask(0o077);
   // Node's diagnostic reports include the environment by default, and it may contain cloud credentials.
   process.report.excludeEnv = true;
-  const start = readStart(source, options);
-  const log = openLog({
+  const start = readStartConfig(source, options);
+  const log = createLogger({
     node: start.kind === 'configured' ? start.config.node.name : start.config.name,
     wallMs: () => Date.now(),
     write: (line) => process.stderr.write(line),
@@ -29,24 +29,24 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   const onFatal = (error: unknown): void => {
     if (isFatal) return;
     isFatal = true;
-    log.error('fatal', faultFields(error));
-    process.exit(error instanceof OutdatedBuild ? exitOutdated : exitDiskFailed);
+    log.error('fatal', toErrorLogFields(error));
+    process.exit(error instanceof OutdatedBuild ? exitCodeOutdated : exitCodeDiskFailure);
   };
   const onUncaught = (error: unknown): void => {
-    if (failForeignCode(error)) log.error('driver-failed', faultFields(error));
+    if (handleUncaughtDriverError(error)) log.error('driver-failed', toErrorLogFields(error));
     else onFatal(error);
   };
   process.on('uncaughtException', onUncaught);
   process.on('unhandledRejection', onUncaught);
-  let node: OpenNode | undefined;
-  const waiting = new AbortController();
+  let node: RunningNode | undefined;
+  const startup = new AbortController();
   let isStopping = false;
   const stop = (reason: string): void => {
     if (isStopping) return;
     isStopping = true;
     log.info('stopping', { reason });
-    setTimeout(exitUnclosed, stopMsMax, log).unref();
-    waiting.abort();
+    setTimeout(forceExit, stopMsMax, log).unref();
+    startup.abort();
     // Transfer leadership first, because one slow client can use up all the time for draining.
     if (node !== undefined)
       void node
@@ -60,23 +60,23 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   process.on('SIGHUP', () => {
     node?.reopenAudit().then(
       () => log.info('audit-reopened'),
-      (error: unknown) => log.error('audit-not-reopened', faultFields(error)),
+      (error: unknown) => log.error('audit-not-reopened', toErrorLogFields(error)),
     );
   });
-  onStopSignals({ stop, hurry: () => process.exit(exitHurried) });
+  onStopSignals({ stop, forceStop: () => process.exit(exitCodeInterrupted) });
   // A development node must not outlive the command that started it, however that ended.
   if (options.stopsWithStdin === true) process.stdin.resume().once('end', () => stop('the starting process ended'));
-  const config = await enterCluster(start, { log, wallMs: () => Date.now(), signal: waiting.signal });
+  const config = await resolveNodeConfig(start, { log, wallMs: () => Date.now(), signal: startup.signal });
   if (config === 'stopping') process.exit(0);
-  const initialisesItself = options.firstStart !== undefined && config.gathering !== undefined;
+  const initialisesItself = options.firstStart !== undefined && config.autoJoin !== undefined;
   node = await openNode({ ...config, initialisesItself }, log, onFatal);
   // A stop signal arrived during startup.
-  if (waiting.signal.aborted) void node.close().then(() => process.exit(0));
-  else if (options.firstStart !== undefined) await begin(node, config, { log, firstStart: options.firstStart });
+  if (startup.signal.aborted) void node.close().then(() => process.exit(0));
+  else if (options.firstStart !== undefined) await runFirstStart(node, config, { log, firstStart: options.firstStart });
 }
 
 /** Exits after a shutdown timeout. Acknowledged writes are already on disk, so none is lost. */
-function exitUnclosed(log: Log): void {
+function forceExit(log: Logger): void {
   log.error('stop-timed-out');
   process.exit(0);
 }
@@ -93,24 +93,24 @@ export interface NewCluster {
   /** The URL of this process's HTTP listener. */
   readonly address: string;
   readonly rootToken: Secret;
-  readonly log: Log;
+  readonly log: Logger;
 }
 
 /** Runs the first-start setup. The node keeps serving even if it fails. */
-async function begin(
-  node: OpenNode,
-  { gathering, isJoining, clusterId, http: { host, tls } }: NodeConfig,
-  { log, firstStart }: { readonly log: Log; readonly firstStart: (cluster: NewCluster) => Promise<void> },
+async function runFirstStart(
+  node: RunningNode,
+  { autoJoin, isJoining, clusterId, http: { host, tls } }: NodeConfig,
+  { log, firstStart }: { readonly log: Logger; readonly firstStart: (cluster: NewCluster) => Promise<void> },
 ): Promise<void> {
-  if (gathering === undefined) return;
-  const rootToken = firstRootToken(gathering, clusterId);
+  if (autoJoin === undefined) return;
+  const rootToken = deriveInitialRootToken(autoJoin, clusterId);
   const ownHost = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
   const address = `${tls === undefined ? 'http' : 'https'}://${ownHost.includes(':') ? `[${ownHost}]` : ownHost}:${node.httpPort}`;
   try {
-    if (!isJoining) await node.initialise(rootToken);
+    if (!isJoining) await node.initialize(rootToken);
     await firstStart({ address, rootToken, log });
   } catch (error) {
-    log.error('first-start-failed', faultFields(error));
+    log.error('first-start-failed', toErrorLogFields(error));
   } finally {
     rootToken.wipe();
   }
@@ -123,7 +123,7 @@ if (import.meta.main) {
     process.exit(2);
   }
   runServer(values.config, { stopsWithStdin: values['stop-with-stdin'] === true }).catch((error: unknown) => {
-    const { message, exitCode } = startFailure(error);
+    const { message, exitCode } = describeStartFailure(error);
     process.stderr.write(`lockstep: ${message}\n`);
     process.exit(exitCode);
   });

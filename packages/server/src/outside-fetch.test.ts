@@ -1,25 +1,25 @@
 import { createServer, type Server } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
-import { outsideFetch } from './outside-fetch.ts';
+import { outboundFetch } from './outside-fetch.ts';
 
 let server: Server | undefined;
 afterEach(() => server?.close());
 
 /** Fetches from a server that responds with exactly `bytes`, and returns the status. */
-async function answered(bytes: string): Promise<number> {
-  const own = createServer((socket) => {
+async function fetchStatus(bytes: string): Promise<number> {
+  const stub = createServer((socket) => {
     socket.on('error', () => socket.destroy());
     socket.once('data', () => socket.end(bytes));
   });
-  server = own;
-  await new Promise<void>((resolve) => own.listen(0, '127.0.0.1', resolve));
-  const address = own.address();
+  server = stub;
+  await new Promise<void>((resolve) => stub.listen(0, '127.0.0.1', resolve));
+  const address = stub.address();
   const port = address !== null && typeof address === 'object' ? address.port : 0;
-  return (await outsideFetch(`http://127.0.0.1:${port}/`, {}, AbortSignal.timeout(5_000))).status;
+  return (await outboundFetch(`http://127.0.0.1:${port}/`, {}, AbortSignal.timeout(5_000))).status;
 }
 
 test('returns a well-formed response regardless of its status', async () => {
-  expect(await answered('HTTP/1.1 404 No\r\nContent-Length: 2\r\n\r\nhi')).toBe(404);
+  expect(await fetchStatus('HTTP/1.1 404 No\r\nContent-Length: 2\r\n\r\nhi')).toBe(404);
 });
 
 test.each([
@@ -31,5 +31,5 @@ test.each([
   'HTTP/1.1 200 x\r\nContent-Length: 9\r\n\r\nhalf',
   'nothing',
 ])('rejects the malformed response %j without crashing', async (bytes) => {
-  await expect(answered(bytes)).rejects.toMatchObject({ code: 'unavailable' });
+  await expect(fetchStatus(bytes)).rejects.toMatchObject({ code: 'unavailable' });
 });

@@ -1,7 +1,7 @@
-import type { OutsideRequest } from '@lockstep/contract/outside-request';
+import type { OutboundRequest } from '@lockstep/contract/outside-request';
 import { LockstepError } from '@lockstep/contract/errors';
 import { HttpClient, ResponseTooLargeError } from '@lockstep/net/http-client';
-import { outsideAnswerBytesMax } from './limits.ts';
+import { outboundResponseBytesMax } from './limits.ts';
 
 const client = new HttpClient();
 
@@ -11,15 +11,15 @@ const client = new HttpClient();
  *
  * @throws {LockstepError} `unavailable` on a network error, a timeout or an oversized response.
  */
-export async function outsideFetch(url: string, asked: OutsideRequest, deadline: AbortSignal): Promise<Response> {
+export async function outboundFetch(url: string, init: OutboundRequest, deadline: AbortSignal): Promise<Response> {
   const target = requireUrl(url);
-  const { method = 'GET', body, ca, timeoutMs, answerBytesMax: bytesMax = outsideAnswerBytesMax } = asked;
+  const { method = 'GET', body, ca, timeoutMs, responseBytesMax: bytesMax = outboundResponseBytesMax } = init;
   const signal = timeoutMs === undefined ? deadline : AbortSignal.any([deadline, AbortSignal.timeout(timeoutMs)]);
-  const request = { method, headers: { accept: 'application/json', ...asked.headers }, body, ca, signal };
+  const request = { method, headers: { accept: 'application/json', ...init.headers }, body, ca, signal };
   const response = await client.request(target, { ...request, responseBytesMax: bytesMax }).catch((cause: unknown) => {
     if (cause instanceof ResponseTooLargeError)
       throw new LockstepError('unavailable', `${target.host} returned more than ${bytesMax} bytes`);
-    throw new LockstepError('unavailable', `no answer from ${target.host}${reasonOf(cause, signal)}`, { cause });
+    throw new LockstepError('unavailable', `no answer from ${target.host}${describeFailure(cause, signal)}`, { cause });
   });
   const { status } = response;
   if (status > 599) throw new LockstepError('unavailable', `${target.host} returned an invalid HTTP status`);
@@ -36,7 +36,7 @@ function requireUrl(url: string): URL {
 }
 
 /** Returns a message suffix with the cause of a failure. It never includes request data. */
-function reasonOf(cause: unknown, signal: AbortSignal): string {
+function describeFailure(cause: unknown, signal: AbortSignal): string {
   if (signal.aborted) return ' in time';
   // undici's parser errors have no code.
   if (cause instanceof Error && cause.name === 'HTTPParserError') return ': malformed HTTP response';

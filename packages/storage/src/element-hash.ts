@@ -1,5 +1,5 @@
 import { hash, type KeyObject } from 'node:crypto';
-import type { StoredCell } from './stored-value.ts';
+import type { VersionedValue } from './stored-value.ts';
 
 export const digestBytes = 32;
 const lengthsBytes = 16;
@@ -11,7 +11,7 @@ const lengthsBytes = 16;
  * Each record is hashed with SHA-256 between two copies of a dedicated secret key (the envelope method of RFC 1828).
  * The digest therefore reveals nothing about the contents, and equal records hash differently in different clusters.
  */
-export class ElementHash {
+export class StateRecordHasher {
   readonly #key: KeyObject;
   /** Reusable hash input: secret key, lengths and version, record, secret key. */
   #scratch: Buffer;
@@ -26,27 +26,27 @@ export class ElementHash {
     bytes.fill(0);
   }
 
-  isOf(key: KeyObject): boolean {
+  usesKey(key: KeyObject): boolean {
     return this.#key === key;
   }
 
-  toggle(digest: Uint8Array, fullKey: string, { version, value }: StoredCell): void {
+  toggle(digest: Uint8Array, fullKey: string, { version, value }: VersionedValue): void {
     const keyBytes = this.#keyBytes;
-    const room = 2 * keyBytes + lengthsBytes + fullKey.length * 3 + value.length;
-    if (room > this.#scratch.length) this.#grow(2 * room);
+    const bytesNeeded = 2 * keyBytes + lengthsBytes + fullKey.length * 3 + value.length;
+    if (bytesNeeded > this.#scratch.length) this.#grow(2 * bytesNeeded);
     const scratch = this.#scratch;
     const nameLength = scratch.write(fullKey, keyBytes + lengthsBytes, 'utf8');
     scratch.writeUInt32LE(nameLength, keyBytes);
     scratch.writeUInt32LE(version % 2 ** 32, keyBytes + 4);
     scratch.writeUInt32LE(Math.floor(version / 2 ** 32), keyBytes + 8);
     scratch.writeUInt32LE(value.length, keyBytes + 12);
-    const valueAt = keyBytes + lengthsBytes + nameLength;
-    scratch.set(value, valueAt);
-    const end = valueAt + value.length;
+    const valueOffset = keyBytes + lengthsBytes + nameLength;
+    scratch.set(value, valueOffset);
+    const end = valueOffset + value.length;
     scratch.copyWithin(end, 0, keyBytes);
     // Request a string, because allocating a Buffer takes longer than the hash itself.
     const element = hash('sha256', scratch.subarray(0, end + keyBytes), 'binary');
-    for (let at = 0; at < digestBytes; at++) digest[at] = (digest[at] ?? 0) ^ element.charCodeAt(at);
+    for (let i = 0; i < digestBytes; i++) digest[i] = (digest[i] ?? 0) ^ element.charCodeAt(i);
   }
 
   /** Zeroes the buffer that contains the key and the last hashed record. */
@@ -63,6 +63,6 @@ export class ElementHash {
 }
 
 /** XORs `other` into `digest` in place. */
-export function toggleAll(digest: Uint8Array, other: Uint8Array): void {
-  for (let at = 0; at < digestBytes; at++) digest[at] = (digest[at] ?? 0) ^ (other[at] ?? 0);
+export function xorDigest(digest: Uint8Array, other: Uint8Array): void {
+  for (let i = 0; i < digestBytes; i++) digest[i] = (digest[i] ?? 0) ^ (other[i] ?? 0);
 }

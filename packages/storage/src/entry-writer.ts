@@ -2,19 +2,19 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type MountId, type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { WritableState } from '@lockstep/contract/state';
 import { valueBytesMax } from './limits.ts';
-import { checkKey, mountPrefix } from './state-key.ts';
-import type { StoredCell } from './stored-value.ts';
+import { validateStateKey, mountPrefix } from './state-key.ts';
+import type { VersionedValue } from './stored-value.ts';
 import { hostMount } from './mounts.ts';
-import { setWake } from './wakes.ts';
+import { setDueTime } from './wakes.ts';
 
-interface Undo {
+interface UndoRecord {
   readonly fullKey: string;
   /** This entry's previous write to the key, if any. */
-  readonly before: Written | undefined;
+  readonly before: BufferedWrite | undefined;
 }
 
 /** A write that is not stored yet. An undefined value is a deletion. */
-interface Written {
+interface BufferedWrite {
   readonly value: Uint8Array | undefined;
 }
 
@@ -25,15 +25,15 @@ interface Written {
 export class EntryWriter {
   /** Version assigned to every value that this entry writes. */
   readonly #version: number;
-  readonly #load: (fullKey: string) => StoredCell | undefined;
+  readonly #load: (fullKey: string) => VersionedValue | undefined;
   /** Cache of the values as they were before this entry. */
-  readonly #loaded = new Map<string, StoredCell | undefined>();
-  readonly #writes = new Map<string, Written>();
+  readonly #loaded = new Map<string, VersionedValue | undefined>();
+  readonly #writes = new Map<string, BufferedWrite>();
   readonly #mounts = new Map<string, WritableState>();
-  readonly #undo: Undo[] = [];
+  readonly #undo: UndoRecord[] = [];
   #savepoint: number | undefined;
 
-  constructor(version: number, load: (fullKey: string) => StoredCell | undefined) {
+  constructor(version: number, load: (fullKey: string) => VersionedValue | undefined) {
     this.#version = version;
     this.#load = load;
   }
@@ -67,13 +67,13 @@ export class EntryWriter {
    */
   mount(mount: MountId, namespace: NamespaceId = rootNamespace): WritableState {
     const prefix = mountPrefix(namespace, mount);
-    const known = this.#mounts.get(prefix);
-    if (known !== undefined) return known;
+    const cached = this.#mounts.get(prefix);
+    if (cached !== undefined) return cached;
     const state: WritableState = {
       get: (key) => this.#read(prefix + key),
       put: (key, value) => this.#put(prefix, key, value),
       delete: (key) => this.#write(prefix, key, undefined),
-      wake: (key, atMs) => setWake(this.mount(hostMount, namespace), { mount, key }, atMs),
+      wake: (key, atMs) => setDueTime(this.mount(hostMount, namespace), { mount, key }, atMs),
     };
     this.#mounts.set(prefix, state);
     return state;
@@ -88,7 +88,7 @@ export class EntryWriter {
   }
 
   /** Returns the value that a key had before this entry. */
-  before(fullKey: string): StoredCell | undefined {
+  before(fullKey: string): VersionedValue | undefined {
     if (this.#loaded.has(fullKey)) return this.#loaded.get(fullKey);
     const cell = this.#load(fullKey);
     this.#loaded.set(fullKey, cell);
@@ -96,7 +96,7 @@ export class EntryWriter {
   }
 
   /** Returns the entry's final writes by full key. */
-  writes(): ReadonlyMap<string, Written> {
+  writes(): ReadonlyMap<string, BufferedWrite> {
     assert(this.#savepoint === undefined, 'the entry has an unfinished transaction');
     return this.#writes;
   }
@@ -113,7 +113,7 @@ export class EntryWriter {
   }
 
   #write(prefix: string, key: string, value: Uint8Array | undefined): void {
-    checkKey(key);
+    validateStateKey(key);
     const fullKey = prefix + key;
     if (this.#savepoint !== undefined) this.#undo.push({ fullKey, before: this.#writes.get(fullKey) });
     this.#writes.set(fullKey, { value });

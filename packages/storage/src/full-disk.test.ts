@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { MountId, rootNamespace } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { Keyring } from '@lockstep/seal/keyring';
-import { pooledRandom } from '@lockstep/seal/random';
+import { createPooledRandom } from '@lockstep/seal/random';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { openState } from './state-db.ts';
@@ -19,7 +19,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const clusterId = 'c1';
 const keyBytes = 5;
-const keyringOf = (): Keyring =>
+const createKeyring = (): Keyring =>
   new Keyring(clusterId, [{ version: 1, key: new Secret(Buffer.alloc(32, keyBytes)), createdMs: 1 }]);
 
 /** Script that applies and syncs entries until the disk is full, then prints the last index reported as durable. */
@@ -56,9 +56,9 @@ it('stops at the first failed write on a full disk and loses no durable entry', 
   expect(run.status, run.stderr).toBe(74);
   const synced = Number(run.stdout);
   expect(synced).toBeGreaterThan(10);
-  const keyring = keyringOf();
-  const sealer = new RecordSealer({ keyring, use: 'state', random: pooledRandom() });
-  const hashKey = (): KeyObject => keyring.lastingKey('state-hash');
+  const keyring = createKeyring();
+  const sealer = new RecordSealer({ keyring, use: 'state', random: createPooledRandom() });
+  const hashKey = (): KeyObject => keyring.getStableKey('state-hash');
   const onFatal = (error: unknown): never => {
     throw error;
   };

@@ -1,15 +1,15 @@
 import { rm } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
-import { type ScanKeys, StateScan } from './scan-state.ts';
+import { type ScanKeyProvider, StateScan } from './scan-state.ts';
 import { type SnapshotHeader, SnapshotReader } from './snapshot-file.ts';
 import {
   openDatabase,
-  readHead,
+  readStateMetadata,
   type StateDatabase,
-  type StateHead,
+  type StateMetadata,
   syncDatabase,
-  writeHead,
+  writeStateMetadata,
 } from './state-directory.ts';
 import { statePrefix } from './state-key.ts';
 
@@ -22,16 +22,18 @@ export async function buildFromSnapshot(options: {
   readonly meta: SnapshotMeta;
   readonly clusterId: string;
   readonly target: string;
-  readonly keys: ScanKeys;
+  readonly keys: ScanKeyProvider;
 }): Promise<void> {
   const { snapshotPath, meta, clusterId, target, keys } = options;
-  const headOf = (header: SnapshotHeader): StateHead => {
-    if (header.clusterId !== clusterId) throw refused(`belongs to cluster ${header.clusterId}, not ${clusterId}`);
-    if (header.applied !== meta.index) throw refused(`has index ${header.applied}, expected ${meta.index}`);
+  const buildMetadata = (header: SnapshotHeader): StateMetadata => {
+    if (header.clusterId !== clusterId)
+      throw invalidSnapshotError(`belongs to cluster ${header.clusterId}, not ${clusterId}`);
+    if (header.applied !== meta.index)
+      throw invalidSnapshotError(`has index ${header.applied}, expected ${meta.index}`);
     const { applied, control, restored, digest } = header;
     return { applied, control, installed: meta, restored, digest };
   };
-  await buildDatabase({ snapshotPath, id: meta.id, clusterId, target, headOf, keys });
+  await buildDatabase({ snapshotPath, id: meta.id, clusterId, target, buildMetadata, keys });
 }
 
 /**
@@ -50,21 +52,21 @@ export async function buildDatabase(options: {
   /** ID of the local cluster, which may differ from the ID in the snapshot. */
   readonly clusterId: string;
   readonly target: string;
-  readonly headOf: (header: SnapshotHeader) => StateHead;
-  readonly keys?: ScanKeys;
+  readonly buildMetadata: (header: SnapshotHeader) => StateMetadata;
+  readonly keys?: ScanKeyProvider;
 }): Promise<void> {
-  const { snapshotPath, id, clusterId, target, headOf, keys = () => undefined } = options;
+  const { snapshotPath, id, clusterId, target, buildMetadata, keys = () => undefined } = options;
   await rm(target, { recursive: true, force: true });
   const reader = await SnapshotReader.open(snapshotPath, id);
   try {
-    const head = headOf(reader.header);
+    const metadata = buildMetadata(reader.header);
     const database = await openDatabase(target);
     try {
-      const found = await copyRecords(reader, database, keys);
-      if (found !== undefined && head.digest !== undefined && !found.equals(head.digest))
+      const actualDigest = await copyRecords(reader, database, keys);
+      if (actualDigest !== undefined && metadata.digest !== undefined && !actualDigest.equals(metadata.digest))
         throw new LockstepError('damaged', 'the snapshot does not match its digest');
-      await writeHead(database, clusterId, { ...head, digest: found ?? head.digest });
-      await readHead(database, clusterId);
+      await writeStateMetadata(database, clusterId, { ...metadata, digest: actualDigest ?? metadata.digest });
+      await readStateMetadata(database, clusterId);
     } finally {
       await database.close();
     }
@@ -81,7 +83,7 @@ export async function buildDatabase(options: {
 async function copyRecords(
   reader: SnapshotReader,
   database: StateDatabase,
-  keys: ScanKeys,
+  keys: ScanKeyProvider,
 ): Promise<Buffer | undefined> {
   const scan = new StateScan(keys);
   let isScanned = true;
@@ -89,7 +91,8 @@ async function copyRecords(
   for await (const records of reader.records()) {
     const batch = database.batch();
     for (const { key, value } of records) {
-      if (!key.subarray(0, prefix.length).equals(prefix)) throw refused('contains a key outside the state prefix');
+      if (!key.subarray(0, prefix.length).equals(prefix))
+        throw invalidSnapshotError('contains a key outside the state prefix');
       batch.put(key, value, { keyEncoding: 'view' });
     }
     await batch.write();
@@ -98,6 +101,6 @@ async function copyRecords(
   return isScanned ? scan.digest : undefined;
 }
 
-function refused(how: string): LockstepError {
-  return new LockstepError('invalid-input', `the snapshot ${how}`);
+function invalidSnapshotError(problem: string): LockstepError {
+  return new LockstepError('invalid-input', `the snapshot ${problem}`);
 }

@@ -19,7 +19,7 @@ export const valueBytesMax: number = 4 * MiB;
 export const cacheBytesMax: number = 64 * MiB;
 
 /** Estimated memory overhead of a cached value, for its map entry and array header. */
-export const cacheRowBytes = 256;
+export const cacheEntryOverheadBytes = 256;
 
 /**
  * Maximum size of writes queued for LevelDB, about two seconds of work for a busy disk. Above it, `isBehind` is true
@@ -48,22 +48,22 @@ export const snapshotChunkBytes: number = 256 * KiB;
 export const snapshotHeaderBytesMax: number = 5 * MiB;
 
 /** Number of snapshots retained on disk: the newest, and one that a follower may still be reading. */
-export const snapshotsKept = 2;
+export const retainedSnapshotsMax = 2;
 
 /** Maximum size of an incoming snapshot. Far above any realistic state, but stops a peer from sending without limit. */
-export const receivedBytesMax: number = 1024 * 1024 * MiB;
+export const receivedSnapshotBytesMax: number = 1024 * 1024 * MiB;
 
 /** Maximum LevelDB log files that recovery may quarantine. A database has two, rarely three. */
-export const logFilesSetAsideMax = 8;
+export const quarantinedLogFilesMax = 8;
 
 /** Maximum cached per-mount state views. The cache is cleared when full. */
-export const mountStatesKept = 4096;
+export const cachedMountStatesMax = 4096;
 
 /**
  * Number of recent entries whose state digest is retained. Covers one second at peak load, so that nodes at slightly
  * different indexes can compare digests.
  */
-export const digestsKept = 4096;
+export const recentDigestsMax = 4096;
 
 /** Chunk size of a state scan. Decrypting and hashing one chunk blocks the event loop for a few milliseconds. */
 export const scanChunkBytes: number = 256 * KiB;
@@ -72,12 +72,12 @@ export const scanRecordsPerRead = 500;
 /** Read rate of a background scrub: 10 GB in 40 minutes, a small fraction of disk bandwidth. */
 export const scrubBytesPerSecond: number = 4 * MiB;
 /** Read rate of an urgent scrub. Low enough that the event loop can still serve requests. */
-export const urgentBytesPerSecond: number = 32 * MiB;
+export const urgentScrubBytesPerSecond: number = 32 * MiB;
 /** Interval between the end of one scrub and the start of the next. */
-export const scrubEveryMs: number = 6 * 3_600_000;
+export const scrubIntervalMs: number = 6 * 3_600_000;
 /** Delay before the first scrub, so that it does not compete with startup. */
-export const scrubFirstMs = 600_000;
+export const scrubInitialDelayMs = 600_000;
 /** Interval between checks for whether a scrub is due. */
-export const scrubRetryMs = 2_000;
+export const scrubPollIntervalMs = 2_000;
 /** Unused bytes that a cached value's buffer may have. Covers the version prefix, so decrypted values need no copy. */
 export const cacheSlackBytesMax = 32;

@@ -1,7 +1,7 @@
 import { MountId } from '@lockstep/contract/ids';
 
 /** The built-in mounts of a namespace. Their ids never change. */
-export interface FixedMounts {
+export interface BuiltInMounts {
   readonly system: MountId;
   readonly policy: MountId;
   readonly token: MountId;
@@ -20,7 +20,7 @@ export interface FixedMounts {
 }
 
 /** Built-in mounts of the root namespace, currently the only one. Request handling should use `host.mounts` instead. */
-export const rootMounts: FixedMounts = {
+export const rootMounts: BuiltInMounts = {
   system: MountId('sys'),
   policy: MountId('policy'),
   token: MountId('token'),

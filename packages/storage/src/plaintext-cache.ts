@@ -1,9 +1,9 @@
 import { emptyValue } from '@lockstep/contract/state';
-import { cacheRowBytes, cacheSlackBytesMax } from './limits.ts';
-import type { StoredCell } from './stored-value.ts';
+import { cacheEntryOverheadBytes, cacheSlackBytesMax } from './limits.ts';
+import type { VersionedValue } from './stored-value.ts';
 
 /** Cache marker for a key that is known to be absent. No stored value has version 0. */
-export const absentCell: StoredCell = { value: emptyValue, version: 0 };
+export const absentValueMarker: VersionedValue = { value: emptyValue, version: 0 };
 
 /**
  * A size-bounded cache of decrypted values that approximates LRU with two generations. Reads promote values to the
@@ -12,8 +12,8 @@ export const absentCell: StoredCell = { value: emptyValue, version: 0 };
  */
 export class PlaintextCache {
   readonly #halfBytesMax: number;
-  #young = new Map<string, StoredCell>();
-  #old = new Map<string, StoredCell>();
+  #young = new Map<string, VersionedValue>();
+  #old = new Map<string, VersionedValue>();
   #youngBytes = 0;
   #oldBytes = 0;
 
@@ -26,7 +26,7 @@ export class PlaintextCache {
   }
 
   /** Returns the cached value. Its array keeps the same identity until the value changes or is evicted. */
-  get(fullKey: string): StoredCell | undefined {
+  get(fullKey: string): VersionedValue | undefined {
     const young = this.#young.get(fullKey);
     if (young !== undefined) return young;
     const old = this.#old.get(fullKey);
@@ -34,9 +34,9 @@ export class PlaintextCache {
     return old;
   }
 
-  add(fullKey: string, cell: StoredCell): void {
+  add(fullKey: string, cell: VersionedValue): void {
     this.delete(fullKey);
-    const bytes = bytesOf(fullKey, cell);
+    const bytes = estimateBytes(fullKey, cell);
     if (bytes > this.#halfBytesMax) return;
     if (this.#youngBytes + bytes > this.#halfBytesMax) {
       this.#old = this.#young;
@@ -52,7 +52,7 @@ export class PlaintextCache {
    * Updates or evicts a cached key after a write. Uncached keys are not added, so that heavy writes such as certificate
    * issuance do not evict frequently read values.
    */
-  written(fullKey: string, cell: StoredCell | undefined): void {
+  onWrite(fullKey: string, cell: VersionedValue | undefined): void {
     if (!this.#young.has(fullKey) && !this.#old.has(fullKey)) return;
     if (cell === undefined) return this.delete(fullKey);
     this.add(fullKey, cell);
@@ -62,12 +62,12 @@ export class PlaintextCache {
     const young = this.#young.get(fullKey);
     if (young !== undefined) {
       this.#young.delete(fullKey);
-      this.#youngBytes -= bytesOf(fullKey, young);
+      this.#youngBytes -= estimateBytes(fullKey, young);
     }
     const old = this.#old.get(fullKey);
     if (old !== undefined) {
       this.#old.delete(fullKey);
-      this.#oldBytes -= bytesOf(fullKey, old);
+      this.#oldBytes -= estimateBytes(fullKey, old);
     }
   }
 
@@ -79,12 +79,12 @@ export class PlaintextCache {
   }
 }
 
-function bytesOf(fullKey: string, cell: StoredCell): number {
-  return cacheRowBytes + fullKey.length + cell.value.length;
+function estimateBytes(fullKey: string, cell: VersionedValue): number {
+  return cacheEntryOverheadBytes + fullKey.length + cell.value.length;
 }
 
 /** Copies a value that is a view of a much larger buffer, which the cache would retain without counting it. */
-function compact(cell: StoredCell): StoredCell {
+function compact(cell: VersionedValue): VersionedValue {
   const { value, version } = cell;
   if (value.buffer.byteLength - value.length <= cacheSlackBytesMax) return cell;
   // Buffer.slice() returns a view, and Buffer.from() allocates from a shared pool.

@@ -2,13 +2,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
 import { keysPerRangeMax } from './limits.ts';
 import type { StateDatabase } from './state-directory.ts';
-import { endOfPrefix } from './state-key.ts';
+import { prefixUpperBound } from './state-key.ts';
 
 /**
  * Lists a mount's keys in byte order as of the call, merging LevelDB with queued writes. Throws `invalid-input` if the
  * limit exceeds `keysPerRangeMax`.
  */
-export async function rangeKeys(from: {
+export async function listKeysInRange(options: {
   readonly database: StateDatabase;
   /** Queued writes by full key: true for a put, false for a deletion. */
   readonly pending: ReadonlyMap<string, boolean>;
@@ -16,11 +16,11 @@ export async function rangeKeys(from: {
   readonly prefix: string;
   readonly range: KeyRange;
 }): Promise<readonly string[]> {
-  const { database, pending, prefix, range } = from;
+  const { database, pending, prefix, range } = options;
   const { limit } = range;
   if (!Number.isInteger(limit) || limit < 0 || limit > keysPerRangeMax)
     throw new LockstepError('invalid-input', `limit must be between 0 and ${keysPerRangeMax}, not ${limit}`);
-  const start = laterOf(Buffer.from(prefix + range.prefix), Buffer.from(prefix + (range.from ?? range.prefix)));
+  const start = maxKey(Buffer.from(prefix + range.prefix), Buffer.from(prefix + (range.from ?? range.prefix)));
   const added: Buffer[] = [];
   const deleted = new Set<string>();
   for (const [fullKey, isPut] of pending) {
@@ -32,7 +32,7 @@ export async function rangeKeys(from: {
   const stored = await database
     .keys<Uint8Array>({
       gte: start,
-      lt: endOfPrefix(prefix + range.prefix),
+      lt: prefixUpperBound(prefix + range.prefix),
       limit: limit + deleted.size,
       keyEncoding: 'view',
     })
@@ -41,13 +41,13 @@ export async function rangeKeys(from: {
   return merged.map((fullKey) => fullKey.slice(prefix.length));
 }
 
-function mergeKeys(of: {
+function mergeKeys(options: {
   readonly stored: readonly Uint8Array[];
   readonly added: readonly Buffer[];
   readonly deleted: ReadonlySet<string>;
   readonly limit: number;
 }): readonly string[] {
-  const { stored, added, deleted, limit } = of;
+  const { stored, added, deleted, limit } = options;
   const merged: string[] = [];
   for (let s = 0, a = 0; merged.length < limit && (s < stored.length || a < added.length); ) {
     const fromStored = stored[s];
@@ -55,16 +55,16 @@ function mergeKeys(of: {
     const order = fromStored === undefined ? 1 : fromAdded === undefined ? -1 : Buffer.compare(fromStored, fromAdded);
     if (order <= 0) s++;
     if (order >= 0) a++;
-    const key = textOf(order <= 0 ? fromStored : fromAdded);
+    const key = decodeKey(order <= 0 ? fromStored : fromAdded);
     if (!deleted.has(key)) merged.push(key);
   }
   return merged;
 }
 
-function laterOf(a: Buffer, b: Buffer): Buffer {
+function maxKey(a: Buffer, b: Buffer): Buffer {
   return Buffer.compare(a, b) >= 0 ? a : b;
 }
 
-function textOf(key: Uint8Array | undefined): string {
+function decodeKey(key: Uint8Array | undefined): string {
   return key === undefined ? '' : Buffer.from(key.buffer, key.byteOffset, key.length).toString();
 }

@@ -1,21 +1,21 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
-import { digestBytes, type ElementHash } from './element-hash.ts';
+import { digestBytes, type StateRecordHasher } from './element-hash.ts';
 import { scanChunkBytes, scanRecordsPerRead } from './limits.ts';
 import type { StateDatabase } from './state-directory.ts';
-import { endOfPrefix, statePrefix } from './state-key.ts';
-import { openCell } from './stored-value.ts';
+import { prefixUpperBound, statePrefix } from './state-key.ts';
+import { openStateValue } from './stored-value.ts';
 
 /** Returns the cipher and hasher for a state scan. Returns undefined once the node is sealed, which aborts the scan. */
-export type ScanKeys = () => { readonly sealer: RecordSealer; readonly element: ElementHash } | undefined;
+export type ScanKeyProvider = () => { readonly sealer: RecordSealer; readonly hasher: StateRecordHasher } | undefined;
 
 /** Computes the state digest from encrypted records. Throws a corruption error if a record fails to decrypt. */
 export class StateScan {
   readonly digest: Buffer = Buffer.alloc(digestBytes);
   records = 0;
-  readonly #keys: ScanKeys;
+  readonly #keys: ScanKeyProvider;
 
-  constructor(keys: ScanKeys) {
+  constructor(keys: ScanKeyProvider) {
     this.#keys = keys;
   }
 
@@ -25,16 +25,16 @@ export class StateScan {
     if (keys === undefined) return false;
     for (const [key, value] of records) {
       const fullKey = Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString();
-      keys.element.toggle(this.digest, fullKey, opened(keys.sealer, fullKey, value));
+      keys.hasher.toggle(this.digest, fullKey, decryptRecord(keys.sealer, fullKey, value));
     }
     this.records += records.length;
     return true;
   }
 }
 
-function opened(sealer: RecordSealer, fullKey: string, value: Uint8Array): ReturnType<typeof openCell> {
+function decryptRecord(sealer: RecordSealer, fullKey: string, value: Uint8Array): ReturnType<typeof openStateValue> {
   try {
-    return openCell(sealer, fullKey, value);
+    return openStateValue(sealer, fullKey, value);
   } catch (cause) {
     throw new LockstepError('damaged', 'a stored value failed its integrity check', { cause });
   }
@@ -44,17 +44,17 @@ function opened(sealer: RecordSealer, fullKey: string, value: Uint8Array): Retur
  * Computes the digest of a LevelDB snapshot, awaiting `throttle` after each chunk to limit disk load. Returns undefined
  * if the node is sealed or `throttle` stops the scan.
  */
-export async function scanState(of: {
+export async function scanState(options: {
   readonly database: StateDatabase;
   readonly view: ReturnType<StateDatabase['snapshot']>;
-  readonly keys: ScanKeys;
-  readonly pace: (bytes: number) => Promise<'go on' | 'stop'>;
+  readonly keys: ScanKeyProvider;
+  readonly throttle: (bytes: number) => Promise<'go on' | 'stop'>;
 }): Promise<Buffer | undefined> {
-  const { database, view, keys, pace } = of;
+  const { database, view, keys, throttle } = options;
   const scan = new StateScan(keys);
   const records = database.iterator<Uint8Array, Uint8Array>({
     gte: Buffer.from(statePrefix),
-    lt: endOfPrefix(statePrefix),
+    lt: prefixUpperBound(statePrefix),
     keyEncoding: 'view',
     valueEncoding: 'view',
     snapshot: view,
@@ -63,11 +63,11 @@ export async function scanState(of: {
   });
   try {
     for (;;) {
-      const some = await records.nextv(scanRecordsPerRead);
-      if (some.length === 0) return scan.digest;
-      if (!scan.add(some)) return undefined;
-      const bytes = some.reduce((sum, [key, value]) => sum + key.length + value.length, 0);
-      if ((await pace(bytes)) === 'stop') return undefined;
+      const chunk = await records.nextv(scanRecordsPerRead);
+      if (chunk.length === 0) return scan.digest;
+      if (!scan.add(chunk)) return undefined;
+      const bytes = chunk.reduce((sum, [key, value]) => sum + key.length + value.length, 0);
+      if ((await throttle(bytes)) === 'stop') return undefined;
     }
   } finally {
     await records.close();

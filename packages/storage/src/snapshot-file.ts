@@ -3,9 +3,9 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
-import { placeBytesMax } from '@lockstep/seal/limits';
+import { locationBytesMax } from '@lockstep/seal/limits';
 import { snapshotChunkBytes, snapshotHeaderBytesMax, valueBytesMax } from './limits.ts';
-import { type ControlRecord, type RestoredRecord, restoredOf } from './state-records.ts';
+import { type ControlRecord, type RestoredRecord, toRestoredRecord } from './state-records.ts';
 import { snapshotHeaderCodec } from '@lockstep/contract/log.generated';
 
 // Snapshot file format:
@@ -38,7 +38,7 @@ export const trailerBytes: number = 1 + 8 + hashBytes;
 const storedValueBytesMax: number = valueBytesMax + recordOverheadBytes + 8;
 
 /** Formats a snapshot ID. The index is padded to 16 digits so that IDs sort by index. */
-export function snapshotId(index: LogIndex, hash: Buffer): string {
+export function formatSnapshotId(index: LogIndex, hash: Buffer): string {
   return `${String(index).padStart(16, '0')}-${hash.toString('hex')}`;
 }
 
@@ -46,14 +46,14 @@ export function snapshotId(index: LogIndex, hash: Buffer): string {
  * Returns the log index in a snapshot ID, or undefined if the ID is malformed. The check is strict because IDs become
  * file names.
  */
-export function indexOfSnapshot(id: string): LogIndex | undefined {
+export function parseSnapshotIndex(id: string): LogIndex | undefined {
   const digits = /^(\d{16})-[0-9a-f]{64}$/.exec(id)?.[1];
   const index = digits === undefined ? Number.NaN : Number(digits);
   return Number.isSafeInteger(index) ? LogIndex(index) : undefined;
 }
 
 /** Returns the record count from the trailer of a snapshot file. */
-export function recordsInTrailer(trailer: Uint8Array): number {
+export function readTrailerRecordCount(trailer: Uint8Array): number {
   return Number(Buffer.from(trailer).readBigUInt64BE(1));
 }
 
@@ -131,7 +131,7 @@ export class SnapshotWriter {
     this.#pieces = [];
     this.#bytes = 0;
     this.#hash.update(chunk);
-    for (let at = 0; at < chunk.length; ) at += (await this.#file.write(chunk, at)).bytesWritten;
+    for (let offset = 0; offset < chunk.length; ) offset += (await this.#file.write(chunk, offset)).bytesWritten;
   }
 }
 
@@ -144,7 +144,7 @@ export class SnapshotReader {
   readonly #id: string;
   readonly #hash: Hash = createHash('sha256');
   #buffer: Buffer = Buffer.alloc(0);
-  #at = 0;
+  #offset = 0;
   readonly header: SnapshotHeader;
 
   private constructor(
@@ -161,14 +161,15 @@ export class SnapshotReader {
   static async open(path: string, id: string): Promise<SnapshotReader> {
     const file = await open(path, 'r');
     try {
-      const head = await exactly(file, 9);
-      if (!head.subarray(0, 4).equals(magic)) throw bad('has an invalid magic number');
-      if (head[4] !== format) throw bad(`has format ${head[4]}, not ${format}`);
+      const head = await readExactly(file, 9);
+      if (!head.subarray(0, 4).equals(magic)) throw invalidSnapshotError('has an invalid magic number');
+      if (head[4] !== format) throw invalidSnapshotError(`has format ${head[4]}, not ${format}`);
       const length = head.readUInt32BE(5);
-      if (length > snapshotHeaderBytesMax) throw bad(`has a header of ${length} bytes`);
-      const body = await exactly(file, length);
-      const header = headerOf(body);
-      if (header.applied !== indexOfSnapshot(id)) throw bad('has an index that differs from its id');
+      if (length > snapshotHeaderBytesMax) throw invalidSnapshotError(`has a header of ${length} bytes`);
+      const body = await readExactly(file, length);
+      const header = decodeHeader(body);
+      if (header.applied !== parseSnapshotIndex(id))
+        throw invalidSnapshotError('has an index that differs from its id');
       return new SnapshotReader(file, id, { header, head: Buffer.concat([head, body]) });
     } catch (error) {
       await file.close();
@@ -181,15 +182,16 @@ export class SnapshotReader {
     let count = 0;
     let last: Buffer | undefined;
     for (;;) {
-      const whole: SnapshotRecord[] = [];
-      for (let record = this.#record(); record !== undefined; record = this.#record()) {
-        if (last !== undefined && Buffer.compare(last, record.key) >= 0) throw bad('has keys out of order');
+      const batch: SnapshotRecord[] = [];
+      for (let record = this.#readRecord(); record !== undefined; record = this.#readRecord()) {
+        if (last !== undefined && Buffer.compare(last, record.key) >= 0)
+          throw invalidSnapshotError('has keys out of order');
         last = record.key;
-        whole.push(record);
+        batch.push(record);
       }
-      count += whole.length;
-      if (whole.length > 0) yield whole;
-      if (this.#buffer[this.#at] === endMark && this.#buffer.length - this.#at >= trailerBytes) break;
+      count += batch.length;
+      if (batch.length > 0) yield batch;
+      if (this.#buffer[this.#offset] === endMark && this.#buffer.length - this.#offset >= trailerBytes) break;
       await this.#fill();
     }
     await this.#checkTrailer(count);
@@ -200,65 +202,65 @@ export class SnapshotReader {
   }
 
   /** Returns the next record, or undefined if the buffer has no complete record. */
-  #record(): SnapshotRecord | undefined {
-    const left = this.#buffer.length - this.#at;
-    if (left === 0 || this.#buffer[this.#at] === endMark) return undefined;
-    if (this.#buffer[this.#at] !== recordMark) throw bad('has a record of an unknown kind');
-    if (left < 3) return undefined;
-    const keyLength = this.#buffer.readUInt16BE(this.#at + 1);
-    if (keyLength > placeBytesMax) throw bad(`has a key of ${keyLength} bytes`);
-    if (left < 7 + keyLength) return undefined;
-    const valueAt = this.#at + 7 + keyLength;
-    const valueLength = this.#buffer.readUInt32BE(valueAt - 4);
-    if (valueLength > storedValueBytesMax) throw bad(`has a value of ${valueLength} bytes`);
-    if (left < 7 + keyLength + valueLength) return undefined;
+  #readRecord(): SnapshotRecord | undefined {
+    const remaining = this.#buffer.length - this.#offset;
+    if (remaining === 0 || this.#buffer[this.#offset] === endMark) return undefined;
+    if (this.#buffer[this.#offset] !== recordMark) throw invalidSnapshotError('has a record of an unknown kind');
+    if (remaining < 3) return undefined;
+    const keyLength = this.#buffer.readUInt16BE(this.#offset + 1);
+    if (keyLength > locationBytesMax) throw invalidSnapshotError(`has a key of ${keyLength} bytes`);
+    if (remaining < 7 + keyLength) return undefined;
+    const valueOffset = this.#offset + 7 + keyLength;
+    const valueLength = this.#buffer.readUInt32BE(valueOffset - 4);
+    if (valueLength > storedValueBytesMax) throw invalidSnapshotError(`has a value of ${valueLength} bytes`);
+    if (remaining < 7 + keyLength + valueLength) return undefined;
     const record = {
-      key: this.#buffer.subarray(this.#at + 3, valueAt - 4),
-      value: this.#buffer.subarray(valueAt, valueAt + valueLength),
+      key: this.#buffer.subarray(this.#offset + 3, valueOffset - 4),
+      value: this.#buffer.subarray(valueOffset, valueOffset + valueLength),
     };
-    this.#hash.update(this.#buffer.subarray(this.#at, valueAt + valueLength));
-    this.#at = valueAt + valueLength;
+    this.#hash.update(this.#buffer.subarray(this.#offset, valueOffset + valueLength));
+    this.#offset = valueOffset + valueLength;
     return record;
   }
 
   async #fill(): Promise<void> {
     const chunk = Buffer.allocUnsafe(snapshotChunkBytes);
     const { bytesRead } = await this.#file.read(chunk, 0, chunk.length, null);
-    if (bytesRead === 0) throw bad('is truncated');
+    if (bytesRead === 0) throw invalidSnapshotError('is truncated');
     // Allocate a new buffer, because records already yielded are views of the old one.
-    this.#buffer = Buffer.concat([this.#buffer.subarray(this.#at), chunk.subarray(0, bytesRead)]);
-    this.#at = 0;
+    this.#buffer = Buffer.concat([this.#buffer.subarray(this.#offset), chunk.subarray(0, bytesRead)]);
+    this.#offset = 0;
   }
 
   async #checkTrailer(count: number): Promise<void> {
-    const trailer = this.#buffer.subarray(this.#at);
+    const trailer = this.#buffer.subarray(this.#offset);
     const { bytesRead } = await this.#file.read(Buffer.alloc(1), 0, 1, null);
-    if (trailer.length !== trailerBytes || bytesRead > 0) throw bad('has trailing data');
-    if (trailer.readBigUInt64BE(1) !== BigInt(count)) throw bad('has an incorrect record count');
+    if (trailer.length !== trailerBytes || bytesRead > 0) throw invalidSnapshotError('has trailing data');
+    if (trailer.readBigUInt64BE(1) !== BigInt(count)) throw invalidSnapshotError('has an incorrect record count');
     const hash = this.#hash.update(trailer.subarray(0, 9)).digest();
-    if (!timingSafeEqual(hash, trailer.subarray(9))) throw bad('does not match its hash');
-    if (snapshotId(this.header.applied, hash) !== this.#id) throw bad('does not match its id');
+    if (!timingSafeEqual(hash, trailer.subarray(9))) throw invalidSnapshotError('does not match its hash');
+    if (formatSnapshotId(this.header.applied, hash) !== this.#id) throw invalidSnapshotError('does not match its id');
   }
 }
 
-async function exactly(file: FileHandle, length: number): Promise<Buffer> {
+async function readExactly(file: FileHandle, length: number): Promise<Buffer> {
   const target = Buffer.alloc(length);
-  for (let at = 0; at < length; ) {
-    const { bytesRead } = await file.read(target, at, length - at, null);
-    if (bytesRead === 0) throw bad('is truncated');
-    at += bytesRead;
+  for (let offset = 0; offset < length; ) {
+    const { bytesRead } = await file.read(target, offset, length - offset, null);
+    if (bytesRead === 0) throw invalidSnapshotError('is truncated');
+    offset += bytesRead;
   }
   return target;
 }
 
-function headerOf(body: Buffer): SnapshotHeader {
+function decodeHeader(body: Buffer): SnapshotHeader {
   try {
     const { clusterId, applied, controlIndex, control, restored, digest } = snapshotHeaderCodec.decode(body);
     return {
       clusterId,
       applied: LogIndex(applied),
       control: control === undefined ? undefined : { index: LogIndex(controlIndex), data: control },
-      restored: restored === undefined ? undefined : restoredOf(restored),
+      restored: restored === undefined ? undefined : toRestoredRecord(restored),
       digest,
     };
   } catch (cause) {
@@ -266,6 +268,6 @@ function headerOf(body: Buffer): SnapshotHeader {
   }
 }
 
-function bad(how: string): LockstepError {
-  return new LockstepError('invalid-input', `the snapshot ${how}`);
+function invalidSnapshotError(problem: string): LockstepError {
+  return new LockstepError('invalid-input', `the snapshot ${problem}`);
 }

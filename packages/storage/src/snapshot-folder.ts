@@ -2,9 +2,9 @@ import { statSync } from 'node:fs';
 import { type FileHandle, open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
-import { receivedBytesMax, snapshotsKept } from './limits.ts';
+import { receivedSnapshotBytesMax, retainedSnapshotsMax } from './limits.ts';
 import { syncPath } from './state-directory.ts';
-import { indexOfSnapshot, type SnapshotHeader, snapshotId, SnapshotWriter } from './snapshot-file.ts';
+import { parseSnapshotIndex, type SnapshotHeader, formatSnapshotId, SnapshotWriter } from './snapshot-file.ts';
 
 // Files in the snapshot directory:
 // - <id>.snap: a complete snapshot, taken locally or installed from a peer
@@ -26,7 +26,7 @@ export class SnapshotFolder {
     const writer = await SnapshotWriter.create(temporary, header);
     try {
       await fill(writer);
-      const id = snapshotId(header.applied, await writer.finish());
+      const id = formatSnapshotId(header.applied, await writer.finish());
       await rename(temporary, this.#path(id, 'snap'));
       await syncPath(this.directory);
       await this.prune();
@@ -40,19 +40,19 @@ export class SnapshotFolder {
   }
 
   /** Reads a chunk of a snapshot. Returns undefined if the snapshot does not exist or ends before `offset`. */
-  async read(at: {
+  async read(chunk: {
     readonly id: string;
     readonly offset: number;
     readonly bytesMax: number;
   }): Promise<{ readonly data: Uint8Array; readonly total: number } | undefined> {
-    if (indexOfSnapshot(at.id) === undefined) return undefined;
-    const file = await open(this.#path(at.id, 'snap'), 'r').catch(ifMissing);
+    if (parseSnapshotIndex(chunk.id) === undefined) return undefined;
+    const file = await open(this.#path(chunk.id, 'snap'), 'r').catch(ignoreMissingFile);
     if (file === undefined) return undefined;
     try {
       const { size: total } = await file.stat();
-      if (at.offset > total) return undefined;
-      const data = Buffer.allocUnsafe(Math.min(at.bytesMax, total - at.offset));
-      const { bytesRead } = await file.read(data, 0, data.length, at.offset);
+      if (chunk.offset > total) return undefined;
+      const data = Buffer.allocUnsafe(Math.min(chunk.bytesMax, total - chunk.offset));
+      const { bytesRead } = await file.read(data, 0, data.length, chunk.offset);
       return { data: data.subarray(0, bytesRead), total };
     } finally {
       await file.close();
@@ -61,22 +61,21 @@ export class SnapshotFolder {
 
   /** Opens a snapshot, or returns undefined if it does not exist. The handle stays readable if the file is pruned. */
   async open(id: string): Promise<FileHandle | undefined> {
-    return indexOfSnapshot(id) === undefined ? undefined : await open(this.#path(id, 'snap'), 'r').catch(ifMissing);
+    return parseSnapshotIndex(id) === undefined
+      ? undefined
+      : await open(this.#path(id, 'snap'), 'r').catch(ignoreMissingFile);
   }
 
   /** Appends a chunk to an incoming snapshot. Throws `invalid-input` for a malformed ID or an unexpected offset. */
-  async receive(at: { readonly id: string; readonly offset: number; readonly data: Uint8Array }): Promise<void> {
-    const { id, offset, data } = at;
-    if (indexOfSnapshot(id) === undefined)
+  async receive(chunk: { readonly id: string; readonly offset: number; readonly data: Uint8Array }): Promise<void> {
+    const { id, offset, data } = chunk;
+    if (parseSnapshotIndex(id) === undefined)
       throw new LockstepError('invalid-input', 'invalid snapshot id: expected an index and a hash');
     const received = this.receivedBytes(id);
     if (offset !== received)
-      throw new LockstepError(
-        'invalid-input',
-        `snapshot chunk has offset ${offset}, expected ${received}`,
-      );
-    if (offset + data.length > receivedBytesMax)
-      throw new LockstepError('too-large', `snapshot exceeds ${receivedBytesMax} bytes`);
+      throw new LockstepError('invalid-input', `snapshot chunk has offset ${offset}, expected ${received}`);
+    if (offset + data.length > receivedSnapshotBytesMax)
+      throw new LockstepError('too-large', `snapshot exceeds ${receivedSnapshotBytesMax} bytes`);
     if (offset === 0) await this.#removeParts(id);
     const file = await open(this.#path(id, 'part'), 'a', 0o600);
     try {
@@ -87,7 +86,7 @@ export class SnapshotFolder {
   }
 
   receivedBytes(id: string): number {
-    if (indexOfSnapshot(id) === undefined) return 0;
+    if (parseSnapshotIndex(id) === undefined) return 0;
     return statSync(this.#path(id, 'part'), { throwIfNoEntry: false })?.size ?? 0;
   }
 
@@ -107,7 +106,7 @@ export class SnapshotFolder {
 
   async prune(): Promise<void> {
     const ids = (await readdir(this.directory)).filter((name) => name.endsWith('.snap')).toSorted();
-    for (const name of ids.slice(0, -snapshotsKept)) await rm(join(this.directory, name), { force: true });
+    for (const name of ids.slice(0, -retainedSnapshotsMax)) await rm(join(this.directory, name), { force: true });
   }
 
   /** Deletes other partial snapshots, because only one is received at a time. */
@@ -122,7 +121,7 @@ export class SnapshotFolder {
   }
 }
 
-function ifMissing(cause: unknown): undefined {
+function ignoreMissingFile(cause: unknown): undefined {
   if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return undefined;
   throw cause;
 }

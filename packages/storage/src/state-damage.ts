@@ -3,30 +3,30 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 
-const damagedName = 'damaged';
+const markerFileName = 'damaged';
 
 /** A file that records why the state is corrupt. It remains until a peer's snapshot replaces the state. */
-export class StateDamage {
+export class CorruptionMarker {
   readonly #path: string;
-  #why: string | undefined;
+  #reason: string | undefined;
 
   constructor(directory: string) {
-    this.#path = join(directory, damagedName);
-    if (existsSync(this.#path)) this.#why = readFileSync(this.#path, 'utf8').trim() || 'detected in an earlier run';
+    this.#path = join(directory, markerFileName);
+    if (existsSync(this.#path)) this.#reason = readFileSync(this.#path, 'utf8').trim() || 'detected in an earlier run';
   }
 
   /** Reason that the state is corrupt, or undefined if no corruption was detected. */
-  get why(): string | undefined {
-    return this.#why;
+  get reason(): string | undefined {
+    return this.#reason;
   }
 
   /** Durably marks the state as corrupt. Returns false if it was already marked. */
-  found(why: string): boolean {
-    if (this.#why !== undefined) return false;
-    this.#why = why;
+  mark(reason: string): boolean {
+    if (this.#reason !== undefined) return false;
+    this.#reason = reason;
     const file = openSync(this.#path, 'w', 0o600);
     try {
-      writeSync(file, `${why}\n`);
+      writeSync(file, `${reason}\n`);
       fsyncSync(file);
     } finally {
       closeSync(file);
@@ -35,27 +35,27 @@ export class StateDamage {
   }
 
   /** Removes the marker. Call only after a valid state has been durably installed. */
-  mended(): void {
+  clear(): void {
     rmSync(this.#path, { force: true });
-    this.#why = undefined;
+    this.#reason = undefined;
   }
 
-  requireNone(): void {
-    if (this.#why !== undefined) throw damagedState(this.#why);
+  throwIfMarked(): void {
+    if (this.#reason !== undefined) throw corruptStateError(this.#reason);
   }
 }
 
 /** Marks a missing state as corrupt, so that its empty replacement is not mistaken for the state of a new node. */
-export async function markGone(directory: string): Promise<void> {
+export async function markStateMissing(directory: string): Promise<void> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  new StateDamage(directory).found('the state is missing from its directory');
+  new CorruptionMarker(directory).mark('the state is missing from its directory');
 }
 
 /** Builds the `unavailable` error that clients receive while the state is corrupt. */
-export function damagedState(why: string, cause?: unknown): LockstepError {
+export function corruptStateError(reason: string, cause?: unknown): LockstepError {
   return new LockstepError(
     'unavailable',
-    `this node's copy of the state is corrupt (${why}) and is being replaced from a peer; try another node`,
+    `this node's copy of the state is corrupt (${reason}) and is being replaced from a peer; try another node`,
     { cause },
   );
 }

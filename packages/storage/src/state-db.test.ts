@@ -3,10 +3,10 @@ import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync,
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, MountId, NamespaceId, NodeId, rootNamespace, Term } from '@lockstep/contract/ids';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
-import { Keyring, newKeyring } from '@lockstep/seal/keyring';
-import { pooledRandom } from '@lockstep/seal/random';
+import { Keyring, createKeyring } from '@lockstep/seal/keyring';
+import { createPooledRandom } from '@lockstep/seal/random';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import fc from 'fast-check';
 import { Level } from 'level';
@@ -15,24 +15,24 @@ import { buildFromSnapshot } from './install-snapshot.ts';
 import { keyBytesMax, keysPerRangeMax, valueBytesMax } from './limits.ts';
 import { type EntryWriter, openState, type StateDb } from './state-db.ts';
 import type { StateOptions } from './state-options.ts';
-import { pointTo } from './state-directory.ts';
+import { setCurrentDatabase } from './state-directory.ts';
 
-const random = pooledRandom();
+const random = createPooledRandom();
 const clusterId = 'c1';
-const keyring: Keyring = newKeyring({ clusterId, nowMs: 1, random });
+const keyring: Keyring = createKeyring({ clusterId, nowMs: 1, random });
 const sealer = new RecordSealer({ keyring, use: 'state', random });
-const hashKey = (): KeyObject => keyring.lastingKey('state-hash');
+const hashKey = (): KeyObject => keyring.getStableKey('state-hash');
 const kv = MountId('kv');
-const fails = (error: unknown): never => {
+const rethrow = (error: unknown): never => {
   throw error;
 };
 
 const folders: string[] = [];
 const opened: StateDb[] = [];
-const folder = (): string => {
-  const made = mkdtempSync(join(tmpdir(), 'lockstep-state-'));
-  folders.push(made);
-  return join(made, 'state');
+const createDirectory = (): string => {
+  const created = mkdtempSync(join(tmpdir(), 'lockstep-state-'));
+  folders.push(created);
+  return join(created, 'state');
 };
 async function open(directory: string, change: Partial<StateOptions> = {}): Promise<StateDb> {
   const options = {
@@ -40,8 +40,8 @@ async function open(directory: string, change: Partial<StateOptions> = {}): Prom
     clusterId,
     values: () => sealer,
     hashKey,
-    onFatal: fails,
-    onSnapshotFailure: fails,
+    onFatal: rethrow,
+    onSnapshotFailure: rethrow,
     ...change,
   };
   const state = await openState(options);
@@ -50,21 +50,22 @@ async function open(directory: string, change: Partial<StateOptions> = {}): Prom
 }
 afterEach(async () => {
   for (const state of opened.splice(0)) await state.close();
-  for (const made of folders.splice(0)) rmSync(made, { recursive: true });
+  for (const created of folders.splice(0)) rmSync(created, { recursive: true });
 });
 
 const text = (bytes: Uint8Array | undefined): string | undefined =>
   bytes === undefined ? undefined : Buffer.from(bytes).toString();
-const kvOf = (state: StateDb): ReadableState => state.mountState(rootNamespace, kv);
+const getKvState = (state: StateDb): ReadableState => state.mountState(rootNamespace, kv);
 const apply = (state: StateDb, fold: (writer: EntryWriter) => void): void =>
   state.applyEntry(LogIndex(state.appliedIndex + 1), fold);
 const put = (state: StateDb, entries: Readonly<Record<string, string>>): void =>
   apply(state, (writer) => {
     for (const [key, value] of Object.entries(entries)) writer.mount(kv).put(key, Buffer.from(value));
   });
-const called = <T>(call: (done: (value: T) => void) => void): Promise<T> => new Promise((resolve) => call(resolve));
-const snapshotOf = async (state: StateDb): Promise<SnapshotMeta> => {
-  const taken = await called<{ id: string; index: LogIndex } | undefined>((done) => state.takeSnapshot(done));
+const fromCallback = <T>(call: (done: (value: T) => void) => void): Promise<T> =>
+  new Promise((resolve) => call(resolve));
+const takeSnapshot = async (state: StateDb): Promise<SnapshotMeta> => {
+  const taken = await fromCallback<{ id: string; index: LogIndex } | undefined>((done) => state.takeSnapshot(done));
   const membership = {
     voters: [NodeId(1), NodeId(2)],
     votersOutgoing: [],
@@ -76,7 +77,7 @@ const snapshotOf = async (state: StateDb): Promise<SnapshotMeta> => {
   return { id: taken!.id, index: taken!.index, term: Term(3), membership };
 };
 /** Copies a snapshot between two states in chunks. */
-async function bring(
+async function transferSnapshot(
   id: string,
   from: StateDb,
   to: StateDb,
@@ -84,18 +85,23 @@ async function bring(
 ): Promise<void> {
   for (;;) {
     const offset = to.receivedBytes(id);
-    const chunk = await called<{ data: Uint8Array; total: number } | undefined>((done) =>
+    const chunk = await fromCallback<{ data: Uint8Array; total: number } | undefined>((done) =>
       from.readSnapshot({ id, offset, bytesMax: 1000 }, done),
     );
     if (chunk!.data.length > 0)
-      expect(await called((done) => to.receiveSnapshot({ id, offset, data: change(chunk!.data) }, done))).toBe(true);
+      expect(await fromCallback((done) => to.receiveSnapshot({ id, offset, data: change(chunk!.data) }, done))).toBe(
+        true,
+      );
     if (to.receivedBytes(id) >= chunk!.total) return;
   }
 }
 const install = (state: StateDb, meta: SnapshotMeta): Promise<boolean> =>
-  called((done) => state.installSnapshot(meta, done));
+  fromCallback((done) => state.installSnapshot(meta, done));
 /** Opens the LevelDB database of a closed state directly. */
-async function raw<R>(directory: string, use: (database: Level<string, Uint8Array>) => Promise<R>): Promise<R> {
+async function withRawDatabase<R>(
+  directory: string,
+  use: (database: Level<string, Uint8Array>) => Promise<R>,
+): Promise<R> {
   const name = readFileSync(join(directory, 'current'), 'utf8').trim();
   const database = new Level<string, Uint8Array>(join(directory, name), { valueEncoding: 'view', compression: false });
   await database.open();
@@ -106,31 +112,31 @@ async function raw<R>(directory: string, use: (database: Level<string, Uint8Arra
 
 describe('applyEntry', () => {
   it('requires consecutive indexes', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     expect(() => state.applyEntry(LogIndex(2), () => undefined)).toThrow(/entry 2 is applied after 0/);
     put(state, {});
     expect(() => state.applyEntry(LogIndex(1), () => undefined)).toThrow(/entry 1 is applied after 1/);
   });
 
   it('makes writes visible immediately and persists them across a restart', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     const state = await open(directory);
     put(state, { a: 'one', empty: '' });
-    expect([text(kvOf(state).get('a')), text(kvOf(state).get('empty')), kvOf(state).get('none')]).toEqual([
-      'one',
-      '',
-      undefined,
-    ]);
+    expect([
+      text(getKvState(state).get('a')),
+      text(getKvState(state).get('empty')),
+      getKvState(state).get('none'),
+    ]).toEqual(['one', '', undefined]);
     put(state, { a: 'two' });
-    expect(text(kvOf(state).get('a'))).toBe('two');
+    expect(text(getKvState(state).get('a'))).toBe('two');
     await opened.pop()!.close();
-    const again = await open(directory);
-    expect(again.appliedIndex).toBe(2);
-    expect([text(kvOf(again).get('a')), text(kvOf(again).get('empty'))]).toEqual(['two', '']);
+    const restarted = await open(directory);
+    expect(restarted.appliedIndex).toBe(2);
+    expect([text(getKvState(restarted).get('a')), text(getKvState(restarted).get('empty'))]).toEqual(['two', '']);
   });
 
   it('rolls back one transaction without affecting the others', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     put(state, { kept: 'old', gone: 'old' });
     apply(state, (writer) => {
       const mount = writer.mount(kv);
@@ -149,12 +155,12 @@ describe('applyEntry', () => {
       expect([text(mount.get('kept')), text(mount.get('gone')), mount.get('new')]).toEqual(['first', 'old', undefined]);
       expect([writer.version(kv, 'kept'), writer.version(kv, 'gone'), writer.version(kv, 'new')]).toEqual([2, 1, 0]);
     });
-    expect(await kvOf(state).keys({ prefix: '', limit: 10 })).toEqual(['gone', 'kept', 'time']);
-    expect(text(kvOf(state).get('kept'))).toBe('first');
+    expect(await getKvState(state).keys({ prefix: '', limit: 10 })).toEqual(['gone', 'kept', 'time']);
+    expect(text(getKvState(state).get('kept'))).toBe('first');
   });
 
   it('has no effect if the callback throws', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     const boom = new Error('boom');
     expect(() =>
       apply(state, (writer) => {
@@ -162,11 +168,11 @@ describe('applyEntry', () => {
         throw boom;
       }),
     ).toThrow(boom);
-    expect([state.appliedIndex, kvOf(state).get('a')]).toEqual([0, undefined]);
+    expect([state.appliedIndex, getKvState(state).get('a')]).toEqual([0, undefined]);
   });
 
   it('rejects nested and unbalanced transactions', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     expect(() => apply(state, (writer) => writer.commit())).toThrow(/requires an open transaction/);
     expect(() => apply(state, (writer) => writer.rollback())).toThrow(/requires an open transaction/);
     expect(() => apply(state, (writer) => (writer.begin(), writer.begin()))).toThrow(/is still open/);
@@ -175,51 +181,51 @@ describe('applyEntry', () => {
 
   it('rejects writes and reads on a sealed node', async () => {
     let isSealed = false;
-    const state = await open(folder(), { values: () => (isSealed ? undefined : sealer) });
+    const state = await open(createDirectory(), { values: () => (isSealed ? undefined : sealer) });
     put(state, { a: 'x' });
     isSealed = true;
     const sealed = expect.objectContaining({ code: 'sealed' });
     expect(() => put(state, { a: 'y' })).toThrow(sealed);
-    expect(() => kvOf(state).get('a')).toThrow(sealed);
-    expect(() => kvOf(state).version('a')).toThrow(sealed);
-    state.forgetPlaintext();
+    expect(() => getKvState(state).get('a')).toThrow(sealed);
+    expect(() => getKvState(state).version('a')).toThrow(sealed);
+    state.clearPlaintext();
     isSealed = false;
-    expect([text(kvOf(state).get('a')), state.appliedIndex]).toEqual(['x', 1]);
+    expect([text(getKvState(state).get('a')), state.appliedIndex]).toEqual(['x', 1]);
   });
 });
 
 describe('key and value limits', () => {
-  const refusal = async (key: string, value: Uint8Array): Promise<unknown> => {
-    const state = await open(folder());
+  const tryPut = async (key: string, value: Uint8Array): Promise<unknown> => {
+    const state = await open(createDirectory());
     try {
       apply(state, (writer) => writer.mount(kv).put(key, value));
     } catch (error) {
       return error;
     }
-    return kvOf(state).get(key)?.length;
+    return getKvState(state).get(key)?.length;
   };
 
   it('a key has 1 to keyBytesMax bytes of well-formed text', async () => {
-    expect(await refusal('', Buffer.from('x'))).toMatchObject({ code: 'invalid-input' });
-    expect(await refusal('a\ud800', Buffer.from('x'))).toMatchObject({ code: 'invalid-input' });
-    expect(await refusal('é'.repeat(keyBytesMax / 2), Buffer.from('x'))).toBe(1);
-    expect(await refusal(`${'é'.repeat(keyBytesMax / 2)}a`, Buffer.from('x'))).toMatchObject({ code: 'too-large' });
+    expect(await tryPut('', Buffer.from('x'))).toMatchObject({ code: 'invalid-input' });
+    expect(await tryPut('a\ud800', Buffer.from('x'))).toMatchObject({ code: 'invalid-input' });
+    expect(await tryPut('é'.repeat(keyBytesMax / 2), Buffer.from('x'))).toBe(1);
+    expect(await tryPut(`${'é'.repeat(keyBytesMax / 2)}a`, Buffer.from('x'))).toMatchObject({ code: 'too-large' });
   });
 
   it('a value has up to valueBytesMax bytes', async () => {
-    expect(await refusal('k', Buffer.alloc(valueBytesMax))).toBe(valueBytesMax);
-    expect(await refusal('k', Buffer.alloc(valueBytesMax + 1))).toMatchObject({ code: 'too-large' });
+    expect(await tryPut('k', Buffer.alloc(valueBytesMax))).toBe(valueBytesMax);
+    expect(await tryPut('k', Buffer.alloc(valueBytesMax + 1))).toMatchObject({ code: 'too-large' });
   });
 
   it('treats a key with a lone surrogate as absent instead of reading its replacement character', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     put(state, { 'a\ufffd': 'x' });
     await state.sync();
-    expect(kvOf(state).get('a\ud800')).toBeUndefined();
+    expect(getKvState(state).get('a\ud800')).toBeUndefined();
   });
 
   it('rejects namespace and mount IDs that are empty or contain a slash', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     expect(() => state.mountState(NamespaceId('a/b'), kv)).toThrow(/invalid namespace or mount id/);
     expect(() => state.mountState(rootNamespace, MountId(''))).toThrow(/invalid namespace or mount id/);
   });
@@ -227,30 +233,30 @@ describe('key and value limits', () => {
 
 describe('reads', () => {
   it('return the index of the last write as the version, for queued, stored and empty values', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     const state = await open(directory);
     put(state, { a: '1', index: '' });
     put(state, { b: '1' });
     put(state, { a: '2' });
-    const versions = (of: StateDb): number[] => ['a', 'b', 'index', 'none'].map((key) => kvOf(of).version(key));
+    const versions = (db: StateDb): number[] => ['a', 'b', 'index', 'none'].map((key) => getKvState(db).version(key));
     expect(versions(state)).toEqual([3, 2, 1, 0]);
     await opened.pop()!.close();
-    const again = await open(directory);
-    expect(versions(again)).toEqual([3, 2, 1, 0]);
-    apply(again, (writer) => {
+    const restarted = await open(directory);
+    expect(versions(restarted)).toEqual([3, 2, 1, 0]);
+    apply(restarted, (writer) => {
       writer.mount(kv).delete('a');
       writer.mount(kv).put('b', Buffer.alloc(0));
     });
-    expect(versions(again)).toEqual([0, 4, 1, 0]);
+    expect(versions(restarted)).toEqual([0, 4, 1, 0]);
   });
 
   it('return the same array until the value changes', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     put(state, { a: 'one', b: 'x' });
     await state.sync();
     let parses = 0;
-    const parse = memoise((bytes) => ({ n: ++parses, text: text(bytes) }));
-    const read = (): unknown => parse(kvOf(state).get('a')!);
+    const parse = memoizeParser((bytes) => ({ n: ++parses, text: text(bytes) }));
+    const read = (): unknown => parse(getKvState(state).get('a')!);
     expect(read()).toBe(read());
     put(state, { b: 'y' });
     expect(read()).toEqual({ n: 1, text: 'one' });
@@ -261,7 +267,7 @@ describe('reads', () => {
   });
 
   it('are isolated by mount and namespace', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     const other = MountId('kv2');
     const tenant = NamespaceId('tenant');
     apply(state, (writer) => {
@@ -270,7 +276,7 @@ describe('reads', () => {
       writer.mount(kv, tenant).put('a', Buffer.from('tenant'));
     });
     const keys = await Promise.all(
-      [kvOf(state), state.mountState(rootNamespace, other), state.mountState(tenant, kv)].map(async (mount) => [
+      [getKvState(state), state.mountState(rootNamespace, other), state.mountState(tenant, kv)].map(async (mount) => [
         text(mount.get('a')),
         await mount.keys({ prefix: '', limit: 9 }),
       ]),
@@ -283,19 +289,19 @@ describe('reads', () => {
   });
 
   it('list keys in byte order, honoring prefix, start key and limit', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     put(state, { 'p/a': '', 'p/\u{10ffff}x': '', 'p/\uff5e': '', p: '', p0: '', 'p/': '' });
     const all = ['p/', 'p/a', 'p/\uff5e', 'p/\u{10ffff}x'];
-    expect(await kvOf(state).keys({ prefix: 'p/', limit: 10 })).toEqual(all);
+    expect(await getKvState(state).keys({ prefix: 'p/', limit: 10 })).toEqual(all);
     await state.sync();
-    expect(await kvOf(state).keys({ prefix: 'p/', limit: 10 })).toEqual(all);
-    expect(await kvOf(state).keys({ prefix: 'p/', limit: 2 })).toEqual(all.slice(0, 2));
-    expect(await kvOf(state).keys({ prefix: 'p/', from: 'p/b', limit: 10 })).toEqual(all.slice(2));
-    expect(await kvOf(state).keys({ prefix: 'p/', from: 'q', limit: 10 })).toEqual([]);
-    expect(await kvOf(state).keys({ prefix: 'p/', from: 'a', limit: 10 })).toEqual(all);
-    expect(await kvOf(state).keys({ prefix: 'p/', limit: 0 })).toEqual([]);
-    expect(await kvOf(state).keys({ prefix: '', limit: keysPerRangeMax })).toHaveLength(6);
-    await expect(kvOf(state).keys({ prefix: '', limit: keysPerRangeMax + 1 })).rejects.toMatchObject({
+    expect(await getKvState(state).keys({ prefix: 'p/', limit: 10 })).toEqual(all);
+    expect(await getKvState(state).keys({ prefix: 'p/', limit: 2 })).toEqual(all.slice(0, 2));
+    expect(await getKvState(state).keys({ prefix: 'p/', from: 'p/b', limit: 10 })).toEqual(all.slice(2));
+    expect(await getKvState(state).keys({ prefix: 'p/', from: 'q', limit: 10 })).toEqual([]);
+    expect(await getKvState(state).keys({ prefix: 'p/', from: 'a', limit: 10 })).toEqual(all);
+    expect(await getKvState(state).keys({ prefix: 'p/', limit: 0 })).toEqual([]);
+    expect(await getKvState(state).keys({ prefix: '', limit: keysPerRangeMax })).toHaveLength(6);
+    await expect(getKvState(state).keys({ prefix: '', limit: keysPerRangeMax + 1 })).rejects.toMatchObject({
       code: 'invalid-input',
     });
   });
@@ -306,7 +312,7 @@ describe('reads', () => {
     const entry = fc.record({ writes: fc.array(write, { maxLength: 5 }), sync: fc.boolean(), reopen: fc.boolean() });
     await fc.assert(
       fc.asyncProperty(fc.array(entry, { maxLength: 12 }), async (entries) => {
-        const directory = folder();
+        const directory = createDirectory();
         let state = await open(directory);
         const model = new Map<string, { value: string; version: number }>();
         for (const { writes, sync, reopen } of entries) {
@@ -326,13 +332,13 @@ describe('reads', () => {
             state = await open(directory);
           }
           const keys = [...model.keys()].toSorted((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
-          expect(await kvOf(state).keys({ prefix: '', limit: 100 })).toEqual(keys);
-          expect(await kvOf(state).keys({ prefix: 'b', limit: 2 })).toEqual(
+          expect(await getKvState(state).keys({ prefix: '', limit: 100 })).toEqual(keys);
+          expect(await getKvState(state).keys({ prefix: 'b', limit: 2 })).toEqual(
             keys.filter((k) => k.startsWith('b')).slice(0, 2),
           );
           for (const k of ['a', 'b', 'b/1', 'b/2', 'c', 'é']) {
-            expect(text(kvOf(state).get(k))).toBe(model.get(k)?.value);
-            expect(kvOf(state).version(k)).toBe(model.get(k)?.version ?? 0);
+            expect(text(getKvState(state).get(k))).toBe(model.get(k)?.value);
+            expect(getKvState(state).version(k)).toBe(model.get(k)?.version ?? 0);
           }
         }
       }),
@@ -343,7 +349,7 @@ describe('reads', () => {
 
 describe('on disk', () => {
   it('encrypts values and detects moved or modified ones', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     const state = await open(directory);
     put(state, { poor: 'role: none', rich: 'role: everything' });
     await opened.pop()!.close();
@@ -351,27 +357,27 @@ describe('on disk', () => {
       .map((name) => readFileSync(join(directory, 'state-1', name)))
       .map((content) => content.includes('everything'));
     expect(bytes).not.toContain(true);
-    await raw(directory, async (database) => {
+    await withRawDatabase(directory, async (database) => {
       const rich = (await database.get('s/root/kv/rich'))!;
       await database.put('s/root/kv/poor', rich);
       await database.put('s/root/kv/rich', rich.with(-1, rich.at(-1)! ^ 1));
     });
-    const again = await open(directory);
+    const restarted = await open(directory);
     // The read that detects the corruption fails with `unavailable`, as do all later reads.
-    expect(() => kvOf(again).get('poor')).toThrow(expect.objectContaining({ code: 'unavailable' }));
-    expect(() => kvOf(again).get('rich')).toThrow(expect.objectContaining({ code: 'unavailable' }));
+    expect(() => getKvState(restarted).get('poor')).toThrow(expect.objectContaining({ code: 'unavailable' }));
+    expect(() => getKvState(restarted).get('rich')).toThrow(expect.objectContaining({ code: 'unavailable' }));
   });
 
   it('detects a corrupt value during apply, stores nothing and rejects later entries', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     put(await open(directory), { a: '1' });
     await opened.pop()!.close();
-    await raw(directory, async (database) => {
+    await withRawDatabase(directory, async (database) => {
       const stored = (await database.get('s/root/kv/a'))!;
       await database.put('s/root/kv/a', stored.with(-1, stored.at(-1)! ^ 1));
     });
-    const damage: string[] = [];
-    const state = await open(directory, { onDamaged: (why) => damage.push(why) });
+    const reasons: string[] = [];
+    const state = await open(directory, { onCorruption: (reason) => reasons.push(reason) });
     const swallowing = (writer: EntryWriter): void => {
       try {
         writer.mount(kv).get('a');
@@ -381,16 +387,16 @@ describe('on disk', () => {
     };
     expect(() => apply(state, swallowing)).toThrow(/copy of the state is corrupt/);
     expect(() => put(state, { b: '1' })).toThrow(/copy of the state is corrupt/);
-    expect(() => kvOf(state).get('none')).toThrow(/try another node/);
-    await expect(kvOf(state).keys({ prefix: '', limit: 1 })).rejects.toMatchObject({ code: 'unavailable' });
-    expect(damage).toEqual(['a stored value failed its integrity check']);
+    expect(() => getKvState(state).get('none')).toThrow(/try another node/);
+    await expect(getKvState(state).keys({ prefix: '', limit: 1 })).rejects.toMatchObject({ code: 'unavailable' });
+    expect(reasons).toEqual(['a stored value failed its integrity check']);
     await opened.pop()!.close();
-    const again = await open(directory);
-    expect([again.appliedIndex, again.integrity.damage]).toEqual([1, damage[0]]);
+    const restarted = await open(directory);
+    expect([restarted.appliedIndex, restarted.integrity.corruption]).toEqual([1, reasons[0]]);
   });
 
   it('rejects a flipped bit in the LevelDB log', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     const state = await open(directory);
     for (let i = 0; i < 50; i++) {
       put(state, { [`k${i}`]: 'x'.repeat(100) });
@@ -406,7 +412,7 @@ describe('on disk', () => {
   });
 
   it('rejects a flipped bit in a table file after an unclean shutdown', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     for (let run = 0; run < 2; run++) {
       const state = await open(directory);
       for (let i = 0; i < 50; i++) put(state, { [`k${i}`]: 'x'.repeat(100) });
@@ -422,7 +428,7 @@ describe('on disk', () => {
   });
 
   it('removes the clean shutdown marker while the database is open', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     await open(directory);
     await opened.pop()!.close();
     expect(readdirSync(directory)).toContain('closed');
@@ -431,7 +437,7 @@ describe('on disk', () => {
   });
 
   it('quarantines a log file after a sequence gap and recovers a consistent state', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     put(await open(directory), { a: '1' });
     await opened.pop()!.close();
     const path = join(directory, 'state-1');
@@ -439,12 +445,12 @@ describe('on disk', () => {
     // Copy the log file so that the sequence numbers of the two files are not contiguous.
     copyFileSync(join(path, log!), join(path, '999990.log'));
     const state = await open(directory);
-    expect([state.appliedIndex, text(kvOf(state).get('a'))]).toEqual([1, '1']);
+    expect([state.appliedIndex, text(getKvState(state).get('a'))]).toEqual([1, '1']);
     expect(readdirSync(path)).toContain('999990.log.unsynced');
   });
 
   it('rejects a state from another cluster, a bad pointer file and an empty installed database', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     put(await open(directory), { a: '1' });
     await opened.pop()!.close();
     await expect(open(directory, { clusterId: 'c2' })).rejects.toThrow(/belongs to cluster c1, not c2/);
@@ -452,15 +458,15 @@ describe('on disk', () => {
     await expect(open(directory)).rejects.toThrow(/names no database/);
     rmSync(join(directory, 'current'));
     await expect(open(directory)).rejects.toThrow(/no file current/);
-    await pointTo(directory, 2);
+    await setCurrentDatabase(directory, 2);
     await expect(open(directory)).rejects.toThrow(/is empty, though it was installed/);
   });
 
   it('rejects a corrupt applied index', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     put(await open(directory), { a: '1' });
     await opened.pop()!.close();
-    await raw(directory, async (database) => {
+    await withRawDatabase(directory, async (database) => {
       const record = (await database.get('m/applied'))!;
       await database.put('m/applied', record.with(-1, record.at(-1)! ^ 4));
     });
@@ -468,26 +474,26 @@ describe('on disk', () => {
   });
 
   it('restricts access to the owner and to one process at a time', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     await open(directory);
     expect(statSync(join(directory, 'state-1')).mode & 0o777).toBe(0o700);
     await expect(open(directory)).rejects.toMatchObject({ code: 'failed-precondition' });
   });
 
   it('persists the control record and ignores older ones', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     const state = await open(directory, { values: () => undefined });
     expect([state.controlIndex, state.controlRecord]).toEqual([0, undefined]);
     state.writeControl(LogIndex(5), Buffer.from('five'));
     state.writeControl(LogIndex(4), Buffer.from('four'));
     expect([state.controlIndex, text(state.controlRecord)]).toEqual([5, 'five']);
     await opened.pop()!.close();
-    const again = await open(directory);
-    expect([again.controlIndex, text(again.controlRecord), again.appliedIndex]).toEqual([5, 'five', 0]);
+    const restarted = await open(directory);
+    expect([restarted.controlIndex, text(restarted.controlRecord), restarted.appliedIndex]).toEqual([5, 'five', 0]);
   });
 
   it('returns the durable index from sync', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     put(state, { a: '1' });
     const first = state.sync();
     put(state, { a: '2' });
@@ -502,58 +508,60 @@ describe('snapshots', () => {
     put(state, { a: 'one', big: 'x'.repeat(5000), index: '' });
     state.writeControl(LogIndex(1), Buffer.from('control'));
     put(state, { b: 'two' });
-    return snapshotOf(state);
+    return takeSnapshot(state);
   };
 
   it('transfer the state to a sealed, empty node', async () => {
-    const from = await open(folder());
-    const directory = folder();
+    const from = await open(createDirectory());
+    const directory = createDirectory();
     const to = await open(directory, { values: () => undefined });
     const snapshot = await meta(from);
-    await bring(snapshot.id, from, to);
+    await transferSnapshot(snapshot.id, from, to);
     expect(await install(to, snapshot)).toBe(true);
     expect([to.appliedIndex, to.controlIndex, text(to.controlRecord)]).toEqual([2, 1, 'control']);
     expect(to.installedSnapshot).toEqual(snapshot);
     await opened.pop()!.close();
-    const again = await open(directory);
-    expect(again.installedSnapshot).toEqual(snapshot);
-    expect(['a', 'b', 'index'].map((key) => [text(kvOf(again).get(key)), kvOf(again).version(key)])).toEqual([
+    const restarted = await open(directory);
+    expect(restarted.installedSnapshot).toEqual(snapshot);
+    expect(
+      ['a', 'b', 'index'].map((key) => [text(getKvState(restarted).get(key)), getKvState(restarted).version(key)]),
+    ).toEqual([
       ['one', 1],
       ['two', 2],
       ['', 1],
     ]);
-    put(again, { c: 'three' });
-    expect(await kvOf(again).keys({ prefix: '', limit: 9 })).toEqual(['a', 'b', 'big', 'c', 'index']);
+    put(restarted, { c: 'three' });
+    expect(await getKvState(restarted).keys({ prefix: '', limit: 9 })).toEqual(['a', 'b', 'big', 'c', 'index']);
   });
 
   it('replace the existing state and can then be served to other nodes', async () => {
-    const from = await open(folder());
-    const to = await open(folder());
-    const third = await open(folder());
+    const from = await open(createDirectory());
+    const to = await open(createDirectory());
+    const third = await open(createDirectory());
     put(to, { stale: 'x', a: 'stale' });
-    expect(text(kvOf(to).get('a'))).toBe('stale');
-    const mount = kvOf(to);
+    expect(text(getKvState(to).get('a'))).toBe('stale');
+    const mount = getKvState(to);
     const snapshot = await meta(from);
-    await bring(snapshot.id, from, to);
+    await transferSnapshot(snapshot.id, from, to);
     expect(await install(to, snapshot)).toBe(true);
     expect([text(mount.get('a')), mount.get('stale')]).toEqual(['one', undefined]);
     put(to, { after: 'y' });
     expect(await to.sync()).toBe(3);
-    await bring(snapshot.id, to, third);
+    await transferSnapshot(snapshot.id, to, third);
     expect(await install(third, snapshot)).toBe(true);
-    expect(text(kvOf(third).get('b'))).toBe('two');
+    expect(text(getKvState(third).get('b'))).toBe('two');
   });
 
   it('are rejected if a byte is flipped, leaving the state unchanged', async () => {
-    const from = await open(folder());
+    const from = await open(createDirectory());
     const snapshot = await meta(from);
     const failures: unknown[] = [];
-    const to = await open(folder(), { onSnapshotFailure: (error) => failures.push(error) });
+    const to = await open(createDirectory(), { onSnapshotFailure: (error) => failures.push(error) });
     put(to, { own: 'mine' });
-    const { total } = (await called<{ total: number } | undefined>((done) =>
+    const { total } = (await fromCallback<{ total: number } | undefined>((done) =>
       from.readSnapshot({ id: snapshot.id, offset: 0, bytesMax: 1 }, done),
     ))!;
-    const places = [
+    const offsets = [
       ...Array.from({ length: 60 }, (_, i) => i),
       200,
       1000,
@@ -564,38 +572,38 @@ describe('snapshots', () => {
       total - 33,
       total - 1,
     ];
-    for (const place of places) {
+    for (const offset of offsets) {
       let at = 0;
-      await bring(snapshot.id, from, to, (data) => {
+      await transferSnapshot(snapshot.id, from, to, (data) => {
         const flipped = Buffer.from(data);
-        if (place >= at && place < at + data.length) flipped[place - at] = flipped[place - at]! ^ 2;
+        if (offset >= at && offset < at + data.length) flipped[offset - at] = flipped[offset - at]! ^ 2;
         at += data.length;
         return flipped;
       });
-      expect(await install(to, snapshot), `byte ${place}`).toBe(false);
+      expect(await install(to, snapshot), `byte ${offset}`).toBe(false);
       expect(to.receivedBytes(snapshot.id)).toBe(0);
     }
-    expect(failures).toHaveLength(places.length);
-    expect([to.appliedIndex, text(kvOf(to).get('own')), to.installedSnapshot]).toEqual([1, 'mine', undefined]);
-    await bring(snapshot.id, from, to);
+    expect(failures).toHaveLength(offsets.length);
+    expect([to.appliedIndex, text(getKvState(to).get('own')), to.installedSnapshot]).toEqual([1, 'mine', undefined]);
+    await transferSnapshot(snapshot.id, from, to);
     expect(await install(to, snapshot)).toBe(true);
   });
 
   it('are rejected if truncated, missing, stale, from another cluster or under the wrong ID', async () => {
-    const from = await open(folder());
+    const from = await open(createDirectory());
     const snapshot = await meta(from);
     const failures: string[] = [];
     const onSnapshotFailure = (error: unknown): void => void failures.push(String(error));
-    const to = await open(folder(), { onSnapshotFailure });
+    const to = await open(createDirectory(), { onSnapshotFailure });
     expect(await install(to, snapshot)).toBe(false);
-    const chunk = await called<{ data: Uint8Array } | undefined>((done) =>
+    const chunk = await fromCallback<{ data: Uint8Array } | undefined>((done) =>
       from.readSnapshot({ id: snapshot.id, offset: 0, bytesMax: 500 }, done),
     );
-    await called((done) => to.receiveSnapshot({ id: snapshot.id, offset: 0, data: chunk!.data }, done));
+    await fromCallback((done) => to.receiveSnapshot({ id: snapshot.id, offset: 0, data: chunk!.data }, done));
     expect(await install(to, snapshot)).toBe(false);
     expect(failures.at(-1)).toMatch(/is truncated/);
     const id = `${snapshot.id.slice(0, -1)}${snapshot.id.endsWith('0') ? '1' : '0'}`;
-    await bring(snapshot.id, from, to);
+    await transferSnapshot(snapshot.id, from, to);
     copyFileSync(
       join(folders[1]!, 'state/snapshots', `${snapshot.id}.part`),
       join(folders[1]!, 'state/snapshots', `${id}.part`),
@@ -603,22 +611,22 @@ describe('snapshots', () => {
     expect(await install(to, { ...snapshot, id })).toBe(false);
     expect(failures.at(-1)).toMatch(/does not match its id/);
     expect(await install(to, { ...snapshot, index: LogIndex(9) })).toBe(false);
-    const foreign = await open(folder(), { clusterId: 'c2', onSnapshotFailure });
-    await bring(snapshot.id, from, foreign);
+    const foreign = await open(createDirectory(), { clusterId: 'c2', onSnapshotFailure });
+    await transferSnapshot(snapshot.id, from, foreign);
     expect(await install(foreign, snapshot)).toBe(false);
     expect(failures.at(-1)).toMatch(/belongs to cluster c1/);
     for (let i = 0; i < 3; i++) put(to, {});
-    await bring(snapshot.id, from, to);
+    await transferSnapshot(snapshot.id, from, to);
     expect(await install(to, snapshot)).toBe(false);
     expect(failures.at(-1)).toMatch(/index 2 is not newer than applied index 3/);
   });
 
   it('require chunks in order and a valid ID', async () => {
     const failures: string[] = [];
-    const state = await open(folder(), { onSnapshotFailure: (error) => failures.push(String(error)) });
+    const state = await open(createDirectory(), { onSnapshotFailure: (error) => failures.push(String(error)) });
     const id = `${'0'.repeat(15)}1-${'a'.repeat(64)}`;
     const receive = (at: { id: string; offset: number; data: Uint8Array }): Promise<boolean> =>
-      called((done) => state.receiveSnapshot(at, done));
+      fromCallback((done) => state.receiveSnapshot(at, done));
     expect(await receive({ id, offset: 0, data: Buffer.from('abc') })).toBe(true);
     expect(await receive({ id, offset: 2, data: Buffer.from('x') })).toBe(false);
     expect(await receive({ id, offset: 4, data: Buffer.from('x') })).toBe(false);
@@ -626,7 +634,9 @@ describe('snapshots', () => {
     for (const bad of ['../../current', '', `${id}/`, id.toUpperCase()]) {
       expect(await receive({ id: bad, offset: 0, data: Buffer.from('x') })).toBe(false);
       expect(state.receivedBytes(bad)).toBe(0);
-      expect(await called((done) => state.readSnapshot({ id: bad, offset: 0, bytesMax: 10 }, done))).toBeUndefined();
+      expect(
+        await fromCallback((done) => state.readSnapshot({ id: bad, offset: 0, bytesMax: 10 }, done)),
+      ).toBeUndefined();
     }
     const other = id.replace('1-', '2-');
     expect(await receive({ id: other, offset: 0, data: Buffer.from('x') })).toBe(true);
@@ -634,51 +644,51 @@ describe('snapshots', () => {
   });
 
   it('can be taken during writes, and only the newest two are retained', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     const ids: string[] = [];
     for (let round = 0; round < 3; round++) {
       put(state, { [`k${round}`]: 'x' });
-      const taking = snapshotOf(state);
+      const taking = takeSnapshot(state);
       put(state, { later: `${round}` });
       const { id, index } = await taking;
       expect([2 * round + 1, 2 * round + 2]).toContain(index);
       ids.push(id);
     }
-    const there = await Promise.all(
-      ids.map((id) => called<unknown>((done) => state.readSnapshot({ id, offset: 0, bytesMax: 1 }, done))),
+    const chunks = await Promise.all(
+      ids.map((id) => fromCallback<unknown>((done) => state.readSnapshot({ id, offset: 0, bytesMax: 1 }, done))),
     );
-    expect(there.map((chunk) => chunk !== undefined)).toEqual([false, true, true]);
+    expect(chunks.map((chunk) => chunk !== undefined)).toEqual([false, true, true]);
   });
 
   it('do not overwrite a newer control record', async () => {
-    const from = await open(folder());
-    const directory = folder();
+    const from = await open(createDirectory());
+    const directory = createDirectory();
     const to = await open(directory);
     const snapshot = await meta(from);
-    await bring(snapshot.id, from, to);
+    await transferSnapshot(snapshot.id, from, to);
     const installing = install(to, snapshot);
     to.writeControl(LogIndex(7), Buffer.from('seven'));
     expect(await installing).toBe(true);
     expect([to.controlIndex, text(to.controlRecord)]).toEqual([7, 'seven']);
     await opened.pop()!.close();
-    const again = await open(directory);
-    expect([again.controlIndex, text(again.controlRecord)]).toEqual([7, 'seven']);
+    const restarted = await open(directory);
+    expect([restarted.controlIndex, text(restarted.controlRecord)]).toEqual([7, 'seven']);
   });
 
   it('install atomically despite a crash at any step', async () => {
-    const from = await open(folder());
+    const from = await open(createDirectory());
     const snapshot = await meta(from);
-    const directory = folder();
+    const directory = createDirectory();
     const first = await open(directory);
     put(first, { own: 'mine' });
-    await bring(snapshot.id, from, first);
+    await transferSnapshot(snapshot.id, from, first);
     await opened.pop()!.close();
     const reopened = async (): Promise<unknown> => {
       const state = await open(directory);
       const seen = [
         state.appliedIndex,
-        text(kvOf(state).get('own')),
-        text(kvOf(state).get('a')),
+        text(getKvState(state).get('own')),
+        text(getKvState(state).get('a')),
         state.installedSnapshot?.id,
       ];
       await opened.pop()!.close();
@@ -702,7 +712,7 @@ describe('snapshots', () => {
     expect(await reopened()).toEqual(old);
     // Crash after the rename but before cleanup.
     await buildFromSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
-    await pointTo(directory, 2);
+    await setCurrentDatabase(directory, 2);
     expect(await reopened()).toEqual([2, undefined, 'one', snapshot.id]);
     expect(readdirSync(directory).toSorted()).toEqual(['closed', 'current', 'snapshots', 'state-2']);
   });

@@ -4,31 +4,31 @@ import { LogIndex, type MountId, type NamespaceId } from '@lockstep/contract/ids
 import type { KeyRange, ReadableState } from '@lockstep/contract/state';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { EntryWriter } from './entry-writer.ts';
-import { CellReader } from './cell-reader.ts';
+import { StateValueReader } from './cell-reader.ts';
 import { buildDatabase, buildFromSnapshot } from './install-snapshot.ts';
-import { mountStatesKept } from './limits.ts';
-import { rangeKeys } from './range-keys.ts';
+import { cachedMountStatesMax } from './limits.ts';
+import { listKeysInRange } from './range-keys.ts';
 import { SnapshotFolder } from './snapshot-folder.ts';
 import {
-  beginAnew,
+  resetStateDatabase,
   databaseDirectory,
-  markClosed,
+  markCleanShutdown,
   type OpenedDatabase,
-  openCurrent,
+  openCurrentDatabase,
   openDatabase,
-  pointTo,
-  readHead,
-  removeAside,
+  setCurrentDatabase,
+  readStateMetadata,
+  removeQuarantinedDatabase,
   snapshotsDirectory,
   type StateDatabase,
-  type StateHead,
+  type StateMetadata,
 } from './state-directory.ts';
-import { StateDamage } from './state-damage.ts';
+import { CorruptionMarker } from './state-damage.ts';
 import { StateIntegrity } from './state-integrity.ts';
 import { mountPrefix } from './state-key.ts';
 import type { ControlRecord, RestoredRecord } from './state-records.ts';
 import type { StateOptions } from './state-options.ts';
-import { sealCell, type StoredCell } from './stored-value.ts';
+import { sealStateValue, type VersionedValue } from './stored-value.ts';
 import { takeSnapshot } from './take-snapshot.ts';
 import { WriteQueue } from './write-queue.ts';
 
@@ -41,14 +41,14 @@ export type { EntryWriter } from './entry-writer.ts';
  * `failed-precondition` if the state belongs to another cluster or is open in another process.
  */
 export async function openState(options: StateOptions): Promise<StateDb> {
-  const { directory, clusterId, mayBeginAnew = false } = options;
+  const { directory, clusterId, resetIfCorrupt = false } = options;
   try {
-    return new StateDb(options, await openCurrent(directory, clusterId));
+    return new StateDb(options, await openCurrentDatabase(directory, clusterId));
   } catch (error) {
-    if (!mayBeginAnew || !(error instanceof LockstepError) || error.code !== 'damaged') throw error;
+    if (!resetIfCorrupt || !(error instanceof LockstepError) || error.code !== 'damaged') throw error;
     // Write the marker first. After a crash, an unmarked empty state would be mistaken for that of a new node.
-    new StateDamage(directory).found(error.message);
-    return new StateDb(options, await beginAnew(directory, clusterId));
+    new CorruptionMarker(directory).mark(error.message);
+    return new StateDb(options, await resetStateDatabase(directory, clusterId));
   }
 }
 
@@ -59,49 +59,49 @@ export async function openState(options: StateOptions): Promise<StateDb> {
 export class StateDb {
   readonly #options: StateOptions;
   readonly #queue: WriteQueue;
-  readonly #cells: CellReader;
+  readonly #values: StateValueReader;
   readonly integrity: StateIntegrity;
   readonly #snapshots: SnapshotFolder;
   readonly #mounts = new Map<string, ReadableState>();
   #database: StateDatabase;
-  #number: number;
+  #generation: number;
   #applied: LogIndex;
   #control: ControlRecord | undefined;
   #installed: SnapshotMeta | undefined;
   #restored: RestoredRecord | undefined;
-  #isTaking = false;
+  #isTakingSnapshot = false;
   /** Serializes database replacements. */
   #replacing: Promise<unknown> = Promise.resolve();
 
   constructor(options: StateOptions, opened: OpenedDatabase) {
     this.#options = options;
     this.#database = opened.database;
-    this.#number = opened.number;
-    this.#applied = opened.head.applied;
-    this.#control = opened.head.control;
-    this.#installed = opened.head.installed;
-    this.#restored = opened.head.restored;
-    this.#cells = new CellReader({
+    this.#generation = opened.number;
+    this.#applied = opened.metadata.applied;
+    this.#control = opened.metadata.control;
+    this.#installed = opened.metadata.installed;
+    this.#restored = opened.metadata.restored;
+    this.#values = new StateValueReader({
       values: options.values,
-      stored: (fullKey) => this.#stored(fullKey),
-      onDamaged: (why) => this.integrity.markDamaged(why),
+      readStored: (fullKey) => this.#readStored(fullKey),
+      onCorruption: (reason) => this.integrity.markCorrupt(reason),
     });
     this.#snapshots = new SnapshotFolder(snapshotsDirectory(options.directory));
     this.#queue = new WriteQueue({
       database: opened.database,
       path: databaseDirectory(options.directory, opened.number),
-      applied: opened.head.applied,
+      applied: opened.metadata.applied,
       onFatal: options.onFatal,
       onCaughtUp: () => options.onCaughtUp?.(),
     });
     this.integrity = new StateIntegrity(
       {
         ...options,
-        onDamaged: (why) => options.onDamaged?.(why),
-        written: () => this.#queue.flush().then(() => this.#database),
-        onKnown: () => this.#queue.add(this.#applied, new Map(), this.integrity.digest),
+        onCorruption: (reason) => options.onCorruption?.(reason),
+        flush: () => this.#queue.flush().then(() => this.#database),
+        onDigestKnown: () => this.#queue.add(this.#applied, new Map(), this.integrity.digest),
       },
-      opened.head,
+      opened.metadata,
     );
   }
 
@@ -145,14 +145,14 @@ export class StateDb {
    */
   mountState(namespace: NamespaceId, mount: MountId): ReadableState {
     const prefix = mountPrefix(namespace, mount);
-    const known = this.#mounts.get(prefix);
-    if (known !== undefined) return known;
+    const cached = this.#mounts.get(prefix);
+    if (cached !== undefined) return cached;
     const state: ReadableState = {
       get: (key) => this.#read(prefix + key)?.value,
       version: (key) => this.#read(prefix + key)?.version ?? 0,
-      keys: (range) => this.#keys(prefix, range),
+      keys: (range) => this.#listKeys(prefix, range),
     };
-    if (this.#mounts.size >= mountStatesKept) this.#mounts.clear();
+    if (this.#mounts.size >= cachedMountStatesMax) this.#mounts.clear();
     this.#mounts.set(prefix, state);
     return state;
   }
@@ -164,32 +164,33 @@ export class StateDb {
    * @throws {LockstepError} `sealed` if the node is sealed, or `unavailable` if the state is corrupt or the disk has
    * failed.
    */
-  applyEntry(index: LogIndex, fold: (writer: EntryWriter) => void): void {
+  applyEntry(index: LogIndex, apply: (writer: EntryWriter) => void): void {
     assert(index === this.#applied + 1, `entry ${index} is applied after ${this.#applied}`);
     if (this.#queue.hasFailed)
       throw new LockstepError('unavailable', 'failed to write the state; this node is stopping');
-    this.integrity.requireSound();
+    this.integrity.throwIfCorrupt();
     const [sealer, hashKey] = [this.#options.values(), this.#options.hashKey()];
     if (sealer === undefined || hashKey === undefined) throw new LockstepError('sealed', 'this node is sealed');
     const version = index + (this.#restored?.versionOffset ?? 0);
     const writer = new EntryWriter(version, (fullKey) => this.#loadForApply(fullKey));
-    fold(writer);
+    apply(writer);
     const writes = writer.writes();
     // Load all previous values and recheck integrity before changing anything. The callback may have caught a
     // corruption error and treated it as an engine error.
     for (const fullKey of writes.keys()) writer.before(fullKey);
-    if (this.#queue.hasFailed) throw new LockstepError('unavailable', 'failed to read the state; this node is stopping');
-    this.integrity.requireSound();
+    if (this.#queue.hasFailed)
+      throw new LockstepError('unavailable', 'failed to read the state; this node is stopping');
+    this.integrity.throwIfCorrupt();
     const batch = sealer.startBatch();
     const stored = new Map<string, Uint8Array | undefined>();
     for (const [fullKey, { value }] of writes) {
       const cell = value === undefined ? undefined : { value, version };
-      stored.set(fullKey, cell === undefined ? undefined : sealCell(batch, fullKey, cell));
-      this.integrity.changed(hashKey, fullKey, { before: writer.before(fullKey), after: cell });
-      this.#cells.written(fullKey, cell);
+      stored.set(fullKey, cell === undefined ? undefined : sealStateValue(batch, fullKey, cell));
+      this.integrity.recordChange(hashKey, fullKey, { before: writer.before(fullKey), after: cell });
+      this.#values.onWrite(fullKey, cell);
     }
     this.#applied = index;
-    this.integrity.entryEnds(index);
+    this.integrity.finishEntry(index);
     this.#queue.add(index, stored, this.integrity.digest);
   }
 
@@ -209,9 +210,9 @@ export class StateDb {
   }
 
   /** Clears cached plaintext and the digest key when the node is sealed. */
-  forgetPlaintext(): void {
-    this.#cells.clear();
-    this.integrity.forgetKey();
+  clearPlaintext(): void {
+    this.#values.clear();
+    this.integrity.wipeKey();
   }
 
   /**
@@ -219,10 +220,10 @@ export class StateDb {
    * the state is corrupt or the write fails.
    */
   takeSnapshot(done: (snapshot: { readonly id: string; readonly index: LogIndex } | undefined) => void): void {
-    if (this.#isTaking || this.integrity.damage !== undefined) return done(undefined);
-    this.#isTaking = true;
-    this.#answer(this.#take(), (taken) => {
-      this.#isTaking = false;
+    if (this.#isTakingSnapshot || this.integrity.corruption !== undefined) return done(undefined);
+    this.#isTakingSnapshot = true;
+    this.#runWithCallback(this.#writeSnapshot(), (taken) => {
+      this.#isTakingSnapshot = false;
       done(taken);
     });
   }
@@ -234,19 +235,19 @@ export class StateDb {
 
   /** Reads a chunk of a local snapshot. Calls `done(undefined)` if the snapshot does not exist. */
   readSnapshot(
-    at: { readonly id: string; readonly offset: number; readonly bytesMax: number },
+    request: { readonly id: string; readonly offset: number; readonly bytesMax: number },
     done: (chunk: { readonly data: Uint8Array; readonly total: number } | undefined) => void,
   ): void {
-    this.#answer(this.#snapshots.read(at), done);
+    this.#runWithCallback(this.#snapshots.read(request), done);
   }
 
   /** Appends a chunk of a peer's snapshot. Calls `done(false)` on failure, such as an unexpected offset. */
   receiveSnapshot(
-    at: { readonly id: string; readonly offset: number; readonly data: Uint8Array },
+    request: { readonly id: string; readonly offset: number; readonly data: Uint8Array },
     done: (ok: boolean) => void,
   ): void {
-    this.#answer(
-      this.#snapshots.receive(at).then(() => true),
+    this.#runWithCallback(
+      this.#snapshots.receive(request).then(() => true),
       (ok) => done(ok ?? false),
     );
   }
@@ -261,11 +262,11 @@ export class StateDb {
    */
   installSnapshot(meta: SnapshotMeta, done: (ok: boolean) => void): void {
     const installing = this.#replace(() => this.#buildReceived(meta));
-    this.#answer(installing, (isInstalled) => {
+    this.#runWithCallback(installing, (isInstalled) => {
       if (isInstalled === true) {
         done(true);
-        this.#answer(this.#snapshots.keepReceived(meta.id), () => undefined);
-      } else this.#answer(this.#snapshots.discardReceived(meta.id), () => done(false));
+        this.#runWithCallback(this.#snapshots.keepReceived(meta.id), () => undefined);
+      } else this.#runWithCallback(this.#snapshots.discardReceived(meta.id), () => done(false));
     });
   }
 
@@ -273,21 +274,27 @@ export class StateDb {
    * Durably replaces the state with a saved snapshot at `restored.index`, which must exceed the applied index. No later
    * entry may be applied until this resolves. Throws the errors of `buildDatabase`, leaving the state unchanged.
    */
-  async restore(from: {
+  async restore(source: {
     readonly snapshotPath: string;
     readonly id: string;
     readonly control: ControlRecord;
     readonly restored: RestoredRecord;
   }): Promise<void> {
-    const { snapshotPath, id, control, restored } = from;
+    const { snapshotPath, id, control, restored } = source;
     const { directory, clusterId } = this.#options;
     await this.#replace(async (number) => {
-      this.#requireLater(restored.index);
+      this.#requireNewerIndex(restored.index);
       const target = databaseDirectory(directory, number);
       const installed = this.#installed;
       // The snapshot's digest may use another cluster's key, so leave it for a scan to recompute.
-      const headOf = (): StateHead => ({ applied: restored.index, control, installed, restored, digest: undefined });
-      await buildDatabase({ snapshotPath, id, clusterId, target, headOf });
+      const buildMetadata = (): StateMetadata => ({
+        applied: restored.index,
+        control,
+        installed,
+        restored,
+        digest: undefined,
+      });
+      await buildDatabase({ snapshotPath, id, clusterId, target, buildMetadata });
     });
   }
 
@@ -295,62 +302,64 @@ export class StateDb {
   async close(): Promise<void> {
     if (!this.#queue.hasFailed) await this.#queue.sync();
     await this.#database.close();
-    if (!this.#queue.hasFailed) await markClosed(this.#options.directory);
+    if (!this.#queue.hasFailed) await markCleanShutdown(this.#options.directory);
   }
 
-  #read(fullKey: string): StoredCell | undefined {
-    this.integrity.requireSound();
-    return this.#cells.read(fullKey);
+  #read(fullKey: string): VersionedValue | undefined {
+    this.integrity.throwIfCorrupt();
+    return this.#values.read(fullKey);
   }
 
-  #stored(fullKey: string): Uint8Array | undefined {
+  #readStored(fullKey: string): Uint8Array | undefined {
     const pending = this.#queue.pending(fullKey);
     return pending === undefined ? this.#database.getSync(fullKey) : pending.stored;
   }
 
   /** Loads a value for apply. An I/O error is fatal, but corruption is not, because the state can be refetched. */
-  #loadForApply(fullKey: string): StoredCell | undefined {
+  #loadForApply(fullKey: string): VersionedValue | undefined {
     try {
-      return this.#cells.load(fullKey);
+      return this.#values.load(fullKey);
     } catch (error) {
-      if (this.integrity.damage === undefined) this.#queue.fail(error);
+      if (this.integrity.corruption === undefined) this.#queue.fail(error);
       throw error;
     }
   }
 
-  async #keys(prefix: string, range: KeyRange): Promise<readonly string[]> {
-    this.integrity.requireSound();
+  async #listKeys(prefix: string, range: KeyRange): Promise<readonly string[]> {
+    this.integrity.throwIfCorrupt();
     const pending = this.#queue.pendingUnder(prefix + range.prefix);
     const database = this.#database;
-    return rangeKeys({ database, pending, prefix, range }).catch((error: unknown) => this.#blamed(error, database));
+    return listKeysInRange({ database, pending, prefix, range }).catch((error: unknown) =>
+      this.#throwReadError(error, database),
+    );
   }
 
   /**
    * Rethrows a read error. If it indicates corruption of the current database, marks the state and throws `unavailable`
    * instead.
    */
-  #blamed(error: unknown, database: StateDatabase): never {
-    if (database === this.#database && this.integrity.blame(error)) this.integrity.requireSound();
+  #throwReadError(error: unknown, database: StateDatabase): never {
+    if (database === this.#database && this.integrity.markIfCorruptionError(error)) this.integrity.throwIfCorrupt();
     throw error;
   }
 
-  async #take(): Promise<{ readonly id: string; readonly index: LogIndex }> {
+  async #writeSnapshot(): Promise<{ readonly id: string; readonly index: LogIndex }> {
     await this.#queue.flush();
     const database = this.#database;
-    const from = { database, folder: this.#snapshots, clusterId: this.#options.clusterId, keys: this.integrity.keys };
-    return takeSnapshot(from).catch((error: unknown) => this.#blamed(error, database));
+    const source = { database, folder: this.#snapshots, clusterId: this.#options.clusterId, keys: this.integrity.keys };
+    return takeSnapshot(source).catch((error: unknown) => this.#throwReadError(error, database));
   }
 
   async #buildReceived(meta: SnapshotMeta): Promise<void> {
-    this.#requireLater(meta.index);
+    this.#requireNewerIndex(meta.index);
     const { directory, clusterId } = this.#options;
-    const target = databaseDirectory(directory, this.#number + 1);
+    const target = databaseDirectory(directory, this.#generation + 1);
     const snapshotPath = this.#snapshots.receivedPath(meta.id);
     await buildFromSnapshot({ snapshotPath, meta, clusterId, target, keys: this.integrity.keys });
   }
 
-  #requireLater(index: LogIndex): void {
-    if (index <= this.#applied && this.integrity.damage === undefined)
+  #requireNewerIndex(index: LogIndex): void {
+    if (index <= this.#applied && this.integrity.corruption === undefined)
       throw new LockstepError(
         'failed-precondition',
         `snapshot index ${index} is not newer than applied index ${this.#applied}`,
@@ -360,7 +369,7 @@ export class StateDb {
   /** Builds the next database and switches to it. If the build fails, rejects and keeps the current database. */
   #replace(build: (number: number) => Promise<void>): Promise<true> {
     const replaced = this.#replacing.then(async (): Promise<true> => {
-      const number = this.#number + 1;
+      const number = this.#generation + 1;
       await build(number);
       // A failure here is fatal, because the pointer file may already refer to the new database.
       await this.#swap(number).catch((error: unknown) => {
@@ -376,31 +385,32 @@ export class StateDb {
   async #swap(number: number): Promise<void> {
     const { directory, clusterId } = this.#options;
     const path = databaseDirectory(directory, number);
-    await pointTo(directory, number);
+    await setCurrentDatabase(directory, number);
     const database = await openDatabase(path);
-    const head = await readHead(database, clusterId);
-    const isLater = head !== undefined && (head.applied > this.#applied || this.integrity.damage !== undefined);
+    const metadata = await readStateMetadata(database, clusterId);
+    const isLater =
+      metadata !== undefined && (metadata.applied > this.#applied || this.integrity.corruption !== undefined);
     assert(isLater, 'the new database must contain a newer state');
     while (!this.#queue.isIdle) await this.#queue.flush();
     // Switch synchronously, so that readers see either the old state or the new one.
-    const old = { database: this.#database, path: databaseDirectory(directory, this.#number) };
-    this.#queue.replace({ database, path, applied: head.applied });
+    const old = { database: this.#database, path: databaseDirectory(directory, this.#generation) };
+    this.#queue.replace({ database, path, applied: metadata.applied });
     this.#database = database;
-    this.#number = number;
-    this.#applied = head.applied;
-    this.#installed = head.installed;
-    this.#restored = head.restored;
-    this.integrity.replaced(head);
-    this.#cells.clear();
-    if ((head.control?.index ?? 0) > this.controlIndex) this.#control = head.control;
+    this.#generation = number;
+    this.#applied = metadata.applied;
+    this.#installed = metadata.installed;
+    this.#restored = metadata.restored;
+    this.integrity.reset(metadata);
+    this.#values.clear();
+    if ((metadata.control?.index ?? 0) > this.controlIndex) this.#control = metadata.control;
     else if (this.#control !== undefined) this.#queue.addControl(this.#control);
     await old.database.close();
     await rm(old.path, { recursive: true, force: true });
-    await removeAside(directory);
+    await removeQuarantinedDatabase(directory);
   }
 
   /** Calls `done` once with the result of `work`, or with undefined if it fails. */
-  #answer<T>(work: Promise<T | undefined>, done: (result: T | undefined) => void): void {
+  #runWithCallback<T>(work: Promise<T | undefined>, done: (result: T | undefined) => void): void {
     work
       .catch((error: unknown) => {
         this.#options.onSnapshotFailure?.(error);

@@ -2,22 +2,22 @@ import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
-import { innermostMessage, isCorruption } from '@lockstep/core/log/leveldb-error';
+import { getRootCauseMessage, isLevelDbCorruption } from '@lockstep/core/log/leveldb-error';
 import { scanLevelDb } from '@lockstep/core/log/scan-leveldb';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { Level } from 'level';
-import { blockCacheBytes, logFilesSetAsideMax, tableFileBytes, writeBufferBytes } from './limits.ts';
+import { blockCacheBytes, quarantinedLogFilesMax, tableFileBytes, writeBufferBytes } from './limits.ts';
 import { digestBytes } from './element-hash.ts';
 import { appliedKey, controlKey, digestKey, identityKey, installedKey, restoredKey } from './state-key.ts';
 import {
-  appliedRecord,
+  appliedRecordCodec,
   type ControlRecord,
   controlRecord,
-  digestRecord,
-  identityRecord,
-  installedRecord,
+  digestRecordCodec,
+  identityRecordCodec,
+  installedRecordCodec,
   type RestoredRecord,
-  restoredRecord,
+  restoredRecordCodec,
 } from './state-records.ts';
 
 // Layout of the state directory:
@@ -31,7 +31,7 @@ import {
 export type StateDatabase = Level<string, Uint8Array>;
 
 /** Unencrypted metadata stored in the state database. */
-export interface StateHead {
+export interface StateMetadata {
   readonly applied: LogIndex;
   readonly control: ControlRecord | undefined;
   readonly installed: SnapshotMeta | undefined;
@@ -43,7 +43,7 @@ export interface StateHead {
 export interface OpenedDatabase {
   readonly number: number;
   readonly database: StateDatabase;
-  readonly head: StateHead;
+  readonly metadata: StateMetadata;
 }
 
 const stateFormat = 1;
@@ -65,20 +65,22 @@ export function snapshotsDirectory(directory: string): string {
  * @throws {LockstepError} A corruption error if verification fails, or `failed-precondition` if the database belongs to
  * another cluster.
  */
-export async function openCurrent(directory: string, clusterId: string): Promise<OpenedDatabase> {
+export async function openCurrentDatabase(directory: string, clusterId: string): Promise<OpenedDatabase> {
   await mkdir(snapshotsDirectory(directory), { recursive: true, mode: 0o700 });
-  const number = (await readPointer(directory)) ?? (await firstPointer(directory));
-  await removeOthers(directory, number);
+  const number = (await readPointer(directory)) ?? (await createFirstPointer(directory));
+  await removeStaleDatabases(directory, number);
   const path = databaseDirectory(directory, number);
   // Some corruption makes LevelDB abort the process, so verify the table files after an unclean shutdown. Doing so on
   // every start would be too slow.
-  const tables = (await takeClosedMark(directory)) ? 'skip' : 'check';
+  const tables = (await consumeCleanShutdownMarker(directory)) ? 'skip' : 'check';
   await scanLevelDb(path, { gapBetweenLogs: 'accept', tables });
-  await setLostTailAside(path);
+  await quarantineLogsAfterGap(path);
   const database = await openDatabase(path);
   try {
-    const head = (await readHead(database, clusterId)) ?? (await format(database, { number, path, clusterId }));
-    return { number, database, head };
+    const metadata =
+      (await readStateMetadata(database, clusterId)) ??
+      (await initializeDatabase(database, { number, path, clusterId }));
+    return { number, database, metadata };
   } catch (error) {
     await database.close();
     throw error;
@@ -89,24 +91,24 @@ export async function openCurrent(directory: string, clusterId: string): Promise
  * Verifies the whole database of a stopped node and returns its metadata. Throws the same errors as
  * `openCurrentDatabase`, and makes only changes that a normal start would make.
  */
-export async function inspectCurrent(directory: string, clusterId: string): Promise<StateHead> {
+export async function inspectCurrentDatabase(directory: string, clusterId: string): Promise<StateMetadata> {
   const number = await readPointer(directory);
   if (number === undefined) throw new LockstepError('damaged', `state: no database found in ${directory}`);
   const path = databaseDirectory(directory, number);
   await scanLevelDb(path, { gapBetweenLogs: 'accept', tables: 'check' });
-  await setLostTailAside(path);
+  await quarantineLogsAfterGap(path);
   const database = await openDatabase(path);
   try {
-    const head = await readHead(database, clusterId);
-    if (head === undefined) throw new LockstepError('damaged', `state: the database in ${path} is empty`);
-    return head;
+    const metadata = await readStateMetadata(database, clusterId);
+    if (metadata === undefined) throw new LockstepError('damaged', `state: the database in ${path} is empty`);
+    return metadata;
   } finally {
     await database.close();
   }
 }
 
 /** Makes database `number` the active one by atomically and durably replacing the pointer file. */
-export async function pointTo(directory: string, number: number): Promise<void> {
+export async function setCurrentDatabase(directory: string, number: number): Promise<void> {
   const temporary = join(directory, `${pointerName}.new`);
   const file = await open(temporary, 'w', 0o600);
   try {
@@ -133,15 +135,18 @@ export async function openDatabase(path: string): Promise<StateDatabase> {
   try {
     await database.open();
   } catch (cause) {
-    const code = isCorruption(cause) ? 'damaged' : 'failed-precondition';
-    const how = innermostMessage(cause);
-    throw new LockstepError(code, `state: the database in ${path} can't be opened: ${how}`, { cause });
+    const code = isLevelDbCorruption(cause) ? 'damaged' : 'failed-precondition';
+    const reason = getRootCauseMessage(cause);
+    throw new LockstepError(code, `state: the database in ${path} can't be opened: ${reason}`, { cause });
   }
   return database;
 }
 
 /** Reads and validates the state's metadata. Returns undefined if the database is empty. */
-export async function readHead(database: StateDatabase, clusterId: string): Promise<StateHead | undefined> {
+export async function readStateMetadata(
+  database: StateDatabase,
+  clusterId: string,
+): Promise<StateMetadata | undefined> {
   const [identity, applied, control, installed, restored, digest] = await database.getMany([
     identityKey,
     appliedKey,
@@ -155,40 +160,44 @@ export async function readHead(database: StateDatabase, clusterId: string): Prom
     if (anyKey === undefined) return undefined;
     throw new LockstepError('damaged', 'state: its identity or its applied index is missing');
   }
-  const own = identityRecord.decode(identity);
-  if (own.format !== stateFormat)
+  const stored = identityRecordCodec.decode(identity);
+  if (stored.format !== stateFormat)
     throw new LockstepError(
       'failed-precondition',
-      `state: unsupported format ${own.format}, expected ${stateFormat}`,
+      `state: unsupported format ${stored.format}, expected ${stateFormat}`,
     );
-  if (own.clusterId !== clusterId)
-    throw new LockstepError('failed-precondition', `state: belongs to cluster ${own.clusterId}, not ${clusterId}`);
-  const index = appliedRecord.decode(applied);
+  if (stored.clusterId !== clusterId)
+    throw new LockstepError('failed-precondition', `state: belongs to cluster ${stored.clusterId}, not ${clusterId}`);
+  const index = appliedRecordCodec.decode(applied);
   return {
     applied: index,
     control: control === undefined ? undefined : controlRecord.decode(control),
-    installed: installed === undefined ? undefined : installedRecord.decode(installed),
-    restored: restored === undefined ? undefined : restoredRecord.decode(restored),
-    digest: digestOf(digest, index),
+    installed: installed === undefined ? undefined : installedRecordCodec.decode(installed),
+    restored: restored === undefined ? undefined : restoredRecordCodec.decode(restored),
+    digest: decodeDigestAt(digest, index),
   };
 }
 
 /** Decodes a digest record. Returns undefined unless it was written at index `applied`. */
-export function digestOf(record: Uint8Array | undefined, applied: LogIndex): Uint8Array | undefined {
-  const found = record === undefined ? undefined : digestRecord.decode(record);
+export function decodeDigestAt(record: Uint8Array | undefined, applied: LogIndex): Uint8Array | undefined {
+  const found = record === undefined ? undefined : digestRecordCodec.decode(record);
   return found?.index === applied ? found.digest : undefined;
 }
 
 /** Writes and syncs the state's metadata. */
-export async function writeHead(database: StateDatabase, clusterId: string, head: StateHead): Promise<void> {
+export async function writeStateMetadata(
+  database: StateDatabase,
+  clusterId: string,
+  metadata: StateMetadata,
+): Promise<void> {
   const batch = database.batch();
-  batch.put(identityKey, identityRecord.encode({ format: stateFormat, clusterId }));
-  batch.put(appliedKey, appliedRecord.encode(head.applied));
-  if (head.control !== undefined) batch.put(controlKey, controlRecord.encode(head.control));
-  if (head.installed !== undefined) batch.put(installedKey, installedRecord.encode(head.installed));
-  if (head.restored !== undefined) batch.put(restoredKey, restoredRecord.encode(head.restored));
-  if (head.digest !== undefined)
-    batch.put(digestKey, digestRecord.encode({ digest: head.digest, index: head.applied }));
+  batch.put(identityKey, identityRecordCodec.encode({ format: stateFormat, clusterId }));
+  batch.put(appliedKey, appliedRecordCodec.encode(metadata.applied));
+  if (metadata.control !== undefined) batch.put(controlKey, controlRecord.encode(metadata.control));
+  if (metadata.installed !== undefined) batch.put(installedKey, installedRecordCodec.encode(metadata.installed));
+  if (metadata.restored !== undefined) batch.put(restoredKey, restoredRecordCodec.encode(metadata.restored));
+  if (metadata.digest !== undefined)
+    batch.put(digestKey, digestRecordCodec.encode({ digest: metadata.digest, index: metadata.applied }));
   await batch.write({ sync: true });
 }
 
@@ -210,13 +219,13 @@ export async function syncLogFiles(path: string): Promise<void> {
 }
 
 /** Records that the database was closed cleanly. */
-export async function markClosed(directory: string): Promise<void> {
+export async function markCleanShutdown(directory: string): Promise<void> {
   const file = await open(join(directory, closedName), 'w', 0o600);
   await file.close();
 }
 
 /** Durably removes the clean shutdown marker and returns whether it existed. */
-async function takeClosedMark(directory: string): Promise<boolean> {
+async function consumeCleanShutdownMarker(directory: string): Promise<boolean> {
   try {
     await rm(join(directory, closedName));
   } catch (cause) {
@@ -244,7 +253,7 @@ export async function syncPath(path: string): Promise<void> {
 }
 
 /** Returns the metadata of a state with no applied entries. */
-function emptyHead(): StateHead {
+function emptyMetadata(): StateMetadata {
   const digest = Buffer.alloc(digestBytes);
   return { applied: LogIndex(0), control: undefined, installed: undefined, restored: undefined, digest };
 }
@@ -253,21 +262,21 @@ function emptyHead(): StateHead {
  * Quarantines a corrupt database and creates an empty one, to be replaced by a peer's snapshot. Requires an intact Raft
  * log and at least one peer.
  */
-export async function beginAnew(directory: string, clusterId: string): Promise<OpenedDatabase> {
-  const found = await databaseNumbers(directory);
+export async function resetStateDatabase(directory: string, clusterId: string): Promise<OpenedDatabase> {
+  const found = await listDatabaseNumbers(directory);
   const number = Math.max(0, ...found) + 1;
   for (const old of found) {
-    await rm(asideDirectory(directory), { recursive: true, force: true });
-    await rename(databaseDirectory(directory, old), asideDirectory(directory));
+    await rm(quarantineDirectory(directory), { recursive: true, force: true });
+    await rename(databaseDirectory(directory, old), quarantineDirectory(directory));
   }
   const path = databaseDirectory(directory, number);
   const database = await openDatabase(path);
   try {
-    const head = emptyHead();
-    await writeHead(database, clusterId, head);
+    const metadata = emptyMetadata();
+    await writeStateMetadata(database, clusterId, metadata);
     await syncLogFiles(path);
-    await pointTo(directory, number);
-    return { number, database, head };
+    await setCurrentDatabase(directory, number);
+    return { number, database, metadata };
   } catch (error) {
     await database.close();
     throw error;
@@ -275,33 +284,33 @@ export async function beginAnew(directory: string, clusterId: string): Promise<O
 }
 
 /** Deletes the quarantined database, if any. */
-export async function removeAside(directory: string): Promise<void> {
-  await rm(asideDirectory(directory), { recursive: true, force: true });
+export async function removeQuarantinedDatabase(directory: string): Promise<void> {
+  await rm(quarantineDirectory(directory), { recursive: true, force: true });
 }
 
-function asideDirectory(directory: string): string {
+function quarantineDirectory(directory: string): string {
   return join(directory, 'set-aside');
 }
 
-async function format(
+async function initializeDatabase(
   database: StateDatabase,
-  place: { readonly number: number; readonly path: string; readonly clusterId: string },
-): Promise<StateHead> {
+  location: { readonly number: number; readonly path: string; readonly clusterId: string },
+): Promise<StateMetadata> {
   // Only the first database may be empty. Later ones are fully built before they are activated.
-  if (place.number !== 1)
-    throw new LockstepError('damaged', `state: the database in ${place.path} is empty, though it was installed`);
-  const head = emptyHead();
-  await writeHead(database, place.clusterId, head);
-  await syncLogFiles(place.path);
-  return head;
+  if (location.number !== 1)
+    throw new LockstepError('damaged', `state: the database in ${location.path} is empty, though it was installed`);
+  const metadata = emptyMetadata();
+  await writeStateMetadata(database, location.clusterId, metadata);
+  await syncLogFiles(location.path);
+  return metadata;
 }
 
 /**
  * Quarantines LevelDB log files that follow a gap. If a crash loses the unsynced end of one file, LevelDB would still
  * replay the next. Nothing after the gap was synced, so dropping it yields a consistent earlier state.
  */
-async function setLostTailAside(path: string): Promise<void> {
-  for (let attempt = 0; attempt <= logFilesSetAsideMax; attempt++) {
+async function quarantineLogsAfterGap(path: string): Promise<void> {
+  for (let attempt = 0; attempt <= quarantinedLogFilesMax; attempt++) {
     try {
       await scanLevelDb(path, { gapBetweenLogs: 'refuse', tables: 'skip' });
       return;
@@ -310,7 +319,7 @@ async function setLostTailAside(path: string): Promise<void> {
       await scanLevelDb(path, { gapBetweenLogs: 'accept', tables: 'skip' });
       const logs = (await readdir(path)).filter((name) => /^\d+\.log$/.test(name));
       const newest = logs.toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10)).at(-1);
-      if (newest === undefined || attempt === logFilesSetAsideMax) throw cause;
+      if (newest === undefined || attempt === quarantinedLogFilesMax) throw cause;
       await rename(join(path, newest), join(path, `${newest}.unsynced`));
       await syncPath(path);
     }
@@ -331,23 +340,23 @@ async function readPointer(directory: string): Promise<number | undefined> {
   return number;
 }
 
-async function firstPointer(directory: string): Promise<number> {
-  const found = await databaseNumbers(directory);
+async function createFirstPointer(directory: string): Promise<number> {
+  const found = await listDatabaseNumbers(directory);
   // The pointer is written before the first database is made.
   if (found.length > 0)
     throw new LockstepError('damaged', `state: ${directory} holds a database but no file ${pointerName}`);
-  await pointTo(directory, 1);
+  await setCurrentDatabase(directory, 1);
   await syncPath(dirname(directory));
   return 1;
 }
 
-async function removeOthers(directory: string, current: number): Promise<void> {
-  for (const number of await databaseNumbers(directory)) {
+async function removeStaleDatabases(directory: string, current: number): Promise<void> {
+  for (const number of await listDatabaseNumbers(directory)) {
     if (number !== current) await rm(databaseDirectory(directory, number), { recursive: true, force: true });
   }
 }
 
-async function databaseNumbers(directory: string): Promise<readonly number[]> {
+async function listDatabaseNumbers(directory: string): Promise<readonly number[]> {
   const names = await readdir(directory);
   return names.flatMap((name) => (/^state-[1-9]\d{0,14}$/.test(name) ? [Number(name.slice('state-'.length))] : []));
 }

@@ -1,21 +1,21 @@
 import type { KeyObject } from 'node:crypto';
 import type { StateCheckpoint } from '@lockstep/core/peers/node-report';
-import { digestBytes, ElementHash, toggleAll } from './element-hash.ts';
-import { digestsKept } from './limits.ts';
-import type { StoredCell } from './stored-value.ts';
+import { digestBytes, StateRecordHasher, xorDigest } from './element-hash.ts';
+import { recentDigestsMax } from './limits.ts';
+import type { VersionedValue } from './stored-value.ts';
 
 /**
  * Maintains the digest of the whole state incrementally: each write removes the old record's hash and adds the new one.
  * If the initial digest is unknown, as after an upgrade or restore, changes accumulate until a scan supplies it.
  */
 export class StateHash {
-  #element: ElementHash | undefined;
+  #hasher: StateRecordHasher | undefined;
   /** State digest after the last entry. While the initial digest is unknown, it covers only the changes. */
   readonly #digest: Buffer = Buffer.alloc(digestBytes);
   #isKnown: boolean;
   #applied: number;
   /** Ring buffer of the digests after recent entries, by log index. */
-  readonly #recent: Buffer = Buffer.alloc(digestsKept * digestBytes);
+  readonly #recent: Buffer = Buffer.alloc(recentDigestsMax * digestBytes);
   #recentFrom: number;
   /** Applied indexes at the last two checkpoints. */
   #checkpointed: readonly [number, number];
@@ -26,7 +26,7 @@ export class StateHash {
     this.#applied = stored.applied;
     this.#recentFrom = stored.applied;
     this.#checkpointed = [stored.applied, stored.applied];
-    this.#remember();
+    this.#recordRecentDigest();
   }
 
   get isKnown(): boolean {
@@ -39,25 +39,29 @@ export class StateHash {
   }
 
   /** Updates the digest for one write. `key` is the cluster's digest key. */
-  change(key: KeyObject, fullKey: string, of: { before: StoredCell | undefined; after: StoredCell | undefined }): void {
-    const element = this.elementUnder(key);
-    if (of.before !== undefined) element.toggle(this.#digest, fullKey, of.before);
-    if (of.after !== undefined) element.toggle(this.#digest, fullKey, of.after);
+  recordChange(
+    key: KeyObject,
+    fullKey: string,
+    change: { before: VersionedValue | undefined; after: VersionedValue | undefined },
+  ): void {
+    const hasher = this.getHasher(key);
+    if (change.before !== undefined) hasher.toggle(this.#digest, fullKey, change.before);
+    if (change.after !== undefined) hasher.toggle(this.#digest, fullKey, change.after);
   }
 
-  elementUnder(key: KeyObject): ElementHash {
-    if (this.#element?.isOf(key) !== true) {
-      this.#element?.wipe();
-      this.#element = new ElementHash(key);
+  getHasher(key: KeyObject): StateRecordHasher {
+    if (this.#hasher?.usesKey(key) !== true) {
+      this.#hasher?.wipe();
+      this.#hasher = new StateRecordHasher(key);
     }
-    return this.#element ?? new ElementHash(key);
+    return this.#hasher ?? new StateRecordHasher(key);
   }
 
   /** Records the digest after all writes of the entry at `index`. */
-  entryEnds(index: number): void {
+  finishEntry(index: number): void {
     this.#applied = index;
-    if (index - this.#recentFrom >= digestsKept) this.#recentFrom = index - digestsKept + 1;
-    this.#remember();
+    if (index - this.#recentFrom >= recentDigestsMax) this.#recentFrom = index - recentDigestsMax + 1;
+    this.#recordRecentDigest();
   }
 
   /** Returns the digest after entry `index`, or undefined if it is unknown or outside the retained range. */
@@ -68,22 +72,22 @@ export class StateHash {
   /** Returns the accumulated hash after entry `index`, even if the initial digest is unknown. */
   changesAt(index: number): Buffer | undefined {
     if (index < this.#recentFrom || index > this.#applied) return undefined;
-    const at = (index % digestsKept) * digestBytes;
-    return Buffer.from(this.#recent.subarray(at, at + digestBytes));
+    const offset = (index % recentDigestsMax) * digestBytes;
+    return Buffer.from(this.#recent.subarray(offset, offset + digestBytes));
   }
 
   /**
    * Derives the unknown initial digest from a scan. `digest` is the scan result, and `changes` is `changesAt` for the
    * scanned index.
    */
-  found(digest: Uint8Array, changes: Uint8Array): void {
+  applyScanResult(digest: Uint8Array, changes: Uint8Array): void {
     if (this.#isKnown) return;
     const base = Buffer.from(digest);
-    toggleAll(base, changes);
-    toggleAll(this.#digest, base);
+    xorDigest(base, changes);
+    xorDigest(this.#digest, base);
     for (let index = this.#recentFrom; index <= this.#applied; index++) {
-      const at = (index % digestsKept) * digestBytes;
-      toggleAll(this.#recent.subarray(at, at + digestBytes), base);
+      const offset = (index % recentDigestsMax) * digestBytes;
+      xorDigest(this.#recent.subarray(offset, offset + digestBytes), base);
     }
     this.#isKnown = true;
   }
@@ -96,19 +100,19 @@ export class StateHash {
     const [from] = this.#checkpointed;
     this.#checkpointed = [this.#checkpointed[1], this.#applied];
     if (!this.#isKnown) return undefined;
-    const index = roundest(Math.max(from, this.#recentFrom - 1), this.#applied);
+    const index = mostAlignedIndex(Math.max(from, this.#recentFrom - 1), this.#applied);
     const digest = this.digestAt(index);
     return digest === undefined ? undefined : { index, digest };
   }
 
   /** Wipes the digest key when the node is sealed. */
-  forgetKey(): void {
-    this.#element?.wipe();
-    this.#element = undefined;
+  wipeKey(): void {
+    this.#hasher?.wipe();
+    this.#hasher = undefined;
   }
 
-  #remember(): void {
-    this.#recent.set(this.#digest, (this.#applied % digestsKept) * digestBytes);
+  #recordRecentDigest(): void {
+    this.#recent.set(this.#digest, (this.#applied % recentDigestsMax) * digestBytes);
   }
 }
 
@@ -116,7 +120,7 @@ export class StateHash {
  * Returns the index in (from, through] that is divisible by the largest power of two, or `through` if the range is
  * empty.
  */
-export function roundest(from: number, through: number): number {
+export function mostAlignedIndex(from: number, through: number): number {
   if (from >= through) return through;
   let step = 1;
   while (Math.floor(through / (2 * step)) * (2 * step) > from) step *= 2;

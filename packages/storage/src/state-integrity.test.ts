@@ -4,37 +4,37 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, MountId, NodeId, rootNamespace, Term } from '@lockstep/contract/ids';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
-import { newKeyring } from '@lockstep/seal/keyring';
-import { pooledRandom } from '@lockstep/seal/random';
+import { createKeyring } from '@lockstep/seal/keyring';
+import { createPooledRandom } from '@lockstep/seal/random';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { afterEach, describe, expect, it } from 'vitest';
-import { digestBytes, ElementHash } from './element-hash.ts';
-import { digestsKept } from './limits.ts';
+import { digestBytes, StateRecordHasher } from './element-hash.ts';
+import { recentDigestsMax } from './limits.ts';
 import { type EntryWriter, openState, type StateDb } from './state-db.ts';
-import { roundest, StateHash } from './state-hash.ts';
+import { mostAlignedIndex, StateHash } from './state-hash.ts';
 import type { StateOptions } from './state-options.ts';
 
-const random = pooledRandom();
+const random = createPooledRandom();
 const clusterId = 'c1';
-const keyring = newKeyring({ clusterId, nowMs: 1, random });
+const keyring = createKeyring({ clusterId, nowMs: 1, random });
 const sealer = new RecordSealer({ keyring, use: 'state', random });
-const hashKey = (): KeyObject => keyring.lastingKey('state-hash');
+const hashKey = (): KeyObject => keyring.getStableKey('state-hash');
 const kv = MountId('kv');
-const fails = (error: unknown): never => {
+const rethrow = (error: unknown): never => {
   throw error;
 };
 
 const folders: string[] = [];
 const opened: StateDb[] = [];
-function folder(): string {
-  const made = mkdtempSync(join(tmpdir(), 'lockstep-integrity-'));
-  folders.push(made);
-  return join(made, 'state');
+function createDirectory(): string {
+  const created = mkdtempSync(join(tmpdir(), 'lockstep-integrity-'));
+  folders.push(created);
+  return join(created, 'state');
 }
 async function open(directory: string, change: Partial<StateOptions> = {}): Promise<StateDb> {
-  const fixed = { directory, clusterId, values: () => sealer, hashKey, onFatal: fails, onSnapshotFailure: fails };
+  const fixed = { directory, clusterId, values: () => sealer, hashKey, onFatal: rethrow, onSnapshotFailure: rethrow };
   const state = await openState({ ...fixed, ...change });
   opened.push(state);
   return state;
@@ -45,17 +45,20 @@ async function close(state: StateDb): Promise<void> {
 }
 afterEach(async () => {
   for (const state of opened.splice(0)) await state.close();
-  for (const made of folders.splice(0)) rmSync(made, { recursive: true });
+  for (const created of folders.splice(0)) rmSync(created, { recursive: true });
 });
 
 const apply = (state: StateDb, fold: (writer: EntryWriter) => void): void =>
   state.applyEntry(LogIndex(state.appliedIndex + 1), fold);
 const put = (state: StateDb, key: string, value: string): void =>
   apply(state, (writer) => writer.mount(kv).put(key, Buffer.from(value)));
-const goOn = (): Promise<'go on'> => Promise.resolve('go on');
+const noThrottle = (): Promise<'go on'> => Promise.resolve('go on');
 
 /** Modifies the LevelDB database of a closed state directly. */
-async function raw(directory: string, use: (database: Level<string, Uint8Array>) => Promise<void>): Promise<void> {
+async function withRawDatabase(
+  directory: string,
+  use: (database: Level<string, Uint8Array>) => Promise<void>,
+): Promise<void> {
   const name = readFileSync(join(directory, 'current'), 'utf8').trim();
   const database = new Level<string, Uint8Array>(join(directory, name), { valueEncoding: 'view', compression: false });
   await database.open();
@@ -64,11 +67,11 @@ async function raw(directory: string, use: (database: Level<string, Uint8Array>)
 }
 
 /** Computes the expected state digest from a Map. */
-function digestOf(model: ReadonlyMap<string, { value: string; version: number }>): Buffer {
-  const element = new ElementHash(hashKey());
+function computeModelDigest(model: ReadonlyMap<string, { value: string; version: number }>): Buffer {
+  const hasher = new StateRecordHasher(hashKey());
   const digest = Buffer.alloc(digestBytes);
   for (const [key, { value, version }] of model)
-    element.toggle(digest, `s/root/kv/${key}`, { value: Buffer.from(value), version });
+    hasher.toggle(digest, `s/root/kv/${key}`, { value: Buffer.from(value), version });
   return digest;
 }
 
@@ -95,7 +98,7 @@ describe('the incremental digest', () => {
     });
     await fc.assert(
       fc.asyncProperty(run, async ({ entries, restartAt }) => {
-        const directory = folder();
+        const directory = createDirectory();
         let state = await open(directory);
         const model = new Map<string, { value: string; version: number }>();
         for (const [at, steps] of entries.entries()) {
@@ -104,21 +107,21 @@ describe('the incremental digest', () => {
             state = await open(directory);
           }
           apply(state, (writer) => {
-            for (const one of steps) {
+            for (const operation of steps) {
               writer.begin();
-              if (one.kind === 'put') writer.mount(kv).put(one.key, Buffer.from(one.value));
-              else writer.mount(kv).delete(one.key);
-              if (one.isUndone) writer.rollback();
+              if (operation.kind === 'put') writer.mount(kv).put(operation.key, Buffer.from(operation.value));
+              else writer.mount(kv).delete(operation.key);
+              if (operation.isUndone) writer.rollback();
               else writer.commit();
-              if (one.isUndone) continue;
-              if (one.kind === 'put') model.set(one.key, { value: one.value, version: at + 1 });
-              else model.delete(one.key);
+              if (operation.isUndone) continue;
+              if (operation.kind === 'put') model.set(operation.key, { value: operation.value, version: at + 1 });
+              else model.delete(operation.key);
             }
           });
-          expect(state.integrity.digestAt(at + 1)).toEqual(digestOf(model));
+          expect(state.integrity.digestAt(at + 1)).toEqual(computeModelDigest(model));
         }
-        expect(await state.integrity.scan(goOn)).toBe(true);
-        expect(state.integrity.damage).toBeUndefined();
+        expect(await state.integrity.scan(noThrottle)).toBe(true);
+        expect(state.integrity.corruption).toBeUndefined();
         await close(state);
       }),
       { numRuns: 25 },
@@ -126,30 +129,37 @@ describe('the incremental digest', () => {
   });
 
   it('differs for another key, value or version, and under another cluster’s key', () => {
-    const elsewhere = newKeyring({ clusterId: 'c2', nowMs: 1, random });
-    const [own, other] = [new ElementHash(hashKey()), new ElementHash(elsewhere.lastingKey('state-hash'))];
-    const of = (element: ElementHash, key: string, cell: { value: Uint8Array; version: number }): string => {
+    const otherKeyring = createKeyring({ clusterId: 'c2', nowMs: 1, random });
+    const [own, other] = [
+      new StateRecordHasher(hashKey()),
+      new StateRecordHasher(otherKeyring.getStableKey('state-hash')),
+    ];
+    const hashRecord = (
+      hasher: StateRecordHasher,
+      key: string,
+      cell: { value: Uint8Array; version: number },
+    ): string => {
       const digest = Buffer.alloc(digestBytes);
-      element.toggle(digest, key, cell);
+      hasher.toggle(digest, key, cell);
       return digest.toString('hex');
     };
     const cell = { value: Buffer.from('v'), version: 2 ** 33 + 1 };
     const digests = [
-      of(own, 'ab', cell),
-      of(own, 'a', { ...cell, value: Buffer.from('bv') }),
-      of(own, 'ab', { ...cell, value: Buffer.from('w') }),
-      of(own, 'ab', { ...cell, version: 1 }),
-      of(other, 'ab', cell),
+      hashRecord(own, 'ab', cell),
+      hashRecord(own, 'a', { ...cell, value: Buffer.from('bv') }),
+      hashRecord(own, 'ab', { ...cell, value: Buffer.from('w') }),
+      hashRecord(own, 'ab', { ...cell, version: 1 }),
+      hashRecord(other, 'ab', cell),
     ];
     expect(new Set(digests).size).toBe(digests.length);
-    expect(of(own, 'ab', cell)).toEqual(digests[0]);
+    expect(hashRecord(own, 'ab', cell)).toEqual(digests[0]);
     const large = { value: Buffer.alloc(300_000, 7), version: 1 };
-    expect(of(own, 'large', large)).toEqual(of(new ElementHash(hashKey()), 'large', large));
+    expect(hashRecord(own, 'large', large)).toEqual(hashRecord(new StateRecordHasher(hashKey()), 'large', large));
   });
 
   it('uses the documented SHA-256 envelope construction', () => {
     const digest = Buffer.alloc(digestBytes);
-    new ElementHash(hashKey()).toggle(digest, 'ä', { value: Buffer.from('xyz'), version: 2 ** 32 + 5 });
+    new StateRecordHasher(hashKey()).toggle(digest, 'ä', { value: Buffer.from('xyz'), version: 2 ** 32 + 5 });
     const lengths = Buffer.alloc(16);
     for (const [at, number] of [2, 5, 1, 3].entries()) lengths.writeUInt32LE(number, 4 * at);
     const key = hashKey().export();
@@ -159,14 +169,14 @@ describe('the incremental digest', () => {
 
   it('is retained for exactly recentDigestsMax entries', () => {
     const hash = new StateHash({ digest: Buffer.alloc(digestBytes), applied: 0 });
-    for (let index = 1; index <= digestsKept + 5; index++) {
-      hash.change(hashKey(), `k${index}`, { before: undefined, after: { value: Buffer.of(1), version: index } });
-      hash.entryEnds(index);
+    for (let index = 1; index <= recentDigestsMax + 5; index++) {
+      hash.recordChange(hashKey(), `k${index}`, { before: undefined, after: { value: Buffer.of(1), version: index } });
+      hash.finishEntry(index);
     }
-    expect(hash.digestAt(digestsKept + 6)).toBeUndefined();
+    expect(hash.digestAt(recentDigestsMax + 6)).toBeUndefined();
     expect(hash.digestAt(6)).toBeDefined();
     expect(hash.digestAt(5)).toBeUndefined();
-    expect(hash.digestAt(digestsKept + 5)).toEqual(hash.digest);
+    expect(hash.digestAt(recentDigestsMax + 5)).toEqual(hash.digest);
   });
 
   it.each([
@@ -178,59 +188,59 @@ describe('the incremental digest', () => {
     [1000, 1100, 1024],
     [4095, 9000, 8192],
   ])('is checkpointed for the range (%d, %d] at index %d', (from, through, at) => {
-    expect(roundest(from, through)).toBe(at);
+    expect(mostAlignedIndex(from, through)).toBe(at);
   });
 
   it('is recovered by a scan despite concurrent writes', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     const first = await open(directory);
     for (let n = 0; n < 40; n++) put(first, `k${n % 7}`, `v${n}`);
     await close(first);
     // Simulate a state written by a version without digests.
-    await raw(directory, (database) => database.del('m/digest'));
+    await withRawDatabase(directory, (database) => database.del('m/digest'));
     const state = await open(directory);
     put(state, 'k1', 'before the scan');
     expect(state.integrity.isDigestKnown).toBe(false);
     expect(state.integrity.checkpoint()).toBeUndefined();
     let applied = 0;
-    const pace = async (): Promise<'go on'> => {
+    const throttle = async (): Promise<'go on'> => {
       put(state, `k${applied % 9}`, `during ${applied++}`);
       return 'go on';
     };
-    expect(await state.integrity.scan(pace)).toBe(true);
+    expect(await state.integrity.scan(throttle)).toBe(true);
     expect(applied).toBeGreaterThan(0);
     put(state, 'k2', 'after the scan');
     expect(state.integrity.isDigestKnown).toBe(true);
     await close(state);
-    const again = await open(directory);
-    expect(again.integrity.isDigestKnown).toBe(true);
-    expect(await again.integrity.scan(goOn)).toBe(true);
-    expect(again.integrity.damage).toBeUndefined();
+    const reopened = await open(directory);
+    expect(reopened.integrity.isDigestKnown).toBe(true);
+    expect(await reopened.integrity.scan(noThrottle)).toBe(true);
+    expect(reopened.integrity.corruption).toBeUndefined();
   });
 
   it('is ignored if it was stored for an earlier index', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     const first = await open(directory);
     put(first, 'a', '1');
     await close(first);
     let old: Uint8Array | undefined;
-    await raw(directory, async (database) => void (old = await database.get('m/digest')));
+    await withRawDatabase(directory, async (database) => void (old = await database.get('m/digest')));
     const second = await open(directory);
     put(second, 'a', '2');
     await close(second);
-    await raw(directory, (database) => database.put('m/digest', old ?? new Uint8Array(0)));
+    await withRawDatabase(directory, (database) => database.put('m/digest', old ?? new Uint8Array(0)));
     expect((await open(directory)).integrity.isDigestKnown).toBe(false);
   });
 });
 
 describe('a scan', () => {
   const rows = 30;
-  async function stateWith(change: (database: Level<string, Uint8Array>) => Promise<void>): Promise<StateDb> {
-    const directory = folder();
+  async function openModifiedState(change: (database: Level<string, Uint8Array>) => Promise<void>): Promise<StateDb> {
+    const directory = createDirectory();
     const first = await open(directory);
     for (let n = 0; n < rows; n++) put(first, `k${n}`, n % 3 === 0 ? '' : `v${n}`);
     await close(first);
-    await raw(directory, change);
+    await withRawDatabase(directory, change);
     return open(directory);
   }
   const at = (n: number): string => `s/root/kv/k${n}`;
@@ -269,71 +279,72 @@ describe('a scan', () => {
       /failed its integrity check|does not open|decrypt/,
     ],
   ])('finds %s', async (_name, change, message) => {
-    const state = await stateWith(change);
-    expect(state.integrity.damage).toBeUndefined();
-    expect(await state.integrity.scan(goOn)).toBe(true);
-    expect(state.integrity.damage).toMatch(message);
+    const state = await openModifiedState(change);
+    expect(state.integrity.corruption).toBeUndefined();
+    expect(await state.integrity.scan(noThrottle)).toBe(true);
+    expect(state.integrity.corruption).toMatch(message);
     expect(() => put(state, 'x', '1')).toThrow(/corrupt/);
   });
 
   it('passes on an intact state, and aborts on request or on a sealed node', async () => {
-    const state = await stateWith(() => Promise.resolve());
-    expect(await state.integrity.scan(goOn)).toBe(true);
+    const state = await openModifiedState(() => Promise.resolve());
+    expect(await state.integrity.scan(noThrottle)).toBe(true);
     expect(await state.integrity.scan(() => Promise.resolve('stop'))).toBe(false);
-    expect(state.integrity.damage).toBeUndefined();
+    expect(state.integrity.corruption).toBeUndefined();
     await close(state);
-    const sealed = await open(folder(), { values: () => undefined, hashKey: () => undefined });
-    expect(await sealed.integrity.scan(goOn)).toBe(false);
+    const sealed = await open(createDirectory(), { values: () => undefined, hashKey: () => undefined });
+    expect(await sealed.integrity.scan(noThrottle)).toBe(false);
   });
 });
 
-const called = <T>(call: (done: (value: T) => void) => void): Promise<T> => new Promise((resolve) => call(resolve));
+const fromCallback = <T>(call: (done: (value: T) => void) => void): Promise<T> =>
+  new Promise((resolve) => call(resolve));
 
-async function snapshotOf(state: StateDb): Promise<SnapshotMeta> {
-  const taken = await called<{ id: string; index: LogIndex } | undefined>((done) => state.takeSnapshot(done));
+async function takeSnapshot(state: StateDb): Promise<SnapshotMeta> {
+  const taken = await fromCallback<{ id: string; index: LogIndex } | undefined>((done) => state.takeSnapshot(done));
   const membership = { voters: [NodeId(1)], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   return { id: taken?.id ?? '', index: taken?.index ?? LogIndex(0), term: Term(1), membership };
 }
 
 /** Copies a snapshot to another state and installs it. */
-async function bring(from: StateDb, to: StateDb, meta: SnapshotMeta): Promise<boolean> {
+async function transferSnapshot(from: StateDb, to: StateDb, meta: SnapshotMeta): Promise<boolean> {
   const { id } = meta;
   for (;;) {
     const offset = to.receivedBytes(id);
-    const chunk = await called<{ data: Uint8Array; total: number } | undefined>((done) =>
+    const chunk = await fromCallback<{ data: Uint8Array; total: number } | undefined>((done) =>
       from.readSnapshot({ id, offset, bytesMax: 100_000 }, done),
     );
     if (chunk === undefined) throw new Error('no chunk');
-    if (chunk.data.length > 0) await called((done) => to.receiveSnapshot({ id, offset, data: chunk.data }, done));
+    if (chunk.data.length > 0) await fromCallback((done) => to.receiveSnapshot({ id, offset, data: chunk.data }, done));
     if (to.receivedBytes(id) >= chunk.total) break;
   }
-  return called((done) => to.installSnapshot(meta, done));
+  return fromCallback((done) => to.installSnapshot(meta, done));
 }
 
 describe('a snapshot', () => {
   it('transfers the digest, even to a sealed node', async () => {
-    const state = await open(folder());
+    const state = await open(createDirectory());
     for (let n = 0; n < 20; n++) put(state, `k${n}`, `v${n}`);
-    const meta = await snapshotOf(state);
+    const meta = await takeSnapshot(state);
     for (const sealed of [false, true]) {
       const keys = sealed ? { values: () => undefined, hashKey: () => undefined } : {};
-      const other = await open(folder(), keys);
-      expect(await bring(state, other, meta)).toBe(true);
+      const other = await open(createDirectory(), keys);
+      expect(await transferSnapshot(state, other, meta)).toBe(true);
       expect(other.integrity.digest).toEqual(state.integrity.digest);
     }
   });
 
   it('of a corrupt state is rejected by an unsealed node', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     const first = await open(directory);
     for (let n = 0; n < 20; n++) put(first, `k${n}`, n === 3 ? '' : `v${n}`);
     await close(first);
-    await raw(directory, (database) => database.del('s/root/kv/k4'));
+    await withRawDatabase(directory, (database) => database.del('s/root/kv/k4'));
     // A sealed node cannot verify its state, so it serves the corrupt data.
     const state = await open(directory, { values: () => undefined, hashKey: () => undefined });
     const failures: string[] = [];
-    const other = await open(folder(), { onSnapshotFailure: (error) => failures.push(String(error)) });
-    expect(await bring(state, other, await snapshotOf(state))).toBe(false);
+    const other = await open(createDirectory(), { onSnapshotFailure: (error) => failures.push(String(error)) });
+    expect(await transferSnapshot(state, other, await takeSnapshot(state))).toBe(false);
     expect(failures.join()).toMatch(/does not match its digest/);
     expect(other.appliedIndex).toBe(0);
   });
@@ -349,19 +360,22 @@ describe('a snapshot', () => {
       (database: Level<string, Uint8Array>) => database.put('s/root/kv/k4', Buffer.from('changed')),
       /failed its integrity check|decrypt|a sealed record does not open/,
     ],
-  ])('fails on a corrupt state and marks it as corrupt: %s', async (_, change, why) => {
-    const directory = folder();
+  ])('fails on a corrupt state and marks it as corrupt: %s', async (_, change, reason) => {
+    const directory = createDirectory();
     const first = await open(directory);
     for (let n = 0; n < 20; n++) put(first, `k${n}`, `v${n}`);
     await close(first);
-    await raw(directory, change);
-    const [damage, failures] = [[] as string[], [] as string[]];
+    await withRawDatabase(directory, change);
+    const [reasons, failures] = [[] as string[], [] as string[]];
     const state = await open(directory, {
-      onDamaged: (found) => damage.push(found),
+      onCorruption: (found) => reasons.push(found),
       onSnapshotFailure: (error) => failures.push(String(error)),
     });
-    expect(await called<unknown>((done) => state.takeSnapshot(done))).toBeUndefined();
-    expect([damage.join(), state.integrity.damage]).toEqual([expect.stringMatching(why), expect.stringMatching(why)]);
+    expect(await fromCallback<unknown>((done) => state.takeSnapshot(done))).toBeUndefined();
+    expect([reasons.join(), state.integrity.corruption]).toEqual([
+      expect.stringMatching(reason),
+      expect.stringMatching(reason),
+    ]);
     expect(failures.join()).toMatch(/this node's copy of the state is corrupt/);
     expect(readdirSync(join(directory, 'snapshots'))).toEqual([]);
   });
@@ -369,31 +383,34 @@ describe('a snapshot', () => {
 
 describe('a corrupt state', () => {
   it('can be replaced by an older snapshot and stays valid after a restart', async () => {
-    const [directory, damage] = [folder(), [] as string[]];
-    const [good, bad] = [await open(folder()), await open(directory, { onDamaged: (why) => damage.push(why) })];
+    const [directory, reasons] = [createDirectory(), [] as string[]];
+    const [good, bad] = [
+      await open(createDirectory()),
+      await open(directory, { onCorruption: (reason) => reasons.push(reason) }),
+    ];
     for (const state of [good, bad]) put(state, 'a', '1');
-    const meta = await snapshotOf(good);
+    const meta = await takeSnapshot(good);
     put(bad, 'a', '2');
     put(bad, 'b', '3');
-    bad.integrity.markDamaged('first reason');
-    bad.integrity.markDamaged('second reason');
-    expect(damage).toEqual(['first reason']);
+    bad.integrity.markCorrupt('first reason');
+    bad.integrity.markCorrupt('second reason');
+    expect(reasons).toEqual(['first reason']);
     expect(bad.integrity.checkpoint()).toBeUndefined();
-    expect(await called<unknown>((done) => bad.takeSnapshot(done))).toBeUndefined();
-    expect(await bring(good, bad, meta)).toBe(true);
-    expect([bad.appliedIndex, bad.integrity.damage]).toEqual([1, undefined]);
+    expect(await fromCallback<unknown>((done) => bad.takeSnapshot(done))).toBeUndefined();
+    expect(await transferSnapshot(good, bad, meta)).toBe(true);
+    expect([bad.appliedIndex, bad.integrity.corruption]).toEqual([1, undefined]);
     expect(bad.integrity.digest).toEqual(good.integrity.digest);
     expect(bad.mountState(rootNamespace, kv).get('b')).toBeUndefined();
     put(bad, 'a', '2');
     await close(bad);
-    const again = await open(directory);
-    expect([again.appliedIndex, again.integrity.damage]).toEqual([2, undefined]);
-    expect(await again.integrity.scan(goOn)).toBe(true);
-    expect(again.integrity.damage).toBeUndefined();
+    const reopened = await open(directory);
+    expect([reopened.appliedIndex, reopened.integrity.corruption]).toEqual([2, undefined]);
+    expect(await reopened.integrity.scan(noThrottle)).toBe(true);
+    expect(reopened.integrity.corruption).toBeUndefined();
   });
 
   it('fails to open, or with resetIfCorrupt is replaced by an empty state that rejects entries', async () => {
-    const directory = folder();
+    const directory = createDirectory();
     const first = await open(directory);
     for (let n = 0; n < 50; n++) {
       put(first, `k${n}`, 'x'.repeat(100));
@@ -406,17 +423,20 @@ describe('a corrupt state', () => {
     content[2000] = (content[2000] ?? 0) ^ 1;
     writeFileSync(path, content);
     await expect(open(directory)).rejects.toMatchObject({ code: 'damaged' });
-    const anew = await open(directory, { mayBeginAnew: true });
-    expect([anew.appliedIndex, anew.integrity.damage]).toEqual([0, expect.stringContaining('is corrupt at offset')]);
-    expect(() => put(anew, 'a', '1')).toThrow(/corrupt/);
-    await close(anew);
-    const again = await open(directory);
-    expect(again.integrity.damage).toContain('is corrupt at offset');
+    const reset = await open(directory, { resetIfCorrupt: true });
+    expect([reset.appliedIndex, reset.integrity.corruption]).toEqual([
+      0,
+      expect.stringContaining('is corrupt at offset'),
+    ]);
+    expect(() => put(reset, 'a', '1')).toThrow(/corrupt/);
+    await close(reset);
+    const reopened = await open(directory);
+    expect(reopened.integrity.corruption).toContain('is corrupt at offset');
     expect(existsSync(join(directory, 'set-aside'))).toBe(true);
-    const good = await open(folder());
+    const good = await open(createDirectory());
     put(good, 'a', '1');
-    expect(await bring(good, again, await snapshotOf(good))).toBe(true);
-    expect(again.integrity.damage).toBeUndefined();
+    expect(await transferSnapshot(good, reopened, await takeSnapshot(good))).toBe(true);
+    expect(reopened.integrity.corruption).toBeUndefined();
     expect(existsSync(join(directory, 'set-aside'))).toBe(false);
   });
 });

@@ -22,15 +22,18 @@ export function mountPrefix(namespace: NamespaceId, mount: MountId): string {
 }
 
 /** Throws if a state key is empty, malformed or too long. The result is the same on every node. */
-export function checkKey(key: string): void {
+export function validateStateKey(key: string): void {
   if (key.length === 0) throw new LockstepError('invalid-input', 'a state key must not be empty');
   // UTF-8 cannot encode a lone surrogate, so distinct keys would collide on disk.
   if (!key.isWellFormed()) throw new LockstepError('invalid-input', 'a state key must be well-formed text');
   if (key.length * 3 > keyBytesMax && Buffer.byteLength(key) > keyBytesMax)
-    throw new LockstepError('too-large', `a state key must be at most ${keyBytesMax} bytes, got ${Buffer.byteLength(key)}`);
+    throw new LockstepError(
+      'too-large',
+      `a state key must be at most ${keyBytesMax} bytes, got ${Buffer.byteLength(key)}`,
+    );
 }
 
 /** Returns an exclusive upper bound for keys that start with `prefix`. UTF-8 never contains the byte 0xff. */
-export function endOfPrefix(prefix: string): Buffer {
+export function prefixUpperBound(prefix: string): Buffer {
   return Buffer.concat([Buffer.from(prefix), Buffer.from([0xff])]);
 }

@@ -12,9 +12,9 @@ export interface StateOptions {
   /**
    * Whether to quarantine a corrupt database on open instead of throwing. Its empty replacement is marked as corrupt.
    */
-  readonly mayBeginAnew?: boolean;
+  readonly resetIfCorrupt?: boolean;
   /** Called once when corruption is detected in an open state. Reads and writes fail until the state is replaced. */
-  readonly onDamaged?: (why: string) => void;
+  readonly onCorruption?: (reason: string) => void;
   /** Called on the first unrecoverable failure. The process must exit with code 74 and acknowledge no more writes. */
   readonly onFatal: (error: unknown) => void;
   /** Called when `isBehind` becomes false and apply can resume. */

@@ -40,13 +40,13 @@ interface RecordCodec<T> {
   readonly decode: (stored: Uint8Array) => T;
 }
 
-export const identityRecord: RecordCodec<StateIdentity> = checked('identity', stateIdentityCodec);
+export const identityRecordCodec: RecordCodec<StateIdentity> = withChecksum('identity', stateIdentityCodec);
 
-export const appliedRecord: RecordCodec<LogIndex> = {
+export const appliedRecordCodec: RecordCodec<LogIndex> = {
   encode: (index) => appliedCodec.encode({ index }),
   decode: (stored) => LogIndex(appliedCodec.decode(stored).index),
 };
-const appliedCodec = checked('applied index', appliedIndexCodec);
+const appliedCodec = withChecksum('applied index', appliedIndexCodec);
 
 export const controlRecord: RecordCodec<ControlRecord> = {
   encode: (record) => controlCodec.encode(record),
@@ -55,22 +55,22 @@ export const controlRecord: RecordCodec<ControlRecord> = {
     return { index: LogIndex(index), data };
   },
 };
-const controlCodec = checked('control record', controlRecordCodec);
+const controlCodec = withChecksum('control record', controlRecordCodec);
 
-export const restoredRecord: RecordCodec<RestoredRecord> = {
+export const restoredRecordCodec: RecordCodec<RestoredRecord> = {
   encode: (record) => checkedRestoredCodec.encode(record),
-  decode: (stored) => restoredOf(checkedRestoredCodec.decode(stored)),
+  decode: (stored) => toRestoredRecord(checkedRestoredCodec.decode(stored)),
 };
-const checkedRestoredCodec = checked('restored snapshot', restoredCodec);
+const checkedRestoredCodec = withChecksum('restored snapshot', restoredCodec);
 
-export function restoredOf(wire: RestoredWire): RestoredRecord {
+export function toRestoredRecord(wire: RestoredWire): RestoredRecord {
   return { ...wire, index: LogIndex(wire.index) };
 }
 
-export const installedRecord: RecordCodec<SnapshotMeta> = {
+export const installedRecordCodec: RecordCodec<SnapshotMeta> = {
   encode: ({ id, index, term, membership: { roster, ...membership } }) => {
-    const told = roster === undefined ? new Uint8Array(0) : encodeRoster(roster);
-    return installedCodec.encode({ id, index, term, ...membership, roster: told });
+    const encodedRoster = roster === undefined ? new Uint8Array(0) : encodeRoster(roster);
+    return installedCodec.encode({ id, index, term, ...membership, roster: encodedRoster });
   },
   decode: (stored) => {
     const { id, index, term, autoLeave, roster, ...lists } = installedCodec.decode(stored);
@@ -85,20 +85,20 @@ export const installedRecord: RecordCodec<SnapshotMeta> = {
     return { id, index: LogIndex(index), term: Term(term), membership };
   },
 };
-const installedCodec = checked('installed snapshot', installedSnapshotCodec);
+const installedCodec = withChecksum('installed snapshot', installedSnapshotCodec);
 
 /**
  * Codec for the state digest and its index. The digest is stale if the applied index differs, which happens after
  * running a version without digests.
  */
-export const digestRecord: RecordCodec<{ readonly digest: Uint8Array; readonly index: number }> = checked(
+export const digestRecordCodec: RecordCodec<{ readonly digest: Uint8Array; readonly index: number }> = withChecksum(
   'digest',
   stateDigestCodec,
 );
 
-function checked<T>(what: string, codec: RecordCodec<T>): RecordCodec<T> {
-  const damaged = (cause?: unknown): LockstepError =>
-    new LockstepError('damaged', `state: the ${what} record is corrupt`, { cause });
+function withChecksum<T>(name: string, codec: RecordCodec<T>): RecordCodec<T> {
+  const corruptRecordError = (cause?: unknown): LockstepError =>
+    new LockstepError('damaged', `state: the ${name} record is corrupt`, { cause });
   return {
     encode: (value) => {
       const body = codec.encode(value);
@@ -110,12 +110,12 @@ function checked<T>(what: string, codec: RecordCodec<T>): RecordCodec<T> {
     decode: (stored) => {
       const record = Buffer.from(stored);
       const body = record.subarray(4);
-      if (record.length < 4 || record.readUInt32BE() !== crc32(body)) throw damaged();
+      if (record.length < 4 || record.readUInt32BE() !== crc32(body)) throw corruptRecordError();
       try {
         return codec.decode(body);
       } catch (cause) {
         if (!(cause instanceof WireError)) throw cause;
-        throw damaged(cause);
+        throw corruptRecordError(cause);
       }
     },
   };

@@ -1,9 +1,15 @@
-import { scrubBytesPerSecond, scrubEveryMs, scrubFirstMs, scrubRetryMs, urgentBytesPerSecond } from './limits.ts';
+import {
+  scrubBytesPerSecond,
+  scrubIntervalMs,
+  scrubInitialDelayMs,
+  scrubPollIntervalMs,
+  urgentScrubBytesPerSecond,
+} from './limits.ts';
 import type { StateIntegrity } from './state-integrity.ts';
 
 export interface StateScrubberOptions {
   readonly integrity: Pick<StateIntegrity, 'scan' | 'isDigestKnown' | 'corruption'>;
-  readonly isOpen: () => boolean;
+  readonly isUnsealed: () => boolean;
   readonly nowMs: () => number;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   readonly onFault: (error: unknown) => void;
@@ -16,7 +22,7 @@ export interface StateScrubberOptions {
 export class StateScrubber {
   readonly #options: StateScrubberOptions;
   #stopTimer: () => void = () => undefined;
-  #underWay: Promise<void> | undefined;
+  #inFlight: Promise<void> | undefined;
   #isClosed = false;
   #isUrgent = false;
   #dueMs: number;
@@ -26,12 +32,12 @@ export class StateScrubber {
 
   constructor(options: StateScrubberOptions) {
     this.#options = options;
-    this.#dueMs = options.nowMs() + scrubFirstMs;
-    this.#wait();
+    this.#dueMs = options.nowMs() + scrubInitialDelayMs;
+    this.#schedule();
   }
 
   /** Starts the next scrub as soon as possible, at the higher read rate. */
-  hurry(): void {
+  requestUrgentScrub(): void {
     this.#isUrgent = true;
   }
 
@@ -39,36 +45,36 @@ export class StateScrubber {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopTimer();
-    await this.#underWay;
+    await this.#inFlight;
   }
 
-  #wait(): void {
+  #schedule(): void {
     if (this.#isClosed) return;
-    this.#stopTimer = this.#options.setTimer(scrubRetryMs, () => {
-      this.#underWay = this.#round();
+    this.#stopTimer = this.#options.setTimer(scrubPollIntervalMs, () => {
+      this.#inFlight = this.#scrubIfDue();
     });
   }
 
-  async #round(): Promise<void> {
-    const { integrity, isOpen, nowMs, onFault } = this.#options;
+  async #scrubIfDue(): Promise<void> {
+    const { integrity, isUnsealed: isOpen, nowMs, onFault } = this.#options;
     const isUrgent = this.#isUrgent || !integrity.isDigestKnown;
     if (isOpen() && integrity.damage === undefined && (isUrgent || nowMs() >= this.#dueMs)) {
       try {
-        if (await integrity.scan((bytes) => this.#pace(bytes, isUrgent))) {
+        if (await integrity.scan((bytes) => this.#throttle(bytes, isUrgent))) {
           this.passes++;
           this.#isUrgent = false;
-          this.#dueMs = nowMs() + scrubEveryMs;
+          this.#dueMs = nowMs() + scrubIntervalMs;
         }
       } catch (error) {
         onFault(error);
       }
     }
-    this.#wait();
+    this.#schedule();
   }
 
-  #pace(bytes: number, isUrgent: boolean): Promise<'go on' | 'stop'> {
+  #throttle(bytes: number, isUrgent: boolean): Promise<'go on' | 'stop'> {
     this.bytes += bytes;
-    const perSecond = isUrgent || this.#isUrgent ? urgentBytesPerSecond : scrubBytesPerSecond;
+    const perSecond = isUrgent || this.#isUrgent ? urgentScrubBytesPerSecond : scrubBytesPerSecond;
     return new Promise((resolve) => {
       this.#options.setTimer((bytes / perSecond) * 1_000, () => resolve(this.#isClosed ? 'stop' : 'go on'));
     });

@@ -9,7 +9,7 @@ import type { RecordSealer } from '@lockstep/seal/record-sealer';
 // An attacker with write access to the disk can therefore empty or delete a value, but cannot forge one or move it to
 // another key.
 
-export interface StoredCell {
+export interface VersionedValue {
   readonly value: Uint8Array;
   /** Log index of the last write, plus the version offset of any restore. */
   readonly version: number;
@@ -17,7 +17,7 @@ export interface StoredCell {
 
 const versionBytes = 8;
 
-export function sealCell(batch: BatchSealer, fullKey: string, cell: StoredCell): Uint8Array {
+export function sealStateValue(batch: BatchSealer, fullKey: string, cell: VersionedValue): Uint8Array {
   const plain = Buffer.allocUnsafe(versionBytes + cell.value.length);
   plain.writeUInt32BE(Math.floor(cell.version / 2 ** 32));
   plain.writeUInt32BE(cell.version % 2 ** 32, 4);
@@ -29,14 +29,14 @@ export function sealCell(batch: BatchSealer, fullKey: string, cell: StoredCell):
 }
 
 /** Decrypts a stored value. Throws `internal` if it was modified or moved from another key. */
-export function openCell(sealer: RecordSealer, fullKey: string, stored: Uint8Array): StoredCell {
-  if (stored.length === versionBytes) return { value: emptyValue, version: versionOf(stored) };
+export function openStateValue(sealer: RecordSealer, fullKey: string, stored: Uint8Array): VersionedValue {
+  if (stored.length === versionBytes) return { value: emptyValue, version: readVersion(stored) };
   const plain = sealer.open(fullKey, stored);
   if (plain.length <= versionBytes) throw new LockstepError('internal', 'decrypted state value is too short');
-  return { value: plain.subarray(versionBytes), version: versionOf(plain) };
+  return { value: plain.subarray(versionBytes), version: readVersion(plain) };
 }
 
-function versionOf(bytes: Uint8Array): number {
+function readVersion(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, versionBytes);
   return view.getUint32(0) * 2 ** 32 + view.getUint32(4);
 }

@@ -1,11 +1,11 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex } from '@lockstep/contract/ids';
 import { snapshotChunkBytes } from './limits.ts';
-import { type ScanKeys, StateScan } from './scan-state.ts';
+import { type ScanKeyProvider, StateScan } from './scan-state.ts';
 import type { SnapshotFolder } from './snapshot-folder.ts';
-import { digestOf, type StateDatabase } from './state-directory.ts';
-import { appliedKey, controlKey, digestKey, endOfPrefix, restoredKey, statePrefix } from './state-key.ts';
-import { appliedRecord, controlRecord, restoredRecord } from './state-records.ts';
+import { decodeDigestAt, type StateDatabase } from './state-directory.ts';
+import { appliedKey, controlKey, digestKey, prefixUpperBound, restoredKey, statePrefix } from './state-key.ts';
+import { appliedRecordCodec, controlRecord, restoredRecordCodec } from './state-records.ts';
 
 /** Maximum records per LevelDB iterator call. `snapshotChunkBytes` also limits each call. */
 const recordsPerRead = 1000;
@@ -15,33 +15,33 @@ const recordsPerRead = 1000;
  * concurrently. If `keys` are available, verifies the data and throws on corruption, so that it does not spread to
  * peers.
  */
-export async function takeSnapshot(from: {
+export async function takeSnapshot(options: {
   readonly database: StateDatabase;
   readonly folder: SnapshotFolder;
   readonly clusterId: string;
-  readonly keys: ScanKeys;
+  readonly keys: ScanKeyProvider;
 }): Promise<{ readonly id: string; readonly index: LogIndex }> {
-  const { database, folder, clusterId, keys } = from;
+  const { database, folder, clusterId, keys } = options;
   const view = database.snapshot();
   try {
     const applied = database.getSync(appliedKey, { snapshot: view });
     assert(applied !== undefined, 'the state must have an applied index');
     const control = database.getSync(controlKey, { snapshot: view });
     const restored = database.getSync(restoredKey, { snapshot: view });
-    const index = appliedRecord.decode(applied);
+    const index = appliedRecordCodec.decode(applied);
     const header = {
       clusterId,
       applied: index,
       control: control === undefined ? undefined : controlRecord.decode(control),
-      restored: restored === undefined ? undefined : restoredRecord.decode(restored),
-      digest: digestOf(database.getSync(digestKey, { snapshot: view }), index),
+      restored: restored === undefined ? undefined : restoredRecordCodec.decode(restored),
+      digest: decodeDigestAt(database.getSync(digestKey, { snapshot: view }), index),
     };
     const scan = new StateScan(keys);
     let isScanned = true;
     const id = await folder.write(header, async (writer) => {
       const records = database.iterator<Uint8Array, Uint8Array>({
         gte: Buffer.from(statePrefix),
-        lt: endOfPrefix(statePrefix),
+        lt: prefixUpperBound(statePrefix),
         keyEncoding: 'view',
         valueEncoding: 'view',
         snapshot: view,
@@ -49,12 +49,12 @@ export async function takeSnapshot(from: {
       });
       try {
         for (
-          let some = await records.nextv(recordsPerRead);
-          some.length > 0;
-          some = await records.nextv(recordsPerRead)
+          let chunk = await records.nextv(recordsPerRead);
+          chunk.length > 0;
+          chunk = await records.nextv(recordsPerRead)
         ) {
-          isScanned &&= scan.add(some);
-          await writer.add(some);
+          isScanned &&= scan.add(chunk);
+          await writer.add(chunk);
         }
       } finally {
         await records.close();

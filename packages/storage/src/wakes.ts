@@ -2,48 +2,48 @@ import { MountId } from '@lockstep/contract/ids';
 import { emptyValue, type ReadableState, type WritableState } from '@lockstep/contract/state';
 
 /** Identifies a scheduled job by its mount and key. */
-export interface Woken {
+export interface ScheduledKey {
   readonly mount: string;
   readonly key: string;
 }
 
 /** Prefix of the time-ordered index of all mounts' scheduled jobs. The index is in the host mount. */
-const wakePrefix = 'wake/';
+const schedulePrefix = 'wake/';
 const timeDigits = 15;
 
 /** Returns the state key that stores a job's due time. */
-function wokenKey({ mount, key }: Woken): string {
+function dueTimeKey({ mount, key }: ScheduledKey): string {
   return `woken/${mount}/${key}`;
 }
 
-function wakeKey(atMs: number, { mount, key }: Woken): string {
-  return `${wakePrefix}${String(atMs).padStart(timeDigits, '0')}/${mount}/${key}`;
+function scheduleKey(atMs: number, { mount, key }: ScheduledKey): string {
+  return `${schedulePrefix}${String(atMs).padStart(timeDigits, '0')}/${mount}/${key}`;
 }
 
-export const deferredPrefix = 'deferred/';
+export const deferredJobPrefix = 'deferred/';
 
 /** Returns the state key of a failed job's retry record. */
-export function deferredKey({ mount, key }: Woken): string {
-  return `${deferredPrefix}${mount}/${key}`;
+export function deferredJobKey({ mount, key }: ScheduledKey): string {
+  return `${deferredJobPrefix}${mount}/${key}`;
 }
 
 /** Returns the job's due time in epoch milliseconds, or undefined if it is not scheduled. */
-export function wakesAt(host: Pick<ReadableState, 'get'>, woken: Woken): number | undefined {
-  const stored = host.get(wokenKey(woken));
+export function getDueTime(host: Pick<ReadableState, 'get'>, job: ScheduledKey): number | undefined {
+  const stored = host.get(dueTimeKey(job));
   return stored === undefined ? undefined : Number(Buffer.from(stored).toString());
 }
 
 /** Sets or replaces the job's due time during apply. An undefined `atMs` cancels the job. */
-export function setWake(host: WritableState, woken: Woken, atMs: number | undefined): void {
-  const before = wakesAt(host, woken);
-  if (before !== undefined) host.delete(wakeKey(before, woken));
+export function setDueTime(host: WritableState, job: ScheduledKey, atMs: number | undefined): void {
+  const before = getDueTime(host, job);
+  if (before !== undefined) host.delete(scheduleKey(before, job));
   if (atMs !== undefined) {
-    host.put(wokenKey(woken), Buffer.from(String(atMs)));
-    host.put(wakeKey(atMs, woken), emptyValue);
-  } else if (before !== undefined) host.delete(wokenKey(woken));
+    host.put(dueTimeKey(job), Buffer.from(String(atMs)));
+    host.put(scheduleKey(atMs, job), emptyValue);
+  } else if (before !== undefined) host.delete(dueTimeKey(job));
 }
 
-export interface DueKey extends Woken {
+export interface DueJob extends ScheduledKey {
   readonly mount: MountId;
   readonly atMs: number;
   /** Key in the schedule index, from which a scan can resume. */
@@ -51,19 +51,19 @@ export interface DueKey extends Woken {
 }
 
 /** Returns up to `limit` jobs that are due at `nowMs`, oldest first. */
-export async function dueKeys(
+export async function listDueJobs(
   host: Pick<ReadableState, 'keys'>,
   { nowMs, from, limit }: { readonly nowMs: number; readonly from: string; readonly limit: number },
-): Promise<readonly DueKey[]> {
-  const keys = await host.keys({ prefix: wakePrefix, limit, ...(from === '' ? {} : { from }) });
-  return keys.map(parseWakeKey).filter(({ atMs }) => atMs <= nowMs);
+): Promise<readonly DueJob[]> {
+  const keys = await host.keys({ prefix: schedulePrefix, limit, ...(from === '' ? {} : { from }) });
+  return keys.map(parseScheduleKey).filter(({ atMs }) => atMs <= nowMs);
 }
 
-function parseWakeKey(indexKey: string): DueKey {
-  const mountAt = wakePrefix.length + timeDigits + 1;
+function parseScheduleKey(indexKey: string): DueJob {
+  const mountAt = schedulePrefix.length + timeDigits + 1;
   const keyAt = indexKey.indexOf('/', mountAt) + 1;
   return {
-    atMs: Number(indexKey.slice(wakePrefix.length, mountAt - 1)),
+    atMs: Number(indexKey.slice(schedulePrefix.length, mountAt - 1)),
     mount: MountId(indexKey.slice(mountAt, keyAt - 1)),
     key: indexKey.slice(keyAt),
     indexKey,

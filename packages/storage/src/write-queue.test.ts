@@ -14,7 +14,7 @@ afterEach(async () => {
   for (const folder of folders.splice(0)) rmSync(folder, { recursive: true });
 });
 
-async function queueOf(on: { onFatal?: (error: unknown) => void; onCaughtUp?: () => void } = {}) {
+async function createQueue(callbacks: { onFatal?: (error: unknown) => void; onCaughtUp?: () => void } = {}) {
   const path = mkdtempSync(join(tmpdir(), 'lockstep-queue-'));
   folders.push(path);
   const database = await openDatabase(path);
@@ -26,8 +26,8 @@ async function queueOf(on: { onFatal?: (error: unknown) => void; onCaughtUp?: ()
     database,
     path,
     applied: LogIndex(0),
-    onFatal: on.onFatal ?? fail,
-    onCaughtUp: on.onCaughtUp ?? (() => undefined),
+    onFatal: callbacks.onFatal ?? fail,
+    onCaughtUp: callbacks.onCaughtUp ?? (() => undefined),
   });
   return { database, queue };
 }
@@ -37,22 +37,22 @@ const write = (key: string, value: string): ReadonlyMap<string, Uint8Array> => n
 describe('WriteQueue', () => {
   it('stops writing and acknowledging after the first failure', async () => {
     const { promise: fatal, resolve: onFatal } = Promise.withResolvers<unknown>();
-    const { database, queue } = await queueOf({ onFatal });
+    const { database, queue } = await createQueue({ onFatal });
     await database.close();
     queue.add(LogIndex(1), write('s/a', '1'), undefined);
-    let told = 0;
-    const tell = (): void => void told++;
-    void queue.flush().then(tell);
-    void queue.sync().then(tell);
+    let resolvedCount = 0;
+    const onResolved = (): void => void resolvedCount++;
+    void queue.flush().then(onResolved);
+    void queue.sync().then(onResolved);
     expect(await fatal).toMatchObject({ code: 'LEVEL_DATABASE_NOT_OPEN' });
     await database.open();
     queue.add(LogIndex(2), write('s/b', '2'), undefined);
-    void queue.flush().then(tell);
-    expect([queue.hasFailed, told, await database.keys().all()]).toEqual([true, 0, []]);
+    void queue.flush().then(onResolved);
+    expect([queue.hasFailed, resolvedCount, await database.keys().all()]).toEqual([true, 0, []]);
   });
 
   it('merges writes while a batch is in flight and serves reads from the queue', async () => {
-    const { database, queue } = await queueOf();
+    const { database, queue } = await createQueue();
     queue.add(LogIndex(1), write('s/a', '1'), undefined);
     queue.add(LogIndex(2), write('s/a', '2'), undefined);
     queue.add(LogIndex(3), new Map([['s/b', undefined]]), undefined);
@@ -70,7 +70,7 @@ describe('WriteQueue', () => {
 
   it('is full above pendingBytesMax and calls onCaughtUp at half capacity', async () => {
     const { promise: caughtUp, resolve: onCaughtUp } = Promise.withResolvers<void>();
-    const { queue } = await queueOf({ onCaughtUp });
+    const { queue } = await createQueue({ onCaughtUp });
     const large = Buffer.alloc(valueBytesMax);
     let index = 0;
     const next = (): void => queue.add(LogIndex(++index), new Map([[`s/${index}`, large]]), undefined);

@@ -3,7 +3,7 @@ import { LogIndex } from '@lockstep/contract/ids';
 import { pendingBytesMax } from './limits.ts';
 import { type StateDatabase, syncLogFiles } from './state-directory.ts';
 import { appliedKey, controlKey, digestKey } from './state-key.ts';
-import { appliedRecord, type ControlRecord, controlRecord, digestRecord } from './state-records.ts';
+import { appliedRecordCodec, type ControlRecord, controlRecord, digestRecordCodec } from './state-records.ts';
 
 /** Encoded values by full key. An undefined value is a deletion. */
 export type StoredWrites = ReadonlyMap<string, Uint8Array | undefined>;
@@ -43,7 +43,7 @@ export class WriteQueue {
   /** Highest index known to be durable. */
   #synced: LogIndex;
   #next: Batch | undefined;
-  #underWay: Batch | undefined;
+  #inFlight: Batch | undefined;
   #isFull = false;
   #failure: unknown;
 
@@ -60,7 +60,7 @@ export class WriteQueue {
   }
 
   get pendingBytes(): number {
-    return (this.#next?.bytes ?? 0) + (this.#underWay?.bytes ?? 0);
+    return (this.#next?.bytes ?? 0) + (this.#inFlight?.bytes ?? 0);
   }
 
   get isFull(): boolean {
@@ -69,7 +69,7 @@ export class WriteQueue {
 
   /** Whether all queued writes have reached LevelDB. */
   get isIdle(): boolean {
-    return this.#next === undefined && this.#underWay === undefined;
+    return this.#next === undefined && this.#inFlight === undefined;
   }
 
   /** Permanently stops the queue and reports the error to `onFatal`. */
@@ -103,7 +103,7 @@ export class WriteQueue {
 
   /** Returns the latest queued write to a key, if any. */
   pending(fullKey: string): { readonly stored: Uint8Array | undefined } | undefined {
-    for (const batch of [this.#next, this.#underWay]) {
+    for (const batch of [this.#next, this.#inFlight]) {
       if (batch?.writes.has(fullKey)) return { stored: batch.writes.get(fullKey) };
     }
     return undefined;
@@ -112,7 +112,7 @@ export class WriteQueue {
   /** Returns the queued writes under a prefix: true for a put, false for a deletion. */
   pendingUnder(prefix: string): ReadonlyMap<string, boolean> {
     const found = new Map<string, boolean>();
-    for (const batch of [this.#underWay, this.#next]) {
+    for (const batch of [this.#inFlight, this.#next]) {
       if (batch === undefined) continue;
       for (const [fullKey, stored] of batch.writes) {
         if (fullKey.startsWith(prefix)) found.set(fullKey, stored !== undefined);
@@ -123,7 +123,7 @@ export class WriteQueue {
 
   /** Resolves once LevelDB has everything that was added before the call. */
   flush(): Promise<void> {
-    const last = this.#next ?? this.#underWay;
+    const last = this.#next ?? this.#inFlight;
     if (last === undefined) return Promise.resolve();
     return new Promise((resolve) => last.done.push(resolve));
   }
@@ -164,10 +164,10 @@ export class WriteQueue {
   }
 
   #start(): void {
-    if (this.#underWay !== undefined || this.#failure !== undefined || this.#next === undefined) return;
+    if (this.#inFlight !== undefined || this.#failure !== undefined || this.#next === undefined) return;
     const batch = this.#next;
     this.#next = undefined;
-    this.#underWay = batch;
+    this.#inFlight = batch;
     this.#write(batch).then(
       () => this.#finish(batch),
       // After a failed write, LevelDB acknowledges later writes but loses them, so stop permanently.
@@ -183,14 +183,14 @@ export class WriteQueue {
     }
     if (batch.control !== undefined) chain.put(controlKey, controlRecord.encode(batch.control));
     if (batch.digest !== undefined)
-      chain.put(digestKey, digestRecord.encode({ digest: batch.digest, index: batch.applied }));
-    chain.put(appliedKey, appliedRecord.encode(batch.applied));
+      chain.put(digestKey, digestRecordCodec.encode({ digest: batch.digest, index: batch.applied }));
+    chain.put(appliedKey, appliedRecordCodec.encode(batch.applied));
     await chain.write({ sync: batch.mustSync });
     if (batch.mustSync) await syncLogFiles(this.#path);
   }
 
   #finish(batch: Batch): void {
-    this.#underWay = undefined;
+    this.#inFlight = undefined;
     if (batch.mustSync) this.#synced = batch.applied;
     this.#start();
     for (const done of batch.done) done();

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { type OcspStatus, readOcspResponse, writeOcspRequest } from './ask-ocsp.ts';
 import { type ParsedCertificate, parseCertificate } from './parse-certificate.ts';
-import { pemBlocks } from './pem.ts';
-import { hasOpenssl, openssl, runWith } from './trial-csr.fixture.ts';
+import { parsePemBlocks } from './pem.ts';
+import { hasOpenssl, openssl, runWithFiles } from './trial-csr.fixture.ts';
 
 const purposes = '[appointed]\nextendedKeyUsage=OCSPSigning\n[leaf]\nextendedKeyUsage=serverAuth\n';
 
@@ -24,34 +24,32 @@ const index = [
   '',
 ];
 
-test('parses OpenSSL responses and accepts only authorized responders', ({
-  skip,
-}) => {
+test('parses OpenSSL responses and accepts only authorized responders', ({ skip }) => {
   if (!hasOpenssl) skip('there is no openssl command');
-  const { output } = runWith('sh', ['-c', script], { purposes });
+  const { output } = runWithFiles('sh', ['-c', script], { purposes });
   const blocks = output.match(/-----BEGIN [^-]+-----[^-]+-----END [^-]+-----/g) ?? [];
-  const [authority = '', good = '', gone = '', appointed = '', stranger = '', ...keys] = blocks;
+  const [authority = '', good = '', revoked = '', delegated = '', unauthorized = '', ...keys] = blocks;
   const read = (pem: string): ParsedCertificate =>
-    parseCertificate(pemBlocks(pem, 'pem')[0]?.der ?? Buffer.alloc(0), 'it');
+    parseCertificate(parsePemBlocks(pem, 'pem')[0]?.der ?? Buffer.alloc(0), 'it');
   const issuer = read(authority);
-  const ask = (about: string, signer: string): OcspStatus => {
-    const key = keys[signer === appointed ? 0 : 1] ?? '';
-    const question = { issuer, serial: read(about).serial };
-    const files = { authority, signer, key, index: index.join('\n'), asked: writeOcspRequest(question) };
+  const checkStatus = (certificate: string, signer: string): OcspStatus => {
+    const key = keys[signer === delegated ? 0 : 1] ?? '';
+    const query = { issuer, serial: read(certificate).serial };
+    const files = { authority, signer, key, index: index.join('\n'), asked: writeOcspRequest(query) };
     const options = '-index index -CA authority -rsigner signer -rkey key -reqin asked -respout made -ndays 1';
-    const { made } = openssl(['ocsp', ...options.split(' ')], files);
-    return readOcspResponse(made, question, { alsoTrusted: [], nowMs: Date.now() });
+    const { outputFile: made } = openssl(['ocsp', ...options.split(' ')], files);
+    return readOcspResponse(made, query, { alsoTrusted: [], nowMs: Date.now() });
   };
-  expect([ask(good, appointed).status, ask(gone, appointed).status, ask(stranger, appointed).status]).toEqual([
-    'good',
-    'revoked',
-    'unknown',
-  ]);
-  expect(() => ask(good, stranger)).toThrow('it is not signed by the issuer or an authorized responder');
-  expect(ask(good, appointed).nextUpdateMs).toBeGreaterThan(Date.now());
+  expect([
+    checkStatus(good, delegated).status,
+    checkStatus(revoked, delegated).status,
+    checkStatus(unauthorized, delegated).status,
+  ]).toEqual(['good', 'revoked', 'unknown']);
+  expect(() => checkStatus(good, unauthorized)).toThrow('it is not signed by the issuer or an authorized responder');
+  expect(checkStatus(good, delegated).nextUpdateMs).toBeGreaterThan(Date.now());
   for (const hex of ['', '30030a0106', '30030a0100', '3000']) {
-    const noAnswer = Buffer.from(hex, 'hex');
-    const question = { issuer, serial: '01' };
-    expect(() => readOcspResponse(noAnswer, question, { alsoTrusted: [], nowMs: 0 }), hex).toThrow('malformed DER');
+    const invalidResponse = Buffer.from(hex, 'hex');
+    const query = { issuer, serial: '01' };
+    expect(() => readOcspResponse(invalidResponse, query, { alsoTrusted: [], nowMs: 0 }), hex).toThrow('malformed DER');
   }
 });

@@ -1,15 +1,15 @@
 // OCSP client (RFC 6960): encodes requests, and strictly parses and verifies responses.
 import { hash } from 'node:crypto';
-import { encode, integerOfBytes, octetString, sequence, derNull } from './der.ts';
+import { encode, integerFromBytes, octetString, sequence, derNull } from './der.ts';
 import { DerReader } from './der-reader.ts';
-import { ocspQuestionsMax } from './limits.ts';
+import { ocspCertIdsMax } from './limits.ts';
 import * as oids from './oids.ts';
-import { isIssuedBy, type ParsedCertificate, parseCertificate, publicKeyOf } from './parse-certificate.ts';
+import { isIssuedBy, type ParsedCertificate, parseCertificate, getCertificatePublicKey } from './parse-certificate.ts';
 import { parsePathCertificate } from './path/path-certificate.ts';
-import { algorithmOf, isSignature } from './sign-der.ts';
+import { findSignatureAlgorithm, verifySignature } from './sign-der.ts';
 
 /** Identifies a certificate by its issuer and serial number (lowercase hex). */
-export interface OcspQuestion {
+export interface OcspQuery {
   readonly issuer: ParsedCertificate;
   readonly serial: string;
 }
@@ -25,16 +25,16 @@ export interface OcspStatus {
 const what = 'OCSP response';
 
 /** Encodes an OCSP request. Uses SHA-1, which all responders support and which only identifies the issuer. */
-export function writeOcspRequest(question: OcspQuestion): Buffer {
-  return encode(sequence(sequence(sequence(sequence(certificateId(question))))));
+export function writeOcspRequest(query: OcspQuery): Buffer {
+  return encode(sequence(sequence(sequence(sequence(encodeCertId(query))))));
 }
 
-function certificateId({ issuer, serial }: OcspQuestion) {
+function encodeCertId({ issuer, serial }: OcspQuery) {
   return sequence(
     sequence(oids.sha1, derNull),
     octetString(hash('sha1', issuer.subject, 'buffer')),
     octetString(hash('sha1', issuer.publicKey.raw, 'buffer')),
-    integerOfBytes(Buffer.from(serial, 'hex')),
+    integerFromBytes(Buffer.from(serial, 'hex')),
   );
 }
 
@@ -44,35 +44,35 @@ function certificateId({ issuer, serial }: OcspQuestion) {
  */
 export function readOcspResponse(
   der: Uint8Array,
-  question: OcspQuestion,
+  query: OcspQuery,
   { alsoTrusted, nowMs }: { readonly alsoTrusted: readonly ParsedCertificate[]; readonly nowMs: number },
 ): OcspStatus {
-  const basic = basicResponse(der);
+  const basic = readBasicResponse(der);
   const tbs = basic.next(0x30);
-  const algorithm = algorithmOf(basic.next(0x30).whole);
+  const algorithm = findSignatureAlgorithm(basic.next(0x30).whole);
   const signature = basic.bitString();
-  const sent = basic.peek === 0xa0 ? certificatesIn(basic.enter(0xa0).enter(0x30)) : [];
+  const sent = basic.peek === 0xa0 ? readCertificates(basic.enter(0xa0).enter(0x30)) : [];
   basic.finish();
-  const authorities = [question.issuer, ...alsoTrusted];
-  const appointed = sent.filter(
+  const authorities = [query.issuer, ...alsoTrusted];
+  const delegatedResponders = sent.filter(
     (one) =>
       nowMs >= one.notBeforeMs &&
       nowMs < one.notAfterMs &&
-      isForOcsp(one) &&
+      canSignOcsp(one) &&
       authorities.some((authority) => isIssuedBy(one, authority)),
   );
-  const isGenuine =
+  const hasValidSignature =
     algorithm !== undefined &&
-    [...authorities, ...appointed].some(
+    [...authorities, ...delegatedResponders].some(
       (signer) =>
         signer.publicKey.type === algorithm.type &&
-        isSignature(signature, { over: tbs.whole, key: publicKeyOf(signer, what), algorithm }),
+        verifySignature(signature, { message: tbs.whole, key: getCertificatePublicKey(signer, what), algorithm }),
     );
-  if (!isGenuine) return basic.refuse('it is not signed by the issuer or an authorized responder');
-  return statusIn(basic.inside(tbs), question);
+  if (!hasValidSignature) return basic.refuse('it is not signed by the issuer or an authorized responder');
+  return readStatus(basic.inside(tbs), query);
 }
 
-function basicResponse(der: Uint8Array): DerReader {
+function readBasicResponse(der: Uint8Array): DerReader {
   const outer = new DerReader(der, what);
   const response = outer.enter(0x30);
   outer.finish();
@@ -83,30 +83,30 @@ function basicResponse(der: Uint8Array): DerReader {
   return bytes.inside(bytes.next(0x04)).enter(0x30);
 }
 
-function certificatesIn(list: DerReader): readonly ParsedCertificate[] {
+function readCertificates(list: DerReader): readonly ParsedCertificate[] {
   const found: ParsedCertificate[] = [];
-  while (!list.isAtEnd && found.length < ocspQuestionsMax) found.push(parseCertificate(list.next(0x30).whole, what));
+  while (!list.isAtEnd && found.length < ocspCertIdsMax) found.push(parseCertificate(list.next(0x30).whole, what));
   return found;
 }
 
-function isForOcsp({ der }: ParsedCertificate): boolean {
+function canSignOcsp({ der }: ParsedCertificate): boolean {
   return parsePathCertificate(der, what).purposes?.has(oids.ocspSigning.toString('hex')) === true;
 }
 
-function statusIn(tbs: DerReader, question: OcspQuestion): OcspStatus {
+function readStatus(tbs: DerReader, query: OcspQuery): OcspStatus {
   tbs.optional(0xa0);
   // Skip the responder ID, because the signature already identifies the responder.
   tbs.any();
   tbs.time();
   const list = tbs.enter(0x30);
-  const wanted = encode(certificateId(question));
+  const wanted = encode(encodeCertId(query));
   while (!list.isAtEnd) {
     const single = list.enter(0x30);
-    const isAsked = wanted.equals(single.next(0x30).whole);
+    const isMatch = wanted.equals(single.next(0x30).whole);
     const tag = single.any().tag;
     const thisUpdateMs = single.time();
     const nextUpdateMs = single.peek === 0xa0 ? single.enter(0xa0).time() : undefined;
-    if (isAsked) {
+    if (isMatch) {
       const status = tag === 0x80 ? 'good' : tag === 0xa1 ? 'revoked' : 'unknown';
       return { status, thisUpdateMs, nextUpdateMs };
     }

@@ -1,7 +1,7 @@
 // Encodes and strictly parses certificate revocation lists (RFC 5280 §5).
 import { bitString, type Der, encode, explicit, integer, sequence, time } from './der.ts';
 import { DerReader } from './der-reader.ts';
-import { type SignatureAlgorithm, type SigningKey, signatureLater } from './sign-der.ts';
+import { type SignatureAlgorithm, type SigningKey, signBytesAsync } from './sign-der.ts';
 
 export interface CrlContent {
   /** DER-encoded issuer name. */
@@ -25,11 +25,11 @@ export async function writeCrl(content: CrlContent, key: SigningKey, algorithm: 
     explicit(0, sequence(...content.extensions)),
   );
   const bytes = encode(toBeSigned);
-  const signature = await signatureLater(bytes, key, algorithm);
+  const signature = await signBytesAsync(bytes, key, algorithm);
   return encode(sequence(bytes, algorithm.der, bitString(signature)));
 }
 
-export interface ReadCrl {
+export interface ParsedCrl {
   readonly issuer: Uint8Array;
   readonly tbs: Uint8Array;
   readonly algorithm: Uint8Array;
@@ -48,7 +48,7 @@ export interface CrlEntry {
   readonly der: Uint8Array;
 }
 
-export function readCrl(der: Uint8Array, what: string): ReadCrl {
+export function readCrl(der: Uint8Array, what: string): ParsedCrl {
   const outer = new DerReader(der, what);
   const crl = outer.enter(0x30);
   outer.finish();

@@ -14,46 +14,46 @@ export interface DerElement {
 export class DerReader {
   readonly #bytes: Uint8Array;
   /** Name of the input in error messages, such as `csr` or `certificate`. */
-  readonly #what: string;
+  readonly #label: string;
   readonly #offset: number;
-  #at = 0;
+  #position = 0;
 
   constructor(bytes: Uint8Array, what: string, offset = 0) {
     this.#bytes = bytes;
-    this.#what = what;
+    this.#label = what;
     this.#offset = offset;
   }
 
   get isAtEnd(): boolean {
-    return this.#at >= this.#bytes.length;
+    return this.#position >= this.#bytes.length;
   }
 
   /** Tag of the next element, or undefined at the end of the input. */
   get peek(): number | undefined {
-    return this.#bytes[this.#at];
+    return this.#bytes[this.#position];
   }
 
   refuse(rule: string): never {
     throw new LockstepError(
       'invalid-input',
-      `${this.#what}: malformed DER at offset ${this.#offset + this.#at}: ${rule}`,
+      `${this.#label}: malformed DER at offset ${this.#offset + this.#position}: ${rule}`,
     );
   }
 
   /** Reads the next element, regardless of its tag. */
   any(): DerElement {
-    const start = this.#at;
+    const start = this.#position;
     const tag = this.#bytes[start];
     if (tag === undefined) return this.refuse('ends too early');
     if ((tag & 0x1f) === 0x1f) return this.refuse('tags of more than one byte are not supported');
     const { length, headerLength } = this.#length(start);
     const contentStart = start + headerLength;
     if (length > this.#bytes.length - contentStart) return this.refuse('a length reaches past the end');
-    this.#at = contentStart + length;
+    this.#position = contentStart + length;
     return {
       tag,
-      content: this.#bytes.subarray(contentStart, this.#at),
-      whole: this.#bytes.subarray(start, this.#at),
+      content: this.#bytes.subarray(contentStart, this.#position),
+      whole: this.#bytes.subarray(start, this.#position),
       contentOffset: this.#offset + contentStart,
     };
   }
@@ -98,7 +98,7 @@ export class DerReader {
   }
 
   inside(element: DerElement): DerReader {
-    return new DerReader(element.content, this.#what, element.contentOffset);
+    return new DerReader(element.content, this.#label, element.contentOffset);
   }
 
   /** Reads a non-negative INTEGER and returns its big-endian bytes without the sign byte. */

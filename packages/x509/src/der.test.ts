@@ -6,13 +6,13 @@ import {
   encode,
   explicit,
   integer,
-  integerOfBytes,
+  integerFromBytes,
   isPrintable,
   namedBits,
   octetString,
   oid,
-  oidOf,
-  oidTextOf,
+  tryEncodeOid,
+  decodeOid,
   sequence,
   time,
   utf8String,
@@ -31,11 +31,11 @@ describe('DER', () => {
     ['an empty arc', '1..2'],
     ['33 arcs', `1${'.1'.repeat(31)}`],
   ])('rejects %s as an OID', (_, text) => {
-    expect(oidOf(text)).toBeUndefined();
+    expect(tryEncodeOid(text)).toBeUndefined();
   });
 
   test('accepts an OID with 31 arcs', () => {
-    expect(oidOf(`1${'.1'.repeat(30)}`)).toBeDefined();
+    expect(tryEncodeOid(`1${'.1'.repeat(30)}`)).toBeDefined();
   });
 
   test.each([
@@ -45,7 +45,7 @@ describe('DER', () => {
     ['0.9.2342.19200300.100.1.1', '060a0992268993f22c640101'],
   ])('encodes and decodes OID %s according to X.690', (dotted, encoded) => {
     expect(hex(oid(dotted))).toBe(encoded);
-    expect(oidTextOf(oid(dotted))).toBe(dotted);
+    expect(decodeOid(oid(dotted))).toBe(dotted);
   });
 
   test.each([
@@ -60,9 +60,9 @@ describe('DER', () => {
   });
 
   test('strips leading zeros from an integer and adds a sign byte', () => {
-    expect(hex(encode(integerOfBytes(Buffer.from('0000ff', 'hex'))))).toBe('020200ff');
-    expect(hex(encode(integerOfBytes(Buffer.from('000000', 'hex'))))).toBe('020100');
-    expect(hex(encode(integerOfBytes(Buffer.alloc(0))))).toBe('020100');
+    expect(hex(encode(integerFromBytes(Buffer.from('0000ff', 'hex'))))).toBe('020200ff');
+    expect(hex(encode(integerFromBytes(Buffer.from('000000', 'hex'))))).toBe('020100');
+    expect(hex(encode(integerFromBytes(Buffer.alloc(0))))).toBe('020100');
   });
 
   test.each([

@@ -2,9 +2,9 @@
 // single pass.
 
 /** A DER value: either encoded bytes or a tree node that has not been serialized yet. */
-export type Der = Uint8Array | Wrapped;
+export type Der = Uint8Array | DerNode;
 
-interface Wrapped {
+interface DerNode {
   readonly tag: number;
   readonly contentLength: number;
   /** Total encoded size, including the tag and length bytes. */
@@ -46,28 +46,28 @@ function lengthBytes(length: number): number {
 }
 
 /** Builds a value with a single-byte tag and `parts` as its content. */
-export function wrap(tag: number, parts: readonly Der[]): Wrapped {
+export function wrap(tag: number, parts: readonly Der[]): DerNode {
   let contentLength = 0;
   for (const part of parts) contentLength += part.length;
   const header = contentLength < 0x80 ? 2 : 2 + lengthBytes(contentLength);
   return { tag, contentLength, length: header + contentLength, parts };
 }
 
-export const sequence = (...parts: readonly Der[]): Wrapped => wrap(0x30, parts);
+export const sequence = (...parts: readonly Der[]): DerNode => wrap(0x30, parts);
 /** Builds a SET OF with a single element, which needs no DER sorting. */
-export const setOfOne = (part: Der): Wrapped => wrap(0x31, [part]);
-export const octetString = (content: Der): Wrapped => wrap(0x04, [content]);
+export const setOfOne = (part: Der): DerNode => wrap(0x31, [part]);
+export const octetString = (content: Der): DerNode => wrap(0x04, [content]);
 /** Builds an `[n] EXPLICIT` tagged value. */
-export const explicit = (n: number, ...parts: readonly Der[]): Wrapped => wrap(0xa0 | n, parts);
+export const explicit = (n: number, ...parts: readonly Der[]): DerNode => wrap(0xa0 | n, parts);
 /** Builds a primitive `[n] IMPLICIT` tagged value. */
-export const implicit = (n: number, content: Uint8Array): Wrapped => wrap(0x80 | n, [content]);
+export const implicit = (n: number, content: Uint8Array): DerNode => wrap(0x80 | n, [content]);
 
 const zero = Buffer.from([0]);
 /** Builds a BIT STRING with no unused bits. */
-export const bitString = (content: Uint8Array): Wrapped => wrap(0x03, [zero, content]);
+export const bitString = (content: Uint8Array): DerNode => wrap(0x03, [zero, content]);
 
 /** Builds a named-bit BIT STRING (X.680 §22.7). Bit 0 comes first, and trailing zero bits are omitted. */
-export function namedBits(bits: readonly number[]): Wrapped {
+export function namedBits(bits: readonly number[]): DerNode {
   const last = Math.max(...bits);
   const content = Buffer.alloc(2 + (last >> 3));
   content[0] = 7 - (last & 7);
@@ -82,22 +82,22 @@ export function namedBits(bits: readonly number[]): Wrapped {
  * Builds a non-negative INTEGER from big-endian bytes. Strips leading zeros and adds a sign byte if the high bit is
  * set.
  */
-export function integerOfBytes(bytes: Uint8Array): Wrapped {
+export function integerFromBytes(bytes: Uint8Array): DerNode {
   let start = 0;
   while (start < bytes.length - 1 && bytes[start] === 0) start++;
   const minimal = bytes.subarray(start);
   return wrap(0x02, (minimal[0] ?? 0) >= 0x80 ? [zero, minimal] : minimal.length === 0 ? [zero] : [minimal]);
 }
 
-export function integer(n: number): Wrapped {
-  return integerOfBytes(Buffer.from(n.toString(16).padStart(16, '0'), 'hex'));
+export function integer(n: number): DerNode {
+  return integerFromBytes(Buffer.from(n.toString(16).padStart(16, '0'), 'hex'));
 }
 
 export const derTrue: Buffer = Buffer.from([0x01, 0x01, 0xff]);
 export const derNull: Buffer = Buffer.from([0x05, 0x00]);
 
-export const utf8String = (text: string): Wrapped => wrap(0x0c, [Buffer.from(text, 'utf8')]);
-export const printableString = (text: string): Wrapped => wrap(0x13, [Buffer.from(text, 'latin1')]);
+export const utf8String = (text: string): DerNode => wrap(0x0c, [Buffer.from(text, 'utf8')]);
+export const printableString = (text: string): DerNode => wrap(0x13, [Buffer.from(text, 'latin1')]);
 
 /** Reports whether `text` contains only PrintableString characters (X.680 §41.4). */
 export function isPrintable(text: string): boolean {
@@ -105,7 +105,7 @@ export function isPrintable(text: string): boolean {
 }
 
 /** Encodes a time in whole seconds: UTCTime through 2049, GeneralizedTime afterwards (RFC 5280 §4.1.2.5). */
-export function time(ms: number): Wrapped {
+export function time(ms: number): DerNode {
   const iso = new Date(ms).toISOString();
   const digits = iso.slice(5, 7) + iso.slice(8, 10) + iso.slice(11, 13) + iso.slice(14, 16) + iso.slice(17, 19);
   return ms < utcTimeEndMs && ms >= utcTimeStartMs
@@ -113,7 +113,7 @@ export function time(ms: number): Wrapped {
     : wrap(0x18, [Buffer.from(`${iso.slice(0, 4)}${digits}Z`, 'latin1')]);
 }
 /** Encodes a GeneralizedTime regardless of the year, as OCSP requires (RFC 6960 §4.2.1). */
-export function generalizedTime(ms: number): Wrapped {
+export function generalizedTime(ms: number): DerNode {
   const digits = new Date(ms).toISOString().slice(0, 19).replaceAll(/\D/g, '');
   return wrap(0x18, [Buffer.from(`${digits}Z`, 'latin1')]);
 }
@@ -121,7 +121,7 @@ const utcTimeStartMs = Date.UTC(1950, 0, 1);
 const utcTimeEndMs = Date.UTC(2050, 0, 1);
 
 /** Encodes a dotted OBJECT IDENTIFIER. Returns undefined if it is invalid. */
-export function oidOf(dotted: string): Buffer | undefined {
+export function tryEncodeOid(dotted: string): Buffer | undefined {
   if (dotted.length > 128 || !/^[0-2](\.(0|[1-9]\d{0,14})){1,30}$/.test(dotted)) return undefined;
   const [first = 0, second = 0, ...rest] = dotted.split('.').map(Number);
   if (first < 2 && second > 39) return undefined;
@@ -137,7 +137,7 @@ function base128(arc: number): readonly number[] {
 }
 
 /** Decodes an OBJECT IDENTIFIER to dotted form. Returns undefined if the encoding is invalid or not canonical. */
-export function oidTextOf(der: Uint8Array): string | undefined {
+export function decodeOid(der: Uint8Array): string | undefined {
   const arcs: number[] = [];
   let arc = 0;
   for (const byte of der.subarray(2)) {
@@ -149,12 +149,12 @@ export function oidTextOf(der: Uint8Array): string | undefined {
   const [first = 0, ...rest] = arcs;
   const top = Math.min(2, Math.floor(first / 40));
   const text = [top, first - top * 40, ...rest].join('.');
-  return oidOf(text)?.equals(der) === true ? text : undefined;
+  return tryEncodeOid(text)?.equals(der) === true ? text : undefined;
 }
 
 /** Encodes a constant OBJECT IDENTIFIER and throws if it is invalid. Use `tryEncodeOid` for untrusted input. */
 export function oid(dotted: string): Buffer {
-  const encoded = oidOf(dotted);
+  const encoded = tryEncodeOid(dotted);
   if (encoded === undefined) throw new Error(`invariant broken: ${dotted} is not an object identifier`);
   return encoded;
 }

@@ -10,16 +10,16 @@ import {
   namedBits,
   octetString,
   oid,
-  oidOf,
+  tryEncodeOid,
   sequence,
   wrap,
 } from './der.ts';
-import { type AlternativeNames, generalNames, maskOf, type Network, uriName } from './general-names.ts';
+import { type AlternativeNames, generalNames, getNetworkMask, type IpNetwork, uriName } from './general-names.ts';
 import * as oids from './oids.ts';
 import type { KeyType } from './public-key.ts';
 
 /** A parsed extension that retains its encoding, so that it can be copied verbatim. */
-export interface ReadExtension {
+export interface RawExtension {
   /** The object identifier in DER. */
   readonly id: Uint8Array;
   /** The complete Extension SEQUENCE in DER. */
@@ -39,14 +39,14 @@ export function subjectAltName(names: AlternativeNames, { isSubjectEmpty }: { is
 }
 
 /** Builds the basicConstraints extension for a CA. An undefined `maxPathLength` sets no limit. */
-export function authorityConstraints(maxPathLength: number | undefined): Der {
+export function caBasicConstraints(maxPathLength: number | undefined): Der {
   return critical(
     oids.basicConstraints,
     maxPathLength === undefined ? sequence(derTrue) : sequence(derTrue, integer(maxPathLength)),
   );
 }
 /** A basicConstraints extension that explicitly marks a certificate as not a CA. */
-export const leafConstraints: Buffer = encode(critical(oids.basicConstraints, sequence()));
+export const leafBasicConstraints: Buffer = encode(critical(oids.basicConstraints, sequence()));
 
 /** Permitted or excluded name subtrees of a CA. The caller must validate them. */
 export interface NameConstraints {
@@ -54,7 +54,7 @@ export interface NameConstraints {
   readonly dns: readonly string[];
   readonly emails: readonly string[];
   readonly uris: readonly string[];
-  readonly networks: readonly Network[];
+  readonly networks: readonly IpNetwork[];
 }
 
 /** Builds the nameConstraints extension. Returns undefined if both sets are empty. */
@@ -66,7 +66,9 @@ export function nameConstraints(permitted: NameConstraints, excluded: NameConstr
 function subtrees(tag: number, { dns, emails, uris, networks }: NameConstraints): ReturnType<typeof wrap> {
   const text = (kind: number, values: readonly string[]): readonly Der[] =>
     values.map((value) => sequence(implicit(kind, Buffer.from(value, 'latin1'))));
-  const ranges = networks.map((network) => sequence(implicit(7, Buffer.concat([network.bytes, maskOf(network)]))));
+  const ranges = networks.map((network) =>
+    sequence(implicit(7, Buffer.concat([network.bytes, getNetworkMask(network)]))),
+  );
   return wrap(tag, [...text(1, emails), ...text(2, dns), ...text(6, uris), ...ranges]);
 }
 
@@ -82,7 +84,7 @@ export const issuingDistributionPoint = (uris: readonly string[]): Der =>
   critical(oids.issuingDistributionPoint, sequence(explicit(0, wrap(0xa0, uris.map(uriName)))));
 
 /** Issuer, CRL and OCSP responder URLs to embed in a certificate. */
-export interface Urls {
+export interface CertificateUrls {
   readonly issuingCertificates: readonly string[];
   readonly crlDistributionPoints: readonly string[];
   readonly ocspServers: readonly string[];
@@ -90,21 +92,21 @@ export interface Urls {
 }
 
 /** Builds the authorityInfoAccess, cRLDistributionPoints and freshestCRL extensions, omitting those without URLs. */
-export function locations(urls: Urls): readonly Der[] {
+export function buildUrlExtensions(urls: CertificateUrls): readonly Der[] {
   const descriptions = [
     ...urls.ocspServers.map((uri) => sequence(oids.accessOcsp, uriName(uri))),
     ...urls.issuingCertificates.map((uri) => sequence(oids.accessCaIssuers, uriName(uri))),
   ];
-  const pointsOf = (uris: readonly string[]): Der =>
+  const encodeDistributionPoints = (uris: readonly string[]): Der =>
     sequence(...uris.map((uri) => sequence(explicit(0, wrap(0xa0, [uriName(uri)])))));
   return [
     ...(descriptions.length === 0 ? [] : [extension(oids.authorityInfoAccess, sequence(...descriptions))]),
     ...(urls.crlDistributionPoints.length === 0
       ? []
-      : [extension(oids.crlDistributionPoints, pointsOf(urls.crlDistributionPoints))]),
+      : [extension(oids.crlDistributionPoints, encodeDistributionPoints(urls.crlDistributionPoints))]),
     ...(urls.deltaCrlDistributionPoints.length === 0
       ? []
-      : [extension(oids.freshestCrl, pointsOf(urls.deltaCrlDistributionPoints))]),
+      : [extension(oids.freshestCrl, encodeDistributionPoints(urls.deltaCrlDistributionPoints))]),
   ];
 }
 
@@ -131,17 +133,17 @@ type UsageBits = readonly number[];
 
 const signingOnly: UsageBits = [0, 1, 5, 6];
 /** Key usage bits allowed for each key type (RFC 8813 §3 for EC, RFC 8410 §5 for Ed25519). */
-const possible: { readonly [type in KeyType]: UsageBits } = {
+const usagesByKeyType: { readonly [type in KeyType]: UsageBits } = {
   rsa: [0, 1, 2, 3, 5, 6],
   ec: [...signingOnly, 4, 7, 8],
   ed25519: signingOnly,
 };
 
 /** Converts `key_usage` names to bit numbers. Throws `invalid-input` for unknown or CA-only usages. */
-export function leafUsageBits(names: readonly string[]): UsageBits {
+export function parseLeafKeyUsage(names: readonly string[]): UsageBits {
   return names.map((name) => {
-    const spelled = name.toLowerCase().replace(/^keyusage/, '');
-    const bit = usageNames.findIndex((known) => known === spelled);
+    const normalized = name.toLowerCase().replace(/^keyusage/, '');
+    const bit = usageNames.findIndex((known) => known === normalized);
     if (bit < 0) throw new LockstepError('invalid-input', `key_usage "${name}" is not known`);
     if (bit === 5 || bit === 6)
       throw new LockstepError('invalid-input', `key_usage "${name}" is for certificate authorities only`);
@@ -154,16 +156,16 @@ export function leafUsageBits(names: readonly string[]): UsageBits {
  * undefined if none remain.
  */
 export function keyUsage(bits: UsageBits, type: KeyType): Der | undefined {
-  const left = bits.filter((bit) => possible[type].includes(bit));
+  const left = bits.filter((bit) => usagesByKeyType[type].includes(bit));
   return left.length === 0 ? undefined : critical(oids.keyUsage, namedBits(left));
 }
 
 /** Builds a CA's keyUsage extension: keyCertSign, cRLSign and the usages in `names`. */
-export function authorityUsageWith(names: readonly string[]): Der {
+export function buildCaKeyUsage(names: readonly string[]): Der {
   const others = names.filter((name) => !/^(keyusage)?(certsign|crlsign)$/i.test(name));
-  return critical(oids.keyUsage, namedBits([...new Set([5, 6, ...leafUsageBits(others)])]));
+  return critical(oids.keyUsage, namedBits([...new Set([5, 6, ...parseLeafKeyUsage(others)])]));
 }
-export const authorityUsage: Buffer = encode(authorityUsageWith([]));
+export const defaultCaKeyUsage: Buffer = encode(buildCaKeyUsage([]));
 
 /** Maps Go's extended key usage names to OIDs. */
 const purposes: ReadonlyMap<string, Buffer> = new Map([
@@ -183,7 +185,7 @@ const purposes: ReadonlyMap<string, Buffer> = new Map([
   ['microsoftkernelcodesigning', oid('1.3.6.1.4.1.311.61.1.1')],
 ]);
 
-export interface Purposes {
+export interface ExtendedKeyUsageOptions {
   readonly server_flag: boolean;
   readonly client_flag: boolean;
   readonly code_signing_flag: boolean;
@@ -196,7 +198,7 @@ export interface Purposes {
  * Builds the extKeyUsage extension for a role, or returns undefined if it has no usages. Throws `invalid-input` for an
  * unknown name or malformed OID.
  */
-export function extendedKeyUsage(role: Purposes): Der | undefined {
+export function extendedKeyUsage(role: ExtendedKeyUsageOptions): Der | undefined {
   const names = [
     ...(role.server_flag ? ['serverauth'] : []),
     ...(role.client_flag ? ['clientauth'] : []),
@@ -217,7 +219,7 @@ export function extendedKeyUsage(role: Purposes): Der | undefined {
 }
 
 function requireOid(field: string, dotted: string): Buffer {
-  const encoded = oidOf(dotted);
+  const encoded = tryEncodeOid(dotted);
   if (encoded === undefined)
     throw new LockstepError('invalid-input', `${field} holds "${dotted}", which is not an object identifier`);
   return encoded;

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ipBytes, ipText, isWithin, type Network, networkOf } from './general-names.ts';
+import { parseIpAddress, formatIpAddress, isIpInNetwork, type IpNetwork, parseIpNetwork } from './general-names.ts';
 
-function network(text: string): Network {
-  const found = networkOf(text);
+function network(text: string): IpNetwork {
+  const found = parseIpNetwork(text);
   if (found === undefined) throw new Error(`${text} is not a network`);
   return found;
 }
@@ -23,7 +23,7 @@ describe('addresses', () => {
     ' 1.2.3.4',
     '１.2.3.4',
   ])('rejects "%s"', (text) => {
-    expect(ipBytes(text)).toBeUndefined();
+    expect(parseIpAddress(text)).toBeUndefined();
   });
   test.each([
     ['1.2.3.4', '01020304'],
@@ -35,14 +35,14 @@ describe('addresses', () => {
     ['64:ff9b::1.2.3.4', '0064ff9b000000000000000001020304'],
     ['1::', `0001${'0'.repeat(28)}`],
   ])('parses %s as %s', (text, hex) => {
-    expect(Buffer.from(ipBytes(text) ?? []).toString('hex')).toBe(hex);
+    expect(Buffer.from(parseIpAddress(text) ?? []).toString('hex')).toBe(hex);
   });
   test('round-trip through their text form', () => {
     fc.assert(
       fc.property(fc.oneof(fc.ipV4(), fc.ipV6()), (text) => {
-        const bytes = ipBytes(text);
+        const bytes = parseIpAddress(text);
         if (bytes === undefined) throw new Error(`${text} is refused`);
-        expect(ipBytes(ipText(bytes))).toEqual(bytes);
+        expect(parseIpAddress(formatIpAddress(bytes))).toEqual(bytes);
       }),
     );
   });
@@ -60,10 +60,11 @@ describe('networks', () => {
     '10.0.0.0/8/8',
     '::ffff:10.0.0.0/104',
   ])('rejects %s', (text) => {
-    expect(networkOf(text)).toBeUndefined();
+    expect(parseIpNetwork(text)).toBeUndefined();
   });
   test('contain exactly the addresses that match their prefix', () => {
-    const inside = (ip: string, cidr: string): boolean => isWithin(ipBytes(ip) ?? new Uint8Array(), network(cidr));
+    const inside = (ip: string, cidr: string): boolean =>
+      isIpInNetwork(parseIpAddress(ip) ?? new Uint8Array(), network(cidr));
     expect(inside('10.255.255.255', '10.0.0.0/8')).toBe(true);
     expect(inside('11.0.0.0', '10.0.0.0/8')).toBe(false);
     expect(inside('10.0.0.127', '10.0.0.0/25')).toBe(true);

@@ -18,9 +18,9 @@ export interface AlternativeNames {
   readonly others: readonly OtherName[];
 }
 
-export const noNames: AlternativeNames = { dns: [], emails: [], ips: [], uris: [], others: [] };
+export const emptyAlternativeNames: AlternativeNames = { dns: [], emails: [], ips: [], uris: [], others: [] };
 
-export function nameCount(names: AlternativeNames): number {
+export function countNames(names: AlternativeNames): number {
   return names.dns.length + names.emails.length + names.ips.length + names.uris.length + names.others.length;
 }
 
@@ -43,13 +43,13 @@ export const uriName = (uri: string): Der => wrap(0x86, [ascii(uri)]);
  * Parses an IP address. IPv4 and IPv4-mapped addresses yield four bytes. Returns undefined if the address is invalid or
  * has a zone.
  */
-export function ipBytes(text: string): Uint8Array | undefined {
+export function parseIpAddress(text: string): Uint8Array | undefined {
   const address = parseIp(text);
   return address === undefined ? undefined : Uint8Array.from(address.toByteArray());
 }
 
 /** Converts an IPv4-mapped IPv6 address (RFC 4291 §2.5.5.2) to four bytes, so that IPv4 rules apply to it. */
-export function shortestIp(bytes: Uint8Array): Uint8Array {
+export function unmapIpv4(bytes: Uint8Array): Uint8Array {
   const mapsIpv4 =
     bytes.length === 16 &&
     bytes.subarray(0, 10).every((byte) => byte === 0) &&
@@ -59,15 +59,15 @@ export function shortestIp(bytes: Uint8Array): Uint8Array {
 }
 
 /** An IP network: a base address and a prefix length. */
-export interface Network {
+export interface IpNetwork {
   readonly bytes: Uint8Array;
   readonly prefixBits: number;
 }
 
 /** Parses CIDR notation, such as `10.0.0.0/8`. Returns undefined if it is invalid or has host bits set. */
-export function networkOf(text: string): Network | undefined {
+export function parseIpNetwork(text: string): IpNetwork | undefined {
   const [address = '', prefix = '', more] = text.split('/');
-  const bytes = ipBytes(address);
+  const bytes = parseIpAddress(address);
   if (bytes === undefined || more !== undefined || !/^(0|[1-9]\d{0,2})$/.test(prefix)) return undefined;
   const prefixBits = Number(prefix);
   if (prefixBits > bytes.length * 8 || (bytes.length === 4 && address.includes(':'))) return undefined;
@@ -75,13 +75,13 @@ export function networkOf(text: string): Network | undefined {
   return masked ? { bytes, prefixBits } : undefined;
 }
 
-export function isWithin(ip: Uint8Array, { bytes, prefixBits }: Network): boolean {
+export function isIpInNetwork(ip: Uint8Array, { bytes, prefixBits }: IpNetwork): boolean {
   if (ip.length !== bytes.length) return false;
   return bytes.every((byte, at) => ((byte ^ (ip[at] ?? 0)) & maskByte(prefixBits, at)) === 0);
 }
 
 /** Returns the network mask, with the same length as the address. */
-export function maskOf({ bytes, prefixBits }: Network): Uint8Array {
+export function getNetworkMask({ bytes, prefixBits }: IpNetwork): Uint8Array {
   return Uint8Array.from(bytes, (_, at) => maskByte(prefixBits, at));
 }
 
@@ -90,7 +90,7 @@ function maskByte(prefixBits: number, at: number): number {
   return (0xff << (8 - bits)) & 0xff;
 }
 
-export function ipText(ip: Uint8Array): string {
+export function formatIpAddress(ip: Uint8Array): string {
   if (ip.length === 4) return ip.join('.');
   const groups = Array.from({ length: 8 }, (_, i) => (((ip[2 * i] ?? 0) << 8) | (ip[2 * i + 1] ?? 0)).toString(16));
   return groups.join(':');

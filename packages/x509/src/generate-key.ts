@@ -5,7 +5,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bitString, type Der, encode, explicit, integer, octetString, sequence } from './der.ts';
 import type { GeneratedRsaKey } from './generate-rsa-key.ts';
-import { keyDrawsMax } from './limits.ts';
+import { keyGenerationAttemptsMax } from './limits.ts';
 import { type Curve, curves, ed25519Algorithm, type KeyType, type PublicKey, rsaAlgorithm } from './public-key.ts';
 import { extractPublicKey, loadStoredPrivateKey } from './stored-key.ts';
 
@@ -25,7 +25,7 @@ export interface KeyPair {
 const rsaSizes: readonly number[] = [2048, 3072, 4096];
 
 /** Validates a key size and applies the type's default. Throws `invalid-input` for unsupported `key_bits`. */
-export function keySpec(type: KeyType, bits: number): KeySpec {
+export function resolveKeySpec(type: KeyType, bits: number): KeySpec {
   const allowed = type === 'rsa' ? rsaSizes : type === 'ec' ? curves.map((curve) => curve.bits) : [];
   if (type === 'ed25519') {
     if (bits !== 0 && bits !== 256)
@@ -39,14 +39,14 @@ export function keySpec(type: KeyType, bits: number): KeySpec {
 }
 
 export async function generateKey(call: Pick<Call, 'random' | 'offload'>, spec: KeySpec): Promise<KeyPair> {
-  if (spec.type === 'rsa') return await rsaKey(call, spec.bits);
-  if (spec.type === 'ed25519') return ed25519Key(call);
+  if (spec.type === 'rsa') return await generateRsaKeyPair(call, spec.bits);
+  if (spec.type === 'ed25519') return generateEd25519KeyPair(call);
   const curve = curves.find(({ bits }) => bits === spec.bits);
   if (curve === undefined) throw new LockstepError('invalid-input', `there is no curve of ${spec.bits} bits`);
-  return curveKey(curve, call.random);
+  return generateEcKeyPair(curve, call.random);
 }
 
-async function rsaKey(call: Pick<Call, 'offload'>, bits: number): Promise<KeyPair> {
+async function generateRsaKeyPair(call: Pick<Call, 'offload'>, bits: number): Promise<KeyPair> {
   const made = await call.offload<GeneratedRsaKey>({
     // Reuse this module's extension, so that the path resolves in both source and compiled builds.
     module: new URL(import.meta.url.replace(/generate-key(\.[a-z]+)$/, 'generate-rsa-key$1')),
@@ -61,7 +61,7 @@ async function rsaKey(call: Pick<Call, 'offload'>, bits: number): Promise<KeyPai
   };
 }
 
-function ed25519Key(call: Pick<Call, 'random'>): KeyPair {
+function generateEd25519KeyPair(call: Pick<Call, 'random'>): KeyPair {
   const pkcs8 = encode(sequence(integer(0), ed25519Algorithm, octetString(octetString(call.random(32)))));
   const spki = extractPublicKey(loadStoredPrivateKey(pkcs8)).export({
     type: 'spki',
@@ -90,41 +90,44 @@ const curveWriters: ReadonlyMap<Curve, CurveWriter> = new Map(
   ]),
 );
 
-const one = encode(integer(1));
-const none = encode(integer(0));
+const versionOne = encode(integer(1));
+const versionZero = encode(integer(0));
 
-function curveKey(curve: Curve, random: (size: number) => Buffer): KeyPair {
+function generateEcKeyPair(curve: Curve, random: (size: number) => Buffer): KeyPair {
   const writer = curveWriters.get(curve);
   if (writer === undefined) throw new Error(`invariant broken: no writer for ${curve.nodeName}`);
-  const { secret, point } = drawScalar(writer.ecdh, curve, random);
+  const { secret, point } = generateScalar(writer.ecdh, curve, random);
   const publicBits: Der = explicit(1, bitString(point));
   const scalar = octetString(secret);
   return {
     publicKey: { type: 'ec', bits: curve.bits, raw: point, spki: encode(sequence(curve.algorithm, bitString(point))) },
     get pkcs8() {
-      return encode(sequence(none, curve.algorithm, octetString(sequence(one, scalar, publicBits))));
+      return encode(sequence(versionZero, curve.algorithm, octetString(sequence(versionOne, scalar, publicBits))));
     },
     get traditional() {
-      return { label: 'EC PRIVATE KEY', der: encode(sequence(one, scalar, writer.parameters, publicBits)) };
+      return { label: 'EC PRIVATE KEY', der: encode(sequence(versionOne, scalar, writer.parameters, publicBits)) };
     },
   };
 }
 
 /** Generates a private scalar by rejection sampling (FIPS 186-5 A.2.2). The first candidate is almost always valid. */
-function drawScalar(
+function generateScalar(
   ecdh: CurveWriter['ecdh'],
   curve: Curve,
   random: (size: number) => Buffer,
 ): { secret: Buffer; point: Buffer } {
   const unused = curve.coordinateBytes * 8 - curve.bits;
-  for (let draw = 0; draw < keyDrawsMax; draw++) {
+  for (let attempt = 0; attempt < keyGenerationAttemptsMax; attempt++) {
     const secret = Buffer.from(random(curve.coordinateBytes));
     secret[0] = (secret[0] ?? 0) & (0xff >> unused);
-    if (!isKeyOf(curve, secret)) continue;
+    if (!isValidScalar(curve, secret)) continue;
     ecdh.setPrivateKey(secret);
     return { secret, point: ecdh.getPublicKey() };
   }
-  throw new LockstepError('internal', `no valid private key after ${keyDrawsMax} attempts: the source of randomness is broken`);
+  throw new LockstepError(
+    'internal',
+    `no valid private key after ${keyGenerationAttemptsMax} attempts: the source of randomness is broken`,
+  );
 }
 
 /** The orders of the curves' base points (SEC 2 §2.4.2, §2.5.1, §2.6.1). */
@@ -140,7 +143,7 @@ const orders: { readonly [bits: number]: Buffer } = {
   ),
 };
 
-function isKeyOf(curve: Curve, secret: Buffer): boolean {
+function isValidScalar(curve: Curve, secret: Buffer): boolean {
   const order = orders[curve.bits];
   return order !== undefined && secret.compare(order) < 0 && secret.some((byte) => byte !== 0);
 }

@@ -1,9 +1,9 @@
 // Well-formed keys that an attacker would send.
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
-import { bitString, type Der, encode, integer, integerOfBytes, octetString, oid, sequence } from './der.ts';
+import { bitString, type Der, encode, integer, integerFromBytes, octetString, oid, sequence } from './der.ts';
 import { pem } from './pem.ts';
 
-export const oddNumber = (bytes: number): Der => integerOfBytes(Buffer.alloc(bytes, 0x7f));
+export const oddNumber = (bytes: number): Der => integerFromBytes(Buffer.alloc(bytes, 0x7f));
 
 /** OpenSSL computes g^x mod p while it parses this key, in time cubic in `bytes`. */
 export function dsaPrivateKey(bytes: number): string {
@@ -18,7 +18,7 @@ export const identitySpki: Buffer = encode(sequence(sequence(oid('1.3.101.112'))
 /** Returns a private key in PEM that has the victim's public half and an unrelated private half. */
 export function forgePrivateKey(victim: KeyObject): string {
   if (victim.asymmetricKeyType === 'rsa') {
-    const n = integerOfBytes(Buffer.from(victim.export({ format: 'jwk' }).n ?? '', 'base64url'));
+    const n = integerFromBytes(Buffer.from(victim.export({ format: 'jwk' }).n ?? '', 'base64url'));
     return pem('RSA PRIVATE KEY', encode(sequence(integer(0), n, ...[65_537, 3, 5, 7, 3, 3, 3].map(integer))));
   }
   const point = victim.export({ format: 'raw-public' });

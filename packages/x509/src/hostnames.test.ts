@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { hostnameOf, parseName } from './hostnames.ts';
+import { normalizeHostname, parseName } from './hostnames.ts';
 
 const label63 = 'a'.repeat(63);
 
@@ -29,7 +29,7 @@ describe('normalizeHostname', () => {
     ['broken punycode', 'xn--a.example.com'],
     ['an ideographic full stop', 'a。com'],
   ])('refuses %s', (_, text) => {
-    expect(hostnameOf(text)).toBeUndefined();
+    expect(normalizeHostname(text)).toBeUndefined();
   });
 
   test.each([
@@ -42,21 +42,21 @@ describe('normalizeHostname', () => {
     [`${label63}.com`, `${label63}.com`],
     [`${label63}.${label63}.${label63}.${'a'.repeat(61)}`, `${label63}.${label63}.${label63}.${'a'.repeat(61)}`],
   ])('normalizes %s to %s', (text, host) => {
-    expect(hostnameOf(text)).toBe(host);
+    expect(normalizeHostname(text)).toBe(host);
   });
 
   test('is idempotent', () => {
     fc.assert(
       fc.property(fc.oneof(fc.domain(), fc.string({ unit: 'grapheme' })), (text) => {
-        const host = hostnameOf(text);
-        if (host !== undefined) expect(hostnameOf(host)).toBe(host);
+        const host = normalizeHostname(text);
+        if (host !== undefined) expect(normalizeHostname(host)).toBe(host);
       }),
     );
   });
 
   test('processes a malicious 4096-character name quickly', () => {
     const start = performance.now();
-    for (const text of ['a-'.repeat(2048), `${'a'.repeat(60)}-`.repeat(60), 'é'.repeat(4096)]) hostnameOf(text);
+    for (const text of ['a-'.repeat(2048), `${'a'.repeat(60)}-`.repeat(60), 'é'.repeat(4096)]) normalizeHostname(text);
     expect(performance.now() - start).toBeLessThan(500);
   });
 });

@@ -10,8 +10,8 @@ const hostname = new RegExp(`^${label}(?:\\.${label})*$`);
  * Punycode only if it round-trips exactly. Rejects IP addresses and lookalikes that IDNA would remap, such as
  * full-width letters and the Kelvin sign.
  */
-export function hostnameOf(text: string): string | undefined {
-  const ascii = isAscii(text) ? text.toLowerCase() : punycodeOf(text);
+export function normalizeHostname(text: string): string | undefined {
+  const ascii = isAscii(text) ? text.toLowerCase() : toPunycode(text);
   if (ascii === undefined || ascii.length > hostnameLengthMax || !hostname.test(ascii)) return undefined;
   if (ascii.includes('xn--') && !isPunycode(ascii)) return undefined;
   // URL parsers treat a name with a numeric last label as an IPv4 address (WHATWG URL standard).
@@ -28,7 +28,7 @@ function isAscii(text: string): boolean {
   return /^[\x20-\x7e]*$/.test(text);
 }
 
-function punycodeOf(text: string): string | undefined {
+function toPunycode(text: string): string | undefined {
   if (text.length > hostnameLengthMax) return undefined;
   const ascii = domainToASCII(text);
   return ascii !== '' && domainToUnicode(ascii) === text ? ascii : undefined;
@@ -50,17 +50,17 @@ export interface ParsedName {
 export function parseName(text: string): ParsedName | undefined {
   if (text.includes('@')) return parseEmail(text);
   if (!text.includes('*')) {
-    const host = hostnameOf(text);
+    const host = normalizeHostname(text);
     return host === undefined ? undefined : { name: host, kind: 'host', host };
   }
-  const host = text.startsWith('*.') ? hostnameOf(text.slice(2)) : undefined;
+  const host = text.startsWith('*.') ? normalizeHostname(text.slice(2)) : undefined;
   return host === undefined ? undefined : { name: `*.${host}`, kind: 'wildcard', host };
 }
 
 /** Parses an email address whose local part is an ASCII dot-atom (RFC 5322 §3.2.3). */
 function parseEmail(text: string): ParsedName | undefined {
   const [mailbox = '', domain = '', more] = text.split('@');
-  const host = hostnameOf(domain);
+  const host = normalizeHostname(domain);
   const isAtom = /^[\w!#$%&'*+/=?^`{|}~-]+(\.[\w!#$%&'*+/=?^`{|}~-]+)*$/.test(mailbox);
   if (more !== undefined || host === undefined || !isAtom || mailbox.length > mailboxLengthMax) return undefined;
   return { name: `${mailbox}@${host}`, kind: 'email', host };

@@ -1,6 +1,6 @@
 // Linear-time checks of encoded keys, for untrusted-key.ts. Each throws `invalid-input` naming `field`, and never quotes the key.
 import { fieldError } from '@lockstep/contract/errors';
-import { oidTextOf } from './der.ts';
+import { decodeOid } from './der.ts';
 import { DerReader } from './der-reader.ts';
 import { keyBytesMax, rsaBitsMax, rsaExponentMax } from './limits.ts';
 
@@ -180,7 +180,7 @@ function enterKey(der: Uint8Array, field: string): DerReader {
 function readOid(reader: DerReader): string {
   const { whole } = reader.next(0x06);
   // No supported identifier is longer, and decoding a long arc takes quadratic time.
-  return whole.length > 16 ? '' : (oidTextOf(whole) ?? '');
+  return whole.length > 16 ? '' : (decodeOid(whole) ?? '');
 }
 
 function bitLength(number: Uint8Array): number {

@@ -38,7 +38,7 @@ export const pathWorkMax = 200_000;
  * Cost of one signature verification, charged against `pathWorkMax`. Allows 40, each taking at most a few milliseconds
  * (P-521).
  */
-export const signatureWork = 5_000;
+export const signatureVerificationCost = 5_000;
 
 /** Size of a serial number, the maximum in RFC 5280 §4.1.2.2. The top two bits are fixed, leaving 158 random bits. */
 export const serialBytes = 20;
@@ -46,16 +46,16 @@ export const serialBytes = 20;
 export const serialTextMax = 128;
 
 /** Maximum attempts to sample an EC private key. Each attempt fails with probability at most 2^-32. */
-export const keyDrawsMax = 128;
+export const keyGenerationAttemptsMax = 128;
 
 /** Maximum certificates per OCSP request. Clients usually query one, and a full chain also fits. */
-export const ocspQuestionsMax = 16;
+export const ocspCertIdsMax = 16;
 /** Maximum size of the OCSP nonce extension. Fits the longest nonce of RFC 8954 (32 bytes) and RFC 9654 (128 bytes). */
 export const ocspNonceMax = 160;
 /** Maximum size of an OCSP request. Fits `ocspCertIdsMax` certificates; typical requests have a few hundred bytes. */
 export const ocspRequestBytesMax = 4096;
 /** Iterations for deriving the PKCS #12 MAC key. This is OpenSSL's default and takes about a millisecond. */
-export const macIterations = 2048;
+export const pkcs12MacIterations = 2048;
 /** The largest public exponent of an imported RSA key (as in certificates). A long exponent makes every verification slow. */
 export const rsaExponentMax: number = 2 ** 32 - 1;
 

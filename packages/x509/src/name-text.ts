@@ -1,5 +1,5 @@
 // Formats distinguished names as RFC 4514 strings, last attribute first, matching Go and Vault.
-import { oidTextOf } from './der.ts';
+import { decodeOid } from './der.ts';
 import { DerReader } from './der-reader.ts';
 import * as oids from './oids.ts';
 
@@ -15,21 +15,21 @@ interface Attribute {
 /**
  * Formats a DER name, such as `CN=Root,O=Example`. Attributes with no short name or a non-string value appear in hex.
  */
-export function nameText(name: Uint8Array, what: string): string {
-  const sets = attributesOf(name, what).map((set) => set.map(attributeText).join('+'));
+export function formatDistinguishedName(name: Uint8Array, what: string): string {
+  const sets = parseNameAttributes(name, what).map((set) => set.map(formatAttribute).join('+'));
   return sets.reverse().join(',');
 }
 
 /** Returns the last common name in a DER name, or an empty string if there is none. */
-export function commonNameOf(name: Uint8Array, what: string): string {
-  const found = attributesOf(name, what)
+export function getCommonName(name: Uint8Array, what: string): string {
+  const found = parseNameAttributes(name, what)
     .flat()
     .findLast(({ type }) => oids.commonName.equals(type));
-  return found === undefined ? '' : (textOf(found) ?? '');
+  return found === undefined ? '' : (decodeString(found) ?? '');
 }
 
 /** Returns the attributes of each RDN in a DER name. */
-export function attributesOf(name: Uint8Array, what: string): readonly (readonly Attribute[])[] {
+export function parseNameAttributes(name: Uint8Array, what: string): readonly (readonly Attribute[])[] {
   const reader = new DerReader(name, what).enter(0x30);
   const sets: Attribute[][] = [];
   while (!reader.isAtEnd) {
@@ -59,20 +59,20 @@ const shortNames: ReadonlyMap<number, string> = new Map([
 /** DER prefix of the OIDs under 2.5.4. */
 const x520 = Buffer.from([0x06, 0x03, 0x55, 0x04]);
 
-function attributeText(attribute: Attribute): string {
+function formatAttribute(attribute: Attribute): string {
   const { type, whole } = attribute;
   const shortName = x520.equals(type.subarray(0, -1)) ? shortNames.get(type.at(-1) ?? 0) : undefined;
-  const text = textOf(attribute);
-  if (shortName === undefined || text === undefined) return `${oidTextOf(type)}=#${Buffer.from(whole).toString('hex')}`;
-  return `${shortName}=${escaped(text)}`;
+  const text = decodeString(attribute);
+  if (shortName === undefined || text === undefined) return `${decodeOid(type)}=#${Buffer.from(whole).toString('hex')}`;
+  return `${shortName}=${escapeValue(text)}`;
 }
 
 /** Decodes a UTF8String, PrintableString or IA5String. Returns undefined for other types. */
-function textOf({ tag, content }: Attribute): string | undefined {
+function decodeString({ tag, content }: Attribute): string | undefined {
   return tag === 0x0c || tag === 0x13 || tag === 0x16 ? Buffer.from(content).toString('utf8') : undefined;
 }
 
 /** Escapes an attribute value (RFC 4514 §2.4). */
-function escaped(text: string): string {
+function escapeValue(text: string): string {
   return text.replace(/^[ #]|[,+"\\<>;]| $/g, '\\$&');
 }

@@ -12,10 +12,10 @@ import {
   wrap,
 } from './der.ts';
 import { DerReader } from './der-reader.ts';
-import { ocspNonceMax, ocspQuestionsMax } from './limits.ts';
+import { ocspNonceMax, ocspCertIdsMax } from './limits.ts';
 import * as oids from './oids.ts';
 import type { ParsedCertificate } from './parse-certificate.ts';
-import { type SignatureAlgorithm, type SigningKey, signatureOver } from './sign-der.ts';
+import { type SignatureAlgorithm, type SigningKey, signBytes } from './sign-der.ts';
 
 /** An OCSP CertID: hashes of the issuer's name and key, and the certificate's serial number. */
 export interface CertificateId {
@@ -28,7 +28,7 @@ export interface CertificateId {
 }
 
 export interface OcspRequest {
-  readonly questions: readonly CertificateId[];
+  readonly certIds: readonly CertificateId[];
   /** The raw nonce extension, which the response echoes (RFC 8954). */
   readonly nonce: Uint8Array | undefined;
 }
@@ -46,15 +46,15 @@ export function readOcspRequest(der: Uint8Array): OcspRequest {
   tbs.optional(0xa0);
   tbs.optional(0xa1);
   const list = tbs.enter(0x30);
-  const questions: CertificateId[] = [];
+  const certIds: CertificateId[] = [];
   while (!list.isAtEnd) {
-    if (questions.length >= ocspQuestionsMax) list.refuse(`the request lists more than ${ocspQuestionsMax} certificates`);
-    questions.push(readQuestion(list.enter(0x30)));
+    if (certIds.length >= ocspCertIdsMax) list.refuse(`the request lists more than ${ocspCertIdsMax} certificates`);
+    certIds.push(readCertId(list.enter(0x30)));
   }
-  if (questions.length === 0) list.refuse('the request lists no certificates');
+  if (certIds.length === 0) list.refuse('the request lists no certificates');
   const nonce = tbs.peek === 0xa2 ? readNonce(tbs.enter(0xa2).enter(0x30)) : undefined;
   tbs.finish();
-  return { questions, nonce };
+  return { certIds, nonce };
 }
 
 const hashes: readonly (readonly [Buffer, string])[] = [
@@ -64,7 +64,7 @@ const hashes: readonly (readonly [Buffer, string])[] = [
   [oids.sha512, 'sha512'],
 ];
 
-function readQuestion(from: DerReader): CertificateId {
+function readCertId(from: DerReader): CertificateId {
   const id = from.next(0x30);
   const reader = from.inside(id);
   const algorithm = reader.enter(0x30).next(0x06).whole;
@@ -89,21 +89,21 @@ function readNonce(extensions: DerReader): Uint8Array | undefined {
 }
 
 /** Reports whether the CertID's name and key hashes match `issuer`. */
-export function isIssuerOf(issuer: ParsedCertificate, asked: CertificateId): boolean {
+export function isIssuerOf(issuer: ParsedCertificate, certId: CertificateId): boolean {
   return (
-    Buffer.compare(hash(asked.hash, issuer.subject, 'buffer'), asked.issuerNameHash) === 0 &&
-    Buffer.compare(hash(asked.hash, issuer.publicKey.raw, 'buffer'), asked.issuerKeyHash) === 0
+    Buffer.compare(hash(certId.hash, issuer.subject, 'buffer'), certId.issuerNameHash) === 0 &&
+    Buffer.compare(hash(certId.hash, issuer.publicKey.raw, 'buffer'), certId.issuerKeyHash) === 0
   );
 }
 
-export interface OcspAnswer {
-  readonly asked: CertificateId;
+export interface OcspSingleResponse {
+  readonly certId: CertificateId;
   readonly status: 'good' | 'unknown' | { readonly revokedAtMs: number };
 }
 
 export interface OcspContent {
   readonly responder: ParsedCertificate;
-  readonly answers: readonly OcspAnswer[];
+  readonly responses: readonly OcspSingleResponse[];
   readonly nowMs: number;
   /** The response's `nextUpdate`. Undefined means that newer information is always available. */
   readonly untilMs: number | undefined;
@@ -114,10 +114,10 @@ export interface OcspContent {
 export function writeOcspResponse(content: OcspContent, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
   const { responder, nowMs, untilMs, nonce } = content;
   const byKey = explicit(2, octetString(hash('sha1', responder.publicKey.raw, 'buffer')));
-  const answers = content.answers.map(({ asked, status }) =>
+  const responses = content.responses.map(({ certId, status }) =>
     sequence(
-      asked.der,
-      statusDer(status),
+      certId.der,
+      encodeStatus(status),
       generalizedTime(nowMs),
       ...(untilMs === undefined ? [] : [explicit(0, generalizedTime(untilMs))]),
     ),
@@ -126,24 +126,24 @@ export function writeOcspResponse(content: OcspContent, key: SigningKey, algorit
     sequence(
       byKey,
       generalizedTime(nowMs),
-      sequence(...answers),
+      sequence(...responses),
       ...(nonce === undefined ? [] : [explicit(1, sequence(nonce))]),
     ),
   );
-  const signature = bitString(signatureOver(toBeSigned, key, algorithm));
+  const signature = bitString(signBytes(toBeSigned, key, algorithm));
   const basic = encode(sequence(toBeSigned, algorithm.der, signature));
   return encode(sequence(enumerated(0), explicit(0, sequence(oids.ocspBasic, octetString(basic)))));
 }
 
-function statusDer(status: OcspAnswer['status']): Der {
-  if (status === 'good') return implicit(0, nothing);
-  if (status === 'unknown') return implicit(2, nothing);
+function encodeStatus(status: OcspSingleResponse['status']): Der {
+  if (status === 'good') return implicit(0, empty);
+  if (status === 'unknown') return implicit(2, empty);
   return wrap(0xa1, [generalizedTime(status.revokedAtMs)]);
 }
-const nothing = new Uint8Array(0);
+const empty = new Uint8Array(0);
 
 /** Encodes an unsigned OCSP error response (RFC 6960 §4.2.1). */
-export function ocspRefusal(reason: 'malformed' | 'internal' | 'unauthorized'): Buffer {
+export function writeOcspErrorResponse(reason: 'malformed' | 'internal' | 'unauthorized'): Buffer {
   return encode(sequence(enumerated({ malformed: 1, internal: 2, unauthorized: 6 }[reason])));
 }
 

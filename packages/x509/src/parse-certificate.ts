@@ -1,11 +1,11 @@
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from './der-reader.ts';
-import type { ReadExtension } from './extensions.ts';
-import { ipText } from './general-names.ts';
+import type { RawExtension } from './extensions.ts';
+import { formatIpAddress } from './general-names.ts';
 import * as oids from './oids.ts';
-import { importPublicKey, keyIdentifier, type PublicKey, readPublicKey } from './public-key.ts';
-import { algorithmOf, isSignature } from './sign-der.ts';
+import { importPublicKey, computeKeyIdentifier, type PublicKey, readPublicKey } from './public-key.ts';
+import { findSignatureAlgorithm, verifySignature } from './sign-der.ts';
 
 /** The fields of an X.509 certificate that Lockstep uses. */
 export interface ParsedCertificate {
@@ -30,7 +30,7 @@ export interface ParsedCertificate {
   readonly isAuthority: boolean;
   /** Maximum number of intermediate CAs below this certificate. Undefined if unlimited. */
   readonly pathLength: number | undefined;
-  readonly extensions: readonly ReadExtension[];
+  readonly extensions: readonly RawExtension[];
   /** AlgorithmIdentifier in DER. */
   readonly algorithm: Uint8Array;
   readonly signature: Uint8Array;
@@ -67,7 +67,7 @@ export function parseCertificate(der: Uint8Array, what: string): ParsedCertifica
     notBeforeMs,
     notAfterMs,
     publicKey,
-    subjectKeyId: extensions.subjectKeyId ?? keyIdentifier(publicKey),
+    subjectKeyId: extensions.subjectKeyId ?? computeKeyIdentifier(publicKey),
     dnsNames: extensions.dnsNames,
     names: extensions.names,
     isAuthority: extensions.isAuthority,
@@ -84,14 +84,14 @@ interface Extensions {
   readonly names: readonly string[];
   readonly isAuthority: boolean;
   readonly pathLength: number | undefined;
-  readonly all: readonly ReadExtension[];
+  readonly all: readonly RawExtension[];
 }
 
 function readExtensions(reader: DerReader): Extensions {
   let subjectKeyId: Uint8Array | undefined;
-  let found: AlternativeTexts = { dnsNames: [], names: [] };
+  let found: AlternativeNameStrings = { dnsNames: [], names: [] };
   let constraints: Constraints = { isAuthority: false, pathLength: undefined };
-  const all: ReadExtension[] = [];
+  const all: RawExtension[] = [];
   reader.optional(0x81);
   reader.optional(0x82);
   const extensions = reader.peek === 0xa3 ? reader.enter(0xa3).enter(0x30) : undefined;
@@ -103,7 +103,7 @@ function readExtensions(reader: DerReader): Extensions {
     extension.optional(0x01);
     const value = extension.inside(extension.next(0x04));
     if (oids.subjectKeyIdentifier.equals(id)) subjectKeyId = value.next(0x04).content;
-    if (oids.subjectAltName.equals(id)) found = readAlternatives(value.enter(0x30));
+    if (oids.subjectAltName.equals(id)) found = readAlternativeNames(value.enter(0x30));
     if (oids.basicConstraints.equals(id)) constraints = readConstraints(value.enter(0x30));
   }
   return { subjectKeyId, ...found, ...constraints, all };
@@ -117,16 +117,16 @@ function readConstraints(from: DerReader): Constraints {
   return { isAuthority, pathLength: Number.parseInt(Buffer.from(from.positiveInteger()).toString('hex'), 16) };
 }
 
-type AlternativeTexts = Pick<Extensions, 'dnsNames' | 'names'>;
+type AlternativeNameStrings = Pick<Extensions, 'dnsNames' | 'names'>;
 
-function readAlternatives(from: DerReader): AlternativeTexts {
+function readAlternativeNames(from: DerReader): AlternativeNameStrings {
   const dnsNames: string[] = [];
   const names: string[] = [];
   while (!from.isAtEnd) {
     const { tag, content } = from.any();
     if (tag === 0x82) dnsNames.push(Buffer.from(content).toString('latin1'));
     if (tag === 0x81 || tag === 0x82 || tag === 0x86) names.push(Buffer.from(content).toString('latin1'));
-    if (tag === 0x87) names.push(ipText(content));
+    if (tag === 0x87) names.push(formatIpAddress(content));
   }
   return { dnsNames, names };
 }
@@ -141,11 +141,11 @@ export function isSignedBy(
   signed: Pick<ParsedCertificate, 'tbs' | 'algorithm' | 'signature'>,
   issuer: ParsedCertificate,
 ): boolean {
-  const algorithm = algorithmOf(signed.algorithm);
+  const algorithm = findSignatureAlgorithm(signed.algorithm);
   if (algorithm?.type !== issuer.publicKey.type) return false;
   try {
-    const key = publicKeyOf(issuer, 'issuer');
-    return isSignature(signed.signature, { over: signed.tbs, key, algorithm });
+    const key = getCertificatePublicKey(issuer, 'issuer');
+    return verifySignature(signed.signature, { message: signed.tbs, key, algorithm });
   } catch (cause) {
     // An issuer that an earlier version stored may have a key that is now rejected. It must not block the mount's other issuers.
     if (cause instanceof LockstepError) return false;
@@ -155,6 +155,6 @@ export function isSignedBy(
 
 export const isSelfIssued = ({ issuer, subject }: ParsedCertificate): boolean => Buffer.compare(issuer, subject) === 0;
 
-export function publicKeyOf(certificate: ParsedCertificate, what: string): KeyObject {
+export function getCertificatePublicKey(certificate: ParsedCertificate, what: string): KeyObject {
   return importPublicKey(certificate.publicKey, what);
 }

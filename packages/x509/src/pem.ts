@@ -43,19 +43,19 @@ export interface PemBlock {
  * Parses all blocks of a PEM bundle in order, ignoring surrounding text. Throws `invalid-input` for a malformed or
  * unterminated block.
  */
-export function pemBlocks(text: string, field: string): readonly PemBlock[] {
+export function parsePemBlocks(text: string, field: string): readonly PemBlock[] {
   const blocks: PemBlock[] = [];
   const begin = /-----BEGIN ([A-Z0-9 ]{1,64})-----/g;
   for (let found = begin.exec(text); found !== null; found = begin.exec(text)) {
     const label = found[1] ?? '';
-    const border = `-----END ${label}-----`;
-    const end = text.indexOf(border, begin.lastIndex);
+    const footer = `-----END ${label}-----`;
+    const end = text.indexOf(footer, begin.lastIndex);
     if (end < 0) throw fieldError(field, `has an unterminated ${label} block`);
     const body = text.slice(begin.lastIndex, end).replaceAll(/[\r\n\t ]/g, '');
     if (!/^[A-Za-z0-9+/]+={0,2}$/.test(body) || body.length % 4 !== 0)
       throw fieldError(field, 'holds a PEM block that is not base64, or is encrypted');
     blocks.push({ label, der: Buffer.from(body, 'base64') });
-    begin.lastIndex = end + border.length;
+    begin.lastIndex = end + footer.length;
   }
   return blocks;
 }

@@ -1,7 +1,7 @@
 // Encodes PKCS #12 key stores (RFC 7292) for Java and Windows, and certificate-only PKCS #7 bundles.
 import { createHash, createHmac } from 'node:crypto';
 import { type Der, derNull, encode, explicit, integer, octetString, sequence, wrap } from './der.ts';
-import { macIterations } from './limits.ts';
+import { pkcs12MacIterations } from './limits.ts';
 import * as oids from './oids.ts';
 import { loadStoredPrivateKey } from './stored-key.ts';
 
@@ -19,27 +19,29 @@ export interface KeyStoreContent {
  * by the MAC.
  */
 export function writeKeyStore({ pkcs8, certificates, password, salt }: KeyStoreContent): Buffer {
-  const own = createHash('sha256')
+  const localKeyId = createHash('sha256')
     .update(certificates[0] ?? '')
     .digest()
     .subarray(0, 20);
-  const named = wrap(0x31, [sequence(oids.localKeyId, wrap(0x31, [octetString(own)]))]);
+  const keyIdAttributes = wrap(0x31, [sequence(oids.localKeyId, wrap(0x31, [octetString(localKeyId)]))]);
   const key = loadStoredPrivateKey(pkcs8);
   const shrouded = key.export({ type: 'pkcs8', format: 'der', cipher: 'aes-256-cbc', passphrase: password });
   const bags = [
-    sequence(oids.shroudedKeyBag, explicit(0, shrouded), named),
+    sequence(oids.shroudedKeyBag, explicit(0, shrouded), keyIdAttributes),
     ...certificates.map((der, at) =>
       sequence(
         oids.certificateBag,
         explicit(0, sequence(oids.x509Certificate, explicit(0, octetString(der)))),
-        ...(at === 0 ? [named] : []),
+        ...(at === 0 ? [keyIdAttributes] : []),
       ),
     ),
   ];
   const safe = encode(sequence(plainContent(encode(sequence(...bags)))));
-  const mac = createHmac('sha256', macKey(password, salt)).update(safe).digest();
+  const mac = createHmac('sha256', deriveMacKey(password, salt)).update(safe).digest();
   const digest = sequence(sequence(oids.sha256, derNull), octetString(mac));
-  return encode(sequence(integer(3), plainContent(safe), sequence(digest, octetString(salt), integer(macIterations))));
+  return encode(
+    sequence(integer(3), plainContent(safe), sequence(digest, octetString(salt), integer(pkcs12MacIterations))),
+  );
 }
 
 const plainContent = (content: Uint8Array): Der => sequence(oids.pkcs7Data, explicit(0, octetString(content)));
@@ -48,19 +50,20 @@ const blockBytes = 64;
 const hashBytes = 32;
 
 /** Derives the MAC key (RFC 7292 appendix B.2). A 32-byte key needs only one SHA-256 output block. */
-function macKey(password: string, salt: Uint8Array): Buffer {
+function deriveMacKey(password: string, salt: Uint8Array): Buffer {
   const purpose = Buffer.alloc(blockBytes, 3);
   const text = Buffer.from(`${password}\0`, 'utf16le').swap16();
-  let key = Buffer.concat([purpose, filled(salt), filled(text)]);
-  for (let round = 0; round < macIterations; round++) key = createHash('sha256').update(key).digest();
+  let key = Buffer.concat([purpose, repeatToBlockSize(salt), repeatToBlockSize(text)]);
+  for (let round = 0; round < pkcs12MacIterations; round++) key = createHash('sha256').update(key).digest();
   return key.subarray(0, hashBytes);
 }
 
 /** Repeats `bytes` to fill a whole number of hash blocks. */
-const filled = (bytes: Uint8Array): Buffer => Buffer.alloc(Math.ceil(bytes.length / blockBytes) * blockBytes, bytes);
+const repeatToBlockSize = (bytes: Uint8Array): Buffer =>
+  Buffer.alloc(Math.ceil(bytes.length / blockBytes) * blockBytes, bytes);
 
 /** Encodes a certificate-only PKCS #7 SignedData (RFC 5652 §5.1), as served at CA issuer URLs. */
-export function writeCertificateBag(certificates: readonly Uint8Array[]): Buffer {
+export function writePkcs7Bundle(certificates: readonly Uint8Array[]): Buffer {
   const content = sequence(
     integer(1),
     wrap(0x31, []),

@@ -43,11 +43,11 @@ export const rsaAlgorithm: Buffer = encode(sequence(rsaEncryption, derNull));
 export const ed25519Algorithm: Buffer = encode(sequence(ed25519));
 
 /** Computes the subject key identifier: the leftmost 160 bits of the key's SHA-256 hash (RFC 7093 §2, method 1). */
-export function keyIdentifier(key: PublicKey): Buffer {
+export function computeKeyIdentifier(key: PublicKey): Buffer {
   return hash('sha256', key.raw, 'buffer').subarray(0, 20);
 }
 
-const same = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0;
+const bytesEqual = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0;
 
 /**
  * Reads a SubjectPublicKeyInfo. Throws `invalid-input` for unsupported algorithms or parameters and for weak or
@@ -64,12 +64,13 @@ export function readPublicKey(from: DerReader, field: string): PublicKey {
   const raw = bits.content;
   reader.finish();
   const spki = element.whole;
-  if (same(algorithm, rsaAlgorithm)) return { type: 'rsa', bits: rsaBits(from.inside(bits), refuse), spki, raw };
-  if (same(algorithm, ed25519Algorithm)) {
+  if (bytesEqual(algorithm, rsaAlgorithm))
+    return { type: 'rsa', bits: readRsaKeySize(from.inside(bits), refuse), spki, raw };
+  if (bytesEqual(algorithm, ed25519Algorithm)) {
     if (raw.length !== 32) return refuse('an Ed25519 key must be 32 bytes long');
     return { type: 'ed25519', bits: 0, spki, raw };
   }
-  const found = curves.find((known) => same(algorithm, known.algorithm));
+  const found = curves.find((known) => bytesEqual(algorithm, known.algorithm));
   if (found === undefined)
     return refuse('the key must be RSA, Ed25519, or EC on the named curve P-256, P-384 or P-521');
   if (raw[0] !== 0x04 || raw.length !== 1 + 2 * found.coordinateBytes)
@@ -77,7 +78,7 @@ export function readPublicKey(from: DerReader, field: string): PublicKey {
   return { type: 'ec', bits: found.bits, spki, raw };
 }
 
-function rsaBits(reader: DerReader, refuse: (rule: string) => never): number {
+function readRsaKeySize(reader: DerReader, refuse: (rule: string) => never): number {
   const inner = reader.enter(0x30);
   const modulus = inner.positiveInteger();
   const exponent = inner.positiveInteger();

@@ -1,9 +1,9 @@
 // Minimal Reflect metadata polyfill for @peculiar/x509, the tests' reference parser. Import this file before that
 // package.
-const kept = new WeakMap<object, Map<unknown, unknown>>();
+const metadataByTarget = new WeakMap<object, Map<unknown, unknown>>();
 
 function getOwnMetadata(key: unknown, target: object): unknown {
-  return kept.get(target)?.get(key);
+  return metadataByTarget.get(target)?.get(key);
 }
 
 function getMetadata(key: unknown, target: object): unknown {
@@ -15,8 +15,8 @@ function getMetadata(key: unknown, target: object): unknown {
 }
 
 function defineMetadata(key: unknown, value: unknown, target: object): void {
-  const own = kept.get(target) ?? new Map<unknown, unknown>();
-  kept.set(target, own.set(key, value));
+  const own = metadataByTarget.get(target) ?? new Map<unknown, unknown>();
+  metadataByTarget.set(target, own.set(key, value));
 }
 
 Object.assign(Reflect, { getOwnMetadata, getMetadata, defineMetadata });

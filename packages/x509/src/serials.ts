@@ -7,19 +7,19 @@ import { serialBytes, serialTextMax } from './limits.ts';
  * malformed.
  */
 export function parseSerial(field: string, text: string): string {
-  const hex = canonicalSerial(text);
+  const hex = normalizeSerial(text);
   if (text.length > serialTextMax || !/^([0-9a-f]{2})+$/.test(hex))
     throw fieldError(field, 'must be hexadecimal bytes, such as 17:6f:03');
   return hex;
 }
 
 /** Removes a serial number's separators and converts it to lowercase, without validating it. */
-export function canonicalSerial(text: string): string {
+export function normalizeSerial(text: string): string {
   return text.replaceAll(/[:-]/g, '').toLowerCase();
 }
 
 /** Formats a hex serial number with colons (`01:ab:…`), as in API responses. */
-export function colonSerial(hex: string): string {
+export function formatSerial(hex: string): string {
   return hex.replace(/..(?=.)/g, '$&:');
 }
 
@@ -27,7 +27,7 @@ export function colonSerial(hex: string): string {
  * Generates a positive 20-byte serial number (the maximum in RFC 5280 §4.1.2.2) with 158 random bits and no leading
  * zero byte.
  */
-export function drawSerial(random: (size: number) => Buffer): Buffer {
+export function generateSerial(random: (size: number) => Buffer): Buffer {
   const serial = Buffer.from(random(serialBytes));
   serial[0] = ((serial[0] ?? 0) & 0x3f) | 0x40;
   return serial;

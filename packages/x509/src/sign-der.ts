@@ -6,7 +6,7 @@ import type { KeyType } from './public-key.ts';
 import { loadStoredPrivateKey } from './stored-key.ts';
 
 /** A private key in its stored form. */
-export interface KeptKey {
+export interface StoredPrivateKey {
   /** `rsa`, `ec` or `ed25519`. */
   readonly type: string;
   readonly bits: number;
@@ -15,7 +15,7 @@ export interface KeptKey {
 
 /** A private key ready to sign. */
 export interface SigningKey {
-  readonly record: KeptKey;
+  readonly record: StoredPrivateKey;
   readonly key: KeyObject;
 }
 
@@ -77,17 +77,20 @@ const rsaPss: { readonly [bits: number]: SignatureAlgorithm } = {
 
 export const signatureBitsAllowed: readonly number[] = [0, 256, 384, 512];
 
-export interface SignatureWish {
+export interface SignatureOptions {
   /** Hash size for RSA signatures. 0 selects SHA-256. Ignored for other key types. */
   readonly bits: number;
   /** Whether to use PSS padding. Applies only to RSA. */
   readonly isPss: boolean;
 }
-const usualSignature: SignatureWish = { bits: 0, isPss: false };
+const defaultSignatureOptions: SignatureOptions = { bits: 0, isPss: false };
 
-export function signatureAlgorithm(key: KeptKey, { bits, isPss }: SignatureWish = usualSignature): SignatureAlgorithm {
-  const ofRsa = (isPss ? rsaPss : rsa)[bits === 0 ? 256 : bits];
-  const found = key.type === 'ed25519' ? ed25519 : key.type === 'ec' ? ecdsa[key.bits] : ofRsa;
+export function selectSignatureAlgorithm(
+  key: StoredPrivateKey,
+  { bits, isPss }: SignatureOptions = defaultSignatureOptions,
+): SignatureAlgorithm {
+  const rsaAlgorithm = (isPss ? rsaPss : rsa)[bits === 0 ? 256 : bits];
+  const found = key.type === 'ed25519' ? ed25519 : key.type === 'ec' ? ecdsa[key.bits] : rsaAlgorithm;
   if (found === undefined) throw new Error(`invariant broken: no signature algorithm for ${key.type} ${key.bits}`);
   return found;
 }
@@ -111,28 +114,29 @@ const rsaWithoutNull = Object.values(rsa).map((known): readonly [Buffer, Signatu
 ]);
 
 /** Looks up a DER AlgorithmIdentifier. Returns undefined if the algorithm is unsupported. */
-export function algorithmOf(der: Uint8Array): SignatureAlgorithm | undefined {
+export function findSignatureAlgorithm(der: Uint8Array): SignatureAlgorithm | undefined {
   return all.find((known) => known.der.equals(der)) ?? rsaWithoutNull.find(([bare]) => bare.equals(der))?.[1];
 }
 
 /** Looks up an algorithm by its Go name. Returns undefined if it is unknown or incompatible with `key`. */
-export function algorithmNamed(name: string, key: KeptKey): SignatureAlgorithm | undefined {
-  const able = key.type === 'rsa' ? [...Object.values(rsa), ...Object.values(rsaPss)] : [signatureAlgorithm(key)];
-  return able.find((known) => known.name.toLowerCase() === name.toLowerCase());
+export function findSignatureAlgorithmByName(name: string, key: StoredPrivateKey): SignatureAlgorithm | undefined {
+  const candidates =
+    key.type === 'rsa' ? [...Object.values(rsa), ...Object.values(rsaPss)] : [selectSignatureAlgorithm(key)];
+  return candidates.find((known) => known.name.toLowerCase() === name.toLowerCase());
 }
 
 /** Signs a certificate, CSR or CRL body and returns `SEQUENCE { toBeSigned, algorithm, signature }`. */
-export function signed(toBeSigned: Der, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
+export function signDer(toBeSigned: Der, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
   const bytes = encode(toBeSigned);
-  return encode(sequence(bytes, algorithm.der, bitString(signatureOver(bytes, key, algorithm))));
+  return encode(sequence(bytes, algorithm.der, bitString(signBytes(bytes, key, algorithm))));
 }
 
-export function signatureOver(bytes: Uint8Array, { key }: SigningKey, { hash, isPss }: SignatureAlgorithm): Buffer {
+export function signBytes(bytes: Uint8Array, { key }: SigningKey, { hash, isPss }: SignatureAlgorithm): Buffer {
   return sign(hash, bytes, isPss ? { key, ...pssPadding } : key);
 }
 
 /** Signs in the Node.js thread pool, so that multi-megabyte input does not block the event loop. */
-export function signatureLater(
+export function signBytesAsync(
   bytes: Uint8Array,
   { key }: SigningKey,
   { hash, isPss }: SignatureAlgorithm,
@@ -151,17 +155,17 @@ const pssPadding = {
 };
 
 /** Reports whether `signature` is valid for the message, key and algorithm. */
-export function isSignature(
+export function verifySignature(
   signature: Uint8Array,
   {
-    over,
+    message,
     key,
     algorithm,
-  }: { readonly over: Uint8Array; readonly key: KeyObject; readonly algorithm: SignatureAlgorithm },
+  }: { readonly message: Uint8Array; readonly key: KeyObject; readonly algorithm: SignatureAlgorithm },
 ): boolean {
-  return verify(algorithm.hash, over, algorithm.isPss ? { key, ...pssPadding } : key, signature);
+  return verify(algorithm.hash, message, algorithm.isPss ? { key, ...pssPadding } : key, signature);
 }
 
-export function signingKey(record: KeptKey): SigningKey {
+export function loadSigningKey(record: StoredPrivateKey): SigningKey {
   return { record, key: loadStoredPrivateKey(record.pkcs8) };
 }

@@ -4,30 +4,30 @@ import { createECDH, type KeyObject } from 'node:crypto';
 import { extractPublicKey } from './stored-key.ts';
 
 /** Whether the parts of a private key are consistent. An RSA key must have two factors; their primality is not tested. */
-export function isSoundKey(key: KeyObject): boolean {
+export function isConsistentKey(key: KeyObject): boolean {
   try {
-    if (key.asymmetricKeyType === 'rsa') return isSoundRsaKey(key);
-    return key.asymmetricKeyType !== 'ec' || isSoundEcKey(key);
+    if (key.asymmetricKeyType === 'rsa') return isConsistentRsaKey(key);
+    return key.asymmetricKeyType !== 'ec' || isConsistentEcKey(key);
   } catch {
     // OpenSSL fails to export a key with a point at infinity or a scalar outside the group.
     return false;
   }
 }
 
-const bytesOf = (text = ''): Buffer => Buffer.from(text, 'base64url');
-const numberOf = (text?: string): bigint => BigInt(`0x0${bytesOf(text).toString('hex')}`);
+const decodeBase64Url = (text = ''): Buffer => Buffer.from(text, 'base64url');
+const toBigInt = (text?: string): bigint => BigInt(`0x0${decodeBase64Url(text).toString('hex')}`);
 
-function isSoundRsaKey(key: KeyObject): boolean {
+function isConsistentRsaKey(key: KeyObject): boolean {
   const jwk = key.export({ format: 'jwk' });
-  const [n, e] = [numberOf(jwk.n), numberOf(jwk.e)];
-  const [p, q] = [numberOf(jwk.p), numberOf(jwk.q)];
+  const [n, e] = [toBigInt(jwk.n), toBigInt(jwk.e)];
+  const [p, q] = [toBigInt(jwk.p), toBigInt(jwk.q)];
   const invertsE = (exponent: string | undefined, prime: bigint): boolean =>
-    (e * numberOf(exponent)) % (prime - 1n) === 1n;
-  if (p * q !== n || (q * numberOf(jwk.qi)) % p !== 1n) return false;
+    (e * toBigInt(exponent)) % (prime - 1n) === 1n;
+  if (p * q !== n || (q * toBigInt(jwk.qi)) % p !== 1n) return false;
   return invertsE(jwk.dp, p) && invertsE(jwk.dq, q) && invertsE(jwk.d, p) && invertsE(jwk.d, q);
 }
 
-function isSoundEcKey(key: KeyObject): boolean {
+function isConsistentEcKey(key: KeyObject): boolean {
   key.export({ format: 'der', type: 'pkcs8' });
   const pair = createECDH(key.asymmetricKeyDetails?.namedCurve ?? '');
   pair.setPrivateKey(key.export({ format: 'raw-private' }));

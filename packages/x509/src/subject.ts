@@ -33,7 +33,7 @@ const kinds = {
 } as const;
 
 /** Organization and address attributes of a subject, taken from a role or an issuer request. */
-export interface Organisation {
+export interface SubjectOrganisation {
   readonly country: readonly string[];
   readonly organization: readonly string[];
   readonly ou: readonly string[];
@@ -44,7 +44,7 @@ export interface Organisation {
 }
 
 /** Subject attributes that are specific to one certificate. */
-export interface Person {
+export interface SubjectIdentity {
   readonly commonName: string | undefined;
   readonly serialNumber: string | undefined;
   readonly userIds: readonly string[];
@@ -64,17 +64,17 @@ const organisationFields = [
  * Encodes the attributes that precede the common name. Throws `invalid-input` if a value is too long or has invalid
  * characters.
  */
-export function organisationAttributes(organisation: Organisation): readonly Der[] {
+export function encodeOrganisationAttributes(organisation: SubjectOrganisation): readonly Der[] {
   return organisationFields.flatMap((field) => organisation[field].map((value) => attribute(kinds[field], value)));
 }
 
 /** Builds a complete subject name. Throws `invalid-input` if a value is too long or has invalid characters. */
-export function subjectName(organisation: readonly Der[], person: Person): Der {
-  const own: Der[] = [];
-  if (person.commonName !== undefined) own.push(attribute(kinds.common_name, person.commonName));
-  if (person.serialNumber !== undefined) own.push(attribute(kinds.serial_number, person.serialNumber));
-  for (const id of person.userIds) own.push(attribute(kinds.user_ids, id));
-  return sequence(...organisation, ...own);
+export function buildSubjectName(organisation: readonly Der[], identity: SubjectIdentity): Der {
+  const attributes: Der[] = [];
+  if (identity.commonName !== undefined) attributes.push(attribute(kinds.common_name, identity.commonName));
+  if (identity.serialNumber !== undefined) attributes.push(attribute(kinds.serial_number, identity.serialNumber));
+  for (const id of identity.userIds) attributes.push(attribute(kinds.user_ids, id));
+  return sequence(...organisation, ...attributes);
 }
 
 function attribute({ field, oid, max, mustBePrintable }: AttributeKind, value: string): Der {

@@ -16,19 +16,19 @@ import {
   utf8String,
   wrap,
 } from './der.ts';
-import { generalNames, type AlternativeNames, noNames } from './general-names.ts';
+import { generalNames, type AlternativeNames, emptyAlternativeNames } from './general-names.ts';
 import { generateKey, type KeyPair, type KeySpec } from './generate-key.ts';
 import * as oids from './oids.ts';
 import { pem } from './pem.ts';
-import { signatureAlgorithm, signatureOver } from './sign-der.ts';
+import { selectSignatureAlgorithm, signBytes } from './sign-der.ts';
 
 /** A key pair for signing test CSRs. */
-export interface TrialKey extends KeyPair {
+export interface TestKeyPair extends KeyPair {
   readonly key: KeyObject;
   readonly spec: KeySpec;
 }
 
-export async function trialKey(spec: KeySpec): Promise<TrialKey> {
+export async function generateTestKeyPair(spec: KeySpec): Promise<TestKeyPair> {
   const pair = await generateKey(
     {
       random: randomBytes,
@@ -41,7 +41,7 @@ export async function trialKey(spec: KeySpec): Promise<TrialKey> {
 }
 
 export interface CsrParts {
-  readonly key: TrialKey;
+  readonly key: TestKeyPair;
   readonly commonName?: string;
   readonly names?: Partial<AlternativeNames>;
   /** Overrides the subject that is otherwise built from `commonName`. */
@@ -55,49 +55,49 @@ export interface CsrParts {
 }
 
 /** Builds a DER CSR that is valid unless `parts` overrides a field with invalid data. */
-export function csrDer(parts: CsrParts): Buffer {
+export function buildCsrDer(parts: CsrParts): Buffer {
   const { key, names } = parts;
   const record = { type: key.spec.type, bits: key.spec.bits, pkcs8: key.pkcs8 };
-  const algorithm = signatureAlgorithm(record);
+  const algorithm = selectSignatureAlgorithm(record);
   const subject =
     parts.subject ??
     sequence(...(parts.commonName === undefined ? [] : [attribute(oids.commonName, utf8String(parts.commonName))]));
   const wanted = [
     ...(names === undefined
       ? []
-      : [sequence(oids.subjectAltName, octetString(generalNames({ ...noNames, ...names })))]),
+      : [sequence(oids.subjectAltName, octetString(generalNames({ ...emptyAlternativeNames, ...names })))]),
     ...(parts.extensions ?? []),
   ];
   const attributes = parts.attributes ?? (wanted.length === 0 ? [] : [extensionRequest(wanted)]);
   const info = encode(sequence(integer(0), subject, parts.spki ?? key.publicKey.spki, explicit(0, ...attributes)));
-  const signature = parts.signature ?? signatureOver(info, { record, key: key.key }, algorithm);
+  const signature = parts.signature ?? signBytes(info, { record, key: key.key }, algorithm);
   return encode(sequence(info, parts.algorithm ?? algorithm.der, bitString(signature)));
 }
 
-export const csrPem = (parts: CsrParts): string => pem('CERTIFICATE REQUEST', csrDer(parts));
+export const buildCsrPem = (parts: CsrParts): string => pem('CERTIFICATE REQUEST', buildCsrDer(parts));
 export const attribute = (id: Uint8Array, value: Der): Der => setOfOne(sequence(id, value));
 export const extensionRequest = (extensions: readonly Der[]): Der =>
   sequence(oids.extensionRequest, wrap(0x31, [sequence(...extensions)]));
 
-const has = (command: string, flag: string): boolean => spawnSync(command, [flag]).status === 0;
-export const hasOpenssl: boolean = has('openssl', 'version');
+const hasCommand = (command: string, flag: string): boolean => spawnSync(command, [flag]).status === 0;
+export const hasOpenssl: boolean = hasCommand('openssl', 'version');
 /** Whether GnuTLS's certtool, which parses more strictly than OpenSSL, is installed. */
-export const hasCerttool: boolean = has('certtool', '--version');
+export const hasCerttool: boolean = hasCommand('certtool', '--version');
 
-interface Ran {
+interface CommandResult {
   readonly status: number | null;
   /** Combined stdout and stderr. */
   readonly output: string;
   /** Contents of the output file named `made`. Empty if the command did not create it. */
-  readonly made: Buffer;
+  readonly outputFile: Buffer;
 }
 
 /** Runs a command in a temporary directory that contains `files`, and then deletes the directory. */
-export function runWith(
+export function runWithFiles(
   command: string,
   args: readonly string[],
   files: { readonly [name: string]: string | Uint8Array },
-): Ran {
+): CommandResult {
   const folder = mkdtempSync(join(tmpdir(), 'pki-'));
   try {
     for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
@@ -106,12 +106,14 @@ export function runWith(
     return {
       status,
       output: `${stdout.toString()}${stderr.toString()}`,
-      made: existsSync(made) ? readFileSync(made) : Buffer.alloc(0),
+      outputFile: existsSync(made) ? readFileSync(made) : Buffer.alloc(0),
     };
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-export const openssl = (args: readonly string[], files: { readonly [name: string]: string | Uint8Array }): Ran =>
-  runWith('openssl', args, files);
+export const openssl = (
+  args: readonly string[],
+  files: { readonly [name: string]: string | Uint8Array },
+): CommandResult => runWithFiles('openssl', args, files);

@@ -6,8 +6,8 @@ import { fieldError } from '@lockstep/contract/errors';
 import { DerReader } from './der-reader.ts';
 import { checkJwk, checkPkcs1PublicKey, checkPrivateKey, checkSpki, unsupportedAlgorithm } from './key-checks.ts';
 import { certificateBytesMax, pemBlocksMax } from './limits.ts';
-import { pem, type PemBlock, pemBlocks } from './pem.ts';
-import { isSoundKey } from './sound-key.ts';
+import { pem, type PemBlock, parsePemBlocks } from './pem.ts';
+import { isConsistentKey } from './sound-key.ts';
 
 // Key checks for the formats that node:crypto does not parse: SSH and OpenPGP.
 export { checkEdwardsPoint, checkRsaNumbers } from './key-checks.ts';
@@ -49,7 +49,7 @@ function parsePublicPem(text: string, field: string): KeyObject {
  */
 export function parseUntrustedPrivateKey(input: EncodedKey, field: string): KeyObject {
   const key = decodePrivateKey(typeof input === 'string' ? findPrivateKey(input, field) : input, field);
-  if (!isSoundKey(key)) throw fieldError(field, 'is not a valid key: its numbers are inconsistent');
+  if (!isConsistentKey(key)) throw fieldError(field, 'is not a valid key: its numbers are inconsistent');
   return key;
 }
 
@@ -119,7 +119,7 @@ const isCertificate = ({ label }: PemBlock): boolean => /^(X509 |TRUSTED )?CERTI
 function splitPem(text: string, field: string): readonly PemBlock[] {
   const count = text.split('-----BEGIN', pemBlocksMax + 2).length - 1;
   if (count > pemBlocksMax) throw fieldError(field, `must have at most ${pemBlocksMax} PEM blocks`);
-  const blocks = pemBlocks(text, field);
+  const blocks = parsePemBlocks(text, field);
   // OpenSSL accepts labels that `parsePemBlocks` skips as text.
   if (blocks.length !== count) throw fieldError(field, 'has a PEM block with an unsupported label');
   return blocks;

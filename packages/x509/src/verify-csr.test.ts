@@ -10,10 +10,10 @@ import {
   derNull,
   encode,
   integer,
-  integerOfBytes,
+  integerFromBytes,
   octetString,
   oid,
-  oidOf,
+  tryEncodeOid,
   sequence,
   utf8String,
   wrap,
@@ -23,29 +23,29 @@ import * as oids from './oids.ts';
 import { pem } from './pem.ts';
 import {
   attribute,
-  csrDer,
-  csrPem,
+  buildCsrDer,
+  buildCsrPem,
   extensionRequest,
   hasOpenssl,
   openssl,
-  type TrialKey,
-  trialKey,
+  type TestKeyPair,
+  generateTestKeyPair,
 } from './trial-csr.fixture.ts';
 import { verifyCsr, verifyCsrDer } from './verify-csr.ts';
 
-let key: TrialKey;
-let other: TrialKey;
-let ed: TrialKey;
-let rsa: TrialKey;
+let key: TestKeyPair;
+let other: TestKeyPair;
+let ed: TestKeyPair;
+let rsa: TestKeyPair;
 beforeAll(async () => {
-  key = await trialKey({ type: 'ec', bits: 256 });
-  other = await trialKey({ type: 'ec', bits: 256 });
-  ed = await trialKey({ type: 'ed25519', bits: 0 });
-  rsa = await trialKey({ type: 'rsa', bits: 2048 });
+  key = await generateTestKeyPair({ type: 'ec', bits: 256 });
+  other = await generateTestKeyPair({ type: 'ec', bits: 256 });
+  ed = await generateTestKeyPair({ type: 'ed25519', bits: 0 });
+  rsa = await generateTestKeyPair({ type: 'rsa', bits: 2048 });
 });
 
 const rsaSpki = (modulus: Buffer, exponent: Buffer): Uint8Array => {
-  const raw = encode(sequence(integerOfBytes(modulus), integerOfBytes(exponent)));
+  const raw = encode(sequence(integerFromBytes(modulus), integerFromBytes(exponent)));
   return encode(sequence(sequence(oids.rsaEncryption, derNull), bitString(raw)));
 };
 const oddModulus = (bytes: number): Buffer => {
@@ -86,31 +86,37 @@ describe('a request in PEM is refused', () => {
   });
 
   test('with something after it', () => {
-    expect(() => verifyCsr(`${csrPem({ key })}\ntrailing`)).toThrow('csr must be one PEM block');
+    expect(() => verifyCsr(`${buildCsrPem({ key })}\ntrailing`)).toThrow('csr must be one PEM block');
   });
 });
 
 describe('a request is refused', () => {
   test('when the signature is by another key', () => {
-    expect(() => verifyCsrDer(csrDer({ key: other, spki: key.publicKey.spki }))).toThrow(
+    expect(() => verifyCsrDer(buildCsrDer({ key: other, spki: key.publicKey.spki }))).toThrow(
       'the signature does not match the key in the request',
     );
   });
   test('when the signature is empty or random', () => {
-    expect(() => verifyCsrDer(csrDer({ key, signature: Buffer.alloc(0) }))).toThrow('the signature does not match');
-    expect(() => verifyCsrDer(csrDer({ key, signature: randomBytes(70) }))).toThrow('the signature does not match');
-    expect(() => verifyCsrDer(csrDer({ key: ed, signature: randomBytes(64) }))).toThrow('the signature does not match');
+    expect(() => verifyCsrDer(buildCsrDer({ key, signature: Buffer.alloc(0) }))).toThrow(
+      'the signature does not match',
+    );
+    expect(() => verifyCsrDer(buildCsrDer({ key, signature: randomBytes(70) }))).toThrow(
+      'the signature does not match',
+    );
+    expect(() => verifyCsrDer(buildCsrDer({ key: ed, signature: randomBytes(64) }))).toThrow(
+      'the signature does not match',
+    );
   });
   test.each([
     ['SHA-1 with ECDSA', encode(sequence(oid('1.2.840.10045.4.1')))],
     ['RSA for an EC key', encode(sequence(oids.rsaSha256, derNull))],
     ['ECDSA with a NULL', encode(sequence(oids.ecdsaSha256, derNull))],
   ])('when the signature algorithm is %s', (_, algorithm) => {
-    expect(() => verifyCsrDer(csrDer({ key, algorithm }))).toThrow('the signature algorithm must use SHA-2');
+    expect(() => verifyCsrDer(buildCsrDer({ key, algorithm }))).toThrow('the signature algorithm must use SHA-2');
   });
   test('when the signature algorithm has other parameters', () => {
     const algorithm = encode(sequence(oids.ecdsaSha256, integer(1)));
-    expect(() => verifyCsrDer(csrDer({ key, algorithm }))).toThrow('the signature algorithm must use SHA-2');
+    expect(() => verifyCsrDer(buildCsrDer({ key, algorithm }))).toThrow('the signature algorithm must use SHA-2');
   });
   test.each([
     ['RSA of 1024 bits', () => rsaSpki(oddModulus(128), e65537), 'RSA keys < 2048 bits are unsafe and not supported'],
@@ -172,11 +178,11 @@ describe('a request is refused', () => {
       'the key must be RSA',
     ],
   ])('when its key is %s', (_, spki, message) => {
-    expect(() => verifyCsrDer(csrDer({ key, spki: spki() }))).toThrow(message);
+    expect(() => verifyCsrDer(buildCsrDer({ key, spki: spki() }))).toThrow(message);
   });
   test('when it has two common names', () => {
     const subject = sequence(attribute(oids.commonName, utf8String('a')), attribute(oids.commonName, utf8String('b')));
-    expect(() => verifyCsrDer(csrDer({ key, subject }))).toThrow('csr: the subject has more than one common name');
+    expect(() => verifyCsrDer(buildCsrDer({ key, subject }))).toThrow('csr: the subject has more than one common name');
   });
   test.each([
     ['a BMPString', 0x1e, 'a string must be a UTF8String'],
@@ -185,23 +191,23 @@ describe('a request is refused', () => {
     ['a PrintableString that is not ASCII', 0x13, 'a string is not ASCII'],
   ])('when its common name is %s', (_, tag, message) => {
     const subject = sequence(attribute(oids.commonName, wrap(tag, [Buffer.from([0xff, 0xfe])])));
-    expect(() => verifyCsrDer(csrDer({ key, subject }))).toThrow(message);
+    expect(() => verifyCsrDer(buildCsrDer({ key, subject }))).toThrow(message);
   });
   test('when its subject has one attribute too many', () => {
     const subject = (count: number) =>
       sequence(...Array.from({ length: count }, () => attribute(oid('2.5.4.11'), utf8String('x'))));
-    expect(verifyCsrDer(csrDer({ key, subject: subject(subjectAttributesMax) })).commonName).toBeUndefined();
-    expect(() => verifyCsrDer(csrDer({ key, subject: subject(subjectAttributesMax + 1) }))).toThrow(
+    expect(verifyCsrDer(buildCsrDer({ key, subject: subject(subjectAttributesMax) })).commonName).toBeUndefined();
+    expect(() => verifyCsrDer(buildCsrDer({ key, subject: subject(subjectAttributesMax + 1) }))).toThrow(
       'the subject has more than',
     );
   });
   test('when it asks for alternative names twice', () => {
     const san = sequence(oids.subjectAltName, octetString(sequence()));
-    expect(() => verifyCsrDer(csrDer({ key, extensions: [san, san] }))).toThrow(
+    expect(() => verifyCsrDer(buildCsrDer({ key, extensions: [san, san] }))).toThrow(
       'the extension 2.5.29.17 appears twice',
     );
     const twice = [extensionRequest([san]), extensionRequest([san])];
-    expect(() => verifyCsrDer(csrDer({ key, attributes: twice }))).toThrow('two extension requests');
+    expect(() => verifyCsrDer(buildCsrDer({ key, attributes: twice }))).toThrow('two extension requests');
   });
   test.each([
     ['a directory name', wrap(0xa4, [sequence()]), 'an alternative name must be'],
@@ -213,16 +219,20 @@ describe('a request is refused', () => {
     ['an otherName that is not a string', wrap(0xa0, [oid('1.2.3'), wrap(0xa0, [integer(1)])]), 'a string must be'],
   ])('when an alternative name is %s', (_, name, message) => {
     const san = sequence(oids.subjectAltName, octetString(sequence(name)));
-    expect(() => verifyCsrDer(csrDer({ key, extensions: [san] }))).toThrow(message);
+    expect(() => verifyCsrDer(buildCsrDer({ key, extensions: [san] }))).toThrow(message);
   });
   test('when it has one name too many', () => {
     const ips = (count: number): Uint8Array[] =>
       Array.from({ length: count }, (_, i) => Uint8Array.from([10, 0, i >> 8, i & 255]));
-    expect(verifyCsrDer(csrDer({ key, names: { ips: ips(namesMax) } })).ips).toHaveLength(namesMax);
-    expect(() => verifyCsrDer(csrDer({ key, names: { ips: ips(namesMax + 1) } }))).toThrow(`at most ${namesMax} names`);
+    expect(verifyCsrDer(buildCsrDer({ key, names: { ips: ips(namesMax) } })).ips).toHaveLength(namesMax);
+    expect(() => verifyCsrDer(buildCsrDer({ key, names: { ips: ips(namesMax + 1) } }))).toThrow(
+      `at most ${namesMax} names`,
+    );
   });
   test('when it has trailing bytes or deeply nested sequences', () => {
-    expect(() => verifyCsrDer(Buffer.concat([csrDer({ key }), Buffer.alloc(1)]))).toThrow('bytes follow the value');
+    expect(() => verifyCsrDer(Buffer.concat([buildCsrDer({ key }), Buffer.alloc(1)]))).toThrow(
+      'bytes follow the value',
+    );
     let nested: Buffer = Buffer.alloc(0);
     for (let depth = 0; depth < 5_000; depth++) nested = encode(sequence(nested));
     expect(() => verifyCsrDer(nested)).toThrow('csr: malformed DER');
@@ -234,9 +244,9 @@ const spki256 = (point: Uint8Array): Uint8Array =>
 
 describe('parses a CSR', () => {
   test('with every kind of name', () => {
-    const oidDer = oidOf('1.3.6.1.4.1.311.20.2.3') ?? Buffer.alloc(0);
+    const oidDer = tryEncodeOid('1.3.6.1.4.1.311.20.2.3') ?? Buffer.alloc(0);
     const csr = verifyCsr(
-      csrPem({
+      buildCsrPem({
         key,
         commonName: 'a.example.com',
         names: {
@@ -257,14 +267,14 @@ describe('parses a CSR', () => {
 
   test.each(['ec', 'ed25519', 'rsa'] as const)('with a key of type %s', (type) => {
     const wanted = { ec: key, ed25519: ed, rsa }[type];
-    const { publicKey } = verifyCsr(csrPem({ key: wanted, commonName: 'x' }));
+    const { publicKey } = verifyCsr(buildCsrPem({ key: wanted, commonName: 'x' }));
     expect(publicKey.type).toBe(type);
     expect(Buffer.compare(publicKey.spki, wanted.publicKey.spki)).toBe(0);
   });
 
   test('with unrelated extensions', () => {
     const constraints = sequence(oids.basicConstraints, octetString(sequence(Buffer.from([1, 1, 0xff]))));
-    expect(verifyCsr(csrPem({ key, commonName: 'x', extensions: [constraints] })).names).toEqual([]);
+    expect(verifyCsr(buildCsrPem({ key, commonName: 'x', extensions: [constraints] })).names).toEqual([]);
   });
 
   test('generated by @peculiar/x509', async () => {
@@ -329,7 +339,7 @@ describe('parses a CSR', () => {
     expect(csr.names).toEqual(['b.example.com']);
     expect(csr.ips[0]).toHaveLength(16);
     const back = openssl(['req', '-in', 'r.pem', '-noout', '-verify'], {
-      'r.pem': csrPem({ key, commonName: 'x', names: { dns: ['a.b'] } }),
+      'r.pem': buildCsrPem({ key, commonName: 'x', names: { dns: ['a.b'] } }),
     });
     expect(back.output).toMatch(/verify OK/);
   });
@@ -342,14 +352,14 @@ describe('parses a CSR', () => {
       ips: fc.array(fc.uint8Array({ minLength: 4, maxLength: 4 }), { maxLength: 3 }),
     });
     await fc.assert(
-      fc.asyncProperty(names, async (asked) => {
-        const der = csrDer({ key, names: asked });
+      fc.asyncProperty(names, async (requested) => {
+        const der = buildCsrDer({ key, names: requested });
         const csr = verifyCsrDer(der);
-        expect(csr.names).toEqual([...asked.emails, ...asked.dns]);
-        expect(csr.uris).toEqual(asked.uris);
+        expect(csr.names).toEqual([...requested.emails, ...requested.dns]);
+        expect(csr.uris).toEqual(requested.uris);
         const peer = new x509.Pkcs10CertificateRequest(der).getExtension('2.5.29.17');
         const theirs = peer === null ? [] : new x509.SubjectAlternativeNameExtension(peer.rawData).names.items;
-        expect(theirs.filter(({ type }) => type === 'dns').map(({ value }) => value)).toEqual(asked.dns);
+        expect(theirs.filter(({ type }) => type === 'dns').map(({ value }) => value)).toEqual(requested.dns);
         expect(theirs).toHaveLength(csr.names.length + csr.uris.length + csr.ips.length);
       }),
       { numRuns: 25 },
@@ -359,7 +369,7 @@ describe('parses a CSR', () => {
 
 describe('a corrupt CSR', () => {
   /** Random mutations that replace, delete, duplicate or insert bytes. */
-  const damage = fc.array(
+  const mutations = fc.array(
     fc.record({
       at: fc.nat(),
       kind: fc.constantFrom('set', 'cut', 'double', 'insert'),
@@ -370,29 +380,29 @@ describe('a corrupt CSR', () => {
   );
 
   test('is always rejected with invalid-input', () => {
-    const sound = [
-      csrDer({
+    const validCsrs = [
+      buildCsrDer({
         key,
         commonName: 'a.example.com',
         names: { dns: ['a.example.com'], ips: [Uint8Array.from([1, 2, 3, 4])], emails: ['a@b.c'] },
       }),
-      csrDer({ key: ed, commonName: 'a' }),
-      csrDer({ key: rsa, commonName: 'a', names: { uris: ['spiffe://a/b'] } }),
+      buildCsrDer({ key: ed, commonName: 'a' }),
+      buildCsrDer({ key: rsa, commonName: 'a', names: { uris: ['spiffe://a/b'] } }),
     ];
     let accepted = 0;
     fc.assert(
-      fc.property(fc.constantFrom(...sound), damage, (der, changes) => {
-        const broken = changes.reduce<Buffer>((bytes, { at, kind, byte, size }) => {
-          const place = bytes.length === 0 ? 0 : at % bytes.length;
+      fc.property(fc.constantFrom(...validCsrs), mutations, (der, changes) => {
+        const mutated = changes.reduce<Buffer>((bytes, { at, kind, byte, size }) => {
+          const offset = bytes.length === 0 ? 0 : at % bytes.length;
           if (kind === 'set')
-            return Buffer.concat([bytes.subarray(0, place), Buffer.from([byte]), bytes.subarray(place + 1)]);
-          if (kind === 'cut') return Buffer.concat([bytes.subarray(0, place), bytes.subarray(place + size)]);
-          if (kind === 'double') return Buffer.concat([bytes.subarray(0, place + size), bytes.subarray(place)]);
-          return Buffer.concat([bytes.subarray(0, place), Buffer.alloc(size, byte), bytes.subarray(place)]);
+            return Buffer.concat([bytes.subarray(0, offset), Buffer.from([byte]), bytes.subarray(offset + 1)]);
+          if (kind === 'cut') return Buffer.concat([bytes.subarray(0, offset), bytes.subarray(offset + size)]);
+          if (kind === 'double') return Buffer.concat([bytes.subarray(0, offset + size), bytes.subarray(offset)]);
+          return Buffer.concat([bytes.subarray(0, offset), Buffer.alloc(size, byte), bytes.subarray(offset)]);
         }, Buffer.from(der));
         try {
-          verifyCsrDer(broken);
-          accepted += Buffer.compare(broken, der) === 0 ? 0 : 1;
+          verifyCsrDer(mutated);
+          accepted += Buffer.compare(mutated, der) === 0 ? 0 : 1;
         } catch (error) {
           if (!(error instanceof LockstepError) || error.code !== 'invalid-input') throw error;
         }

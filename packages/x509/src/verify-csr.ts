@@ -2,16 +2,16 @@
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from './der-reader.ts';
-import { oidTextOf } from './der.ts';
-import type { ReadExtension } from './extensions.ts';
-import { type OtherName, shortestIp } from './general-names.ts';
+import { decodeOid } from './der.ts';
+import type { RawExtension } from './extensions.ts';
+import { type OtherName, unmapIpv4 } from './general-names.ts';
 import { csrBytesMax, namesMax, subjectAttributesMax } from './limits.ts';
 import * as oids from './oids.ts';
 import { derFromPem } from './pem.ts';
 import { importPublicKey, type PublicKey, readPublicKey } from './public-key.ts';
-import { algorithmOf, isSignature } from './sign-der.ts';
+import { findSignatureAlgorithm, verifySignature } from './sign-der.ts';
 
-const what = 'csr';
+const field = 'csr';
 
 /** A CSR whose signature has been verified with its own public key. */
 export interface VerifiedCsr {
@@ -25,7 +25,7 @@ export interface VerifiedCsr {
   readonly uris: readonly string[];
   readonly others: readonly OtherName[];
   /** All requested extensions, including subjectAltName. */
-  readonly extensions: readonly ReadExtension[];
+  readonly extensions: readonly RawExtension[];
 }
 
 /**
@@ -35,7 +35,7 @@ export interface VerifiedCsr {
 export function verifyCsr(text: string): VerifiedCsr {
   if (text.trim() === '') throw new LockstepError('invalid-input', '"csr" is empty: a csr contains no data');
   const der = derFromPem(text, {
-    field: what,
+    field,
     labels: ['CERTIFICATE REQUEST', 'NEW CERTIFICATE REQUEST'],
     bytesMax: csrBytesMax,
   });
@@ -44,7 +44,7 @@ export function verifyCsr(text: string): VerifiedCsr {
 
 /** Parses and verifies a DER CSR. See `verifyCsr`. */
 export function verifyCsrDer(der: Uint8Array): VerifiedCsr {
-  const outer = new DerReader(der, what);
+  const outer = new DerReader(der, field);
   const request = outer.enter(0x30);
   outer.finish();
   const info = request.next(0x30);
@@ -56,10 +56,10 @@ export function verifyCsrDer(der: Uint8Array): VerifiedCsr {
   if (version.length !== 1 || version[0] !== 0) reader.refuse('the version must be 0');
   const subject = reader.next(0x30);
   const { commonName } = readSubject(reader.inside(subject));
-  const publicKey = readPublicKey(reader, what);
+  const publicKey = readPublicKey(reader, field);
   const requested = readAttributes(reader.enter(0xa0));
   reader.finish();
-  const key = importPublicKey(publicKey, what);
+  const key = importPublicKey(publicKey, field);
   checkSignature({ signed: info.whole, algorithm, signature, key, publicKey });
   return { publicKey, subject: subject.whole, commonName, ...requested };
 }
@@ -73,14 +73,11 @@ interface SignedInfo {
 }
 
 function checkSignature({ signed, algorithm, signature, key, publicKey }: SignedInfo): void {
-  const known = algorithmOf(algorithm);
+  const known = findSignatureAlgorithm(algorithm);
   if (known?.type !== publicKey.type)
-    throw new LockstepError(
-      'invalid-input',
-      `${what}: the signature algorithm must use SHA-2 and match the key type`,
-    );
-  if (!isSignature(signature, { over: signed, key, algorithm: known }))
-    throw new LockstepError('invalid-input', `${what}: the signature does not match the key in the request`);
+    throw new LockstepError('invalid-input', `${field}: the signature algorithm must use SHA-2 and match the key type`);
+  if (!verifySignature(signature, { message: signed, key, algorithm: known }))
+    throw new LockstepError('invalid-input', `${field}: the signature does not match the key in the request`);
 }
 
 /** Extracts the common name. The other subject attributes of a certificate come from the role. */
@@ -99,7 +96,7 @@ function readSubject(rdns: DerReader): Pick<VerifiedCsr, 'commonName'> {
     } while (!set.isAtEnd);
   }
   if (commonNames.length > 1)
-    throw new LockstepError('invalid-input', `${what}: the subject has more than one common name`);
+    throw new LockstepError('invalid-input', `${field}: the subject has more than one common name`);
   return { commonName: commonNames[0] };
 }
 
@@ -127,11 +124,11 @@ function ascii(from: DerReader, content: Uint8Array): string {
 }
 
 type RequestedNames = Pick<VerifiedCsr, 'names' | 'ips' | 'uris' | 'others'>;
-type Requested = RequestedNames & Pick<VerifiedCsr, 'extensions'>;
+type RequestedExtensions = RequestedNames & Pick<VerifiedCsr, 'extensions'>;
 const noNames: RequestedNames = { names: [], ips: [], uris: [], others: [] };
 
-function readAttributes(attributes: DerReader): Requested {
-  let requested: Requested | undefined;
+function readAttributes(attributes: DerReader): RequestedExtensions {
+  let requested: RequestedExtensions | undefined;
   while (!attributes.isAtEnd) {
     const attribute = attributes.enter(0x30);
     const id = attribute.next(0x06).whole;
@@ -145,8 +142,8 @@ function readAttributes(attributes: DerReader): Requested {
   return requested ?? { ...noNames, extensions: [] };
 }
 
-function readExtensions(extensions: DerReader): Requested {
-  const all: ReadExtension[] = [];
+function readExtensions(extensions: DerReader): RequestedExtensions {
+  const all: RawExtension[] = [];
   const kinds = new Set<string>();
   let requested: RequestedNames | undefined;
   while (!extensions.isAtEnd) {
@@ -160,7 +157,7 @@ function readExtensions(extensions: DerReader): Requested {
     extension.finish();
     // RFC 5280 §4.2 forbids duplicate extensions. Verifiers would reject the certificate or interpret it
     // inconsistently.
-    if (kinds.has(kind)) extensions.refuse(`the extension ${oidTextOf(id)} appears twice`);
+    if (kinds.has(kind)) extensions.refuse(`the extension ${decodeOid(id)} appears twice`);
     kinds.add(kind);
     if (!oids.subjectAltName.equals(id)) continue;
     const inner = extension.inside(value);
@@ -177,27 +174,27 @@ function readGeneralNames(from: DerReader): RequestedNames {
   const others: OtherName[] = [];
   while (!from.isAtEnd) {
     const element = from.any();
-    if (element.tag === 0x81 || element.tag === 0x82) names.push(hostOrMailbox(from, element.tag, element.content));
+    if (element.tag === 0x81 || element.tag === 0x82) names.push(readHostOrEmail(from, element.tag, element.content));
     else if (element.tag === 0x86) uris.push(ascii(from, element.content));
-    else if (element.tag === 0x87) ips.push(address(from, element.content));
+    else if (element.tag === 0x87) ips.push(readIpAddress(from, element.content));
     else if (element.tag === 0xa0) others.push(readOtherName(from.inside(element)));
     else from.refuse('an alternative name must be a DNS name, email address, URI, IP address or otherName');
     if (names.length + ips.length + uris.length + others.length > namesMax)
-      throw new LockstepError('invalid-input', `${what}: a certificate must have at most ${namesMax} names`);
+      throw new LockstepError('invalid-input', `${field}: a certificate must have at most ${namesMax} names`);
   }
   return { names, ips, uris, others };
 }
 
 /** Reads a DNS name or email address and checks that it cannot be mistaken for the other kind. */
-function hostOrMailbox(from: DerReader, tag: number, content: Uint8Array): string {
+function readHostOrEmail(from: DerReader, tag: number, content: Uint8Array): string {
   const text = ascii(from, content);
   if (text.includes('@') !== (tag === 0x81)) from.refuse('a DNS name has an @, or an email address has none');
   return text;
 }
 
-function address(from: DerReader, content: Uint8Array): Uint8Array {
+function readIpAddress(from: DerReader, content: Uint8Array): Uint8Array {
   if (content.length !== 4 && content.length !== 16) from.refuse('an IP address must be 4 or 16 bytes');
-  return shortestIp(content);
+  return unmapIpv4(content);
 }
 
 function readOtherName(from: DerReader): OtherName {
@@ -206,6 +203,6 @@ function readOtherName(from: DerReader): OtherName {
   from.finish();
   const value = readText(wrapper);
   wrapper.finish();
-  const oid = oidTextOf(oidDer);
+  const oid = decodeOid(oidDer);
   return oid === undefined ? from.refuse('an object identifier is malformed') : { oid, oidDer, value };
 }

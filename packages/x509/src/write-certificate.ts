@@ -1,5 +1,5 @@
-import { type Der, encode, explicit, integer, integerOfBytes, sequence, time } from './der.ts';
-import { type SignatureAlgorithm, type SigningKey, signed } from './sign-der.ts';
+import { type Der, encode, explicit, integer, integerFromBytes, sequence, time } from './der.ts';
+import { type SignatureAlgorithm, type SigningKey, signDer } from './sign-der.ts';
 
 /** The fields of a certificate (RFC 5280 §4.1). The caller must validate them. */
 export interface CertificateContent {
@@ -19,7 +19,7 @@ const versionThree = encode(explicit(0, integer(2)));
 export function writeCertificate(content: CertificateContent, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
   const toBeSigned = sequence(
     versionThree,
-    integerOfBytes(content.serial),
+    integerFromBytes(content.serial),
     algorithm.der,
     content.issuer,
     sequence(time(content.notBeforeMs), time(content.notAfterMs)),
@@ -27,5 +27,5 @@ export function writeCertificate(content: CertificateContent, key: SigningKey, a
     content.spki,
     explicit(3, sequence(...content.extensions)),
   );
-  return signed(toBeSigned, key, algorithm);
+  return signDer(toBeSigned, key, algorithm);
 }

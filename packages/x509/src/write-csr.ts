@@ -2,7 +2,7 @@
 import { type Der, encode, explicit, integer, sequence, wrap } from './der.ts';
 import * as oids from './oids.ts';
 import type { PublicKey } from './public-key.ts';
-import { type SignatureAlgorithm, type SigningKey, signed } from './sign-der.ts';
+import { type SignatureAlgorithm, type SigningKey, signDer } from './sign-der.ts';
 
 export interface CsrContent {
   readonly subject: Der;
@@ -12,11 +12,11 @@ export interface CsrContent {
 }
 
 export function writeCsr(content: CsrContent, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
-  return signed(csrInfo(content), key, algorithm);
+  return signDer(encodeCsrInfo(content), key, algorithm);
 }
 
 /** Encodes the CertificationRequestInfo, which is the signed part of a CSR. */
-export function csrInfo({ subject, publicKey, extensions }: CsrContent): Buffer {
+export function encodeCsrInfo({ subject, publicKey, extensions }: CsrContent): Buffer {
   const wanted =
     extensions.length === 0 ? [] : [sequence(oids.extensionRequest, wrap(0x31, [sequence(...extensions)]))];
   return encode(sequence(integer(0), subject, publicKey.spki, explicit(0, ...wanted)));

@@ -8,14 +8,14 @@ import { setTimeout } from 'node:timers/promises';
 
 const waitMs = 60_000;
 export const { VAULT_ADDR: address, VAULT_TOKEN: rootToken } = process.env;
-export const ca = readFileSync(process.env.VAULT_CACERT);
+export const caCertificate = readFileSync(process.env.VAULT_CACERT);
 export const fixturePath = (name) => join(process.env.FIXTURES, name);
-export const fixture = (name) => readFileSync(fixturePath(name), 'utf8');
+export const readFixture = (name) => readFileSync(fixturePath(name), 'utf8');
 export const hasDatabase = Boolean(process.env.POSTGRES_URL);
 export const hasLdap = Boolean(process.env.LDAP_URL);
 
 /** Runs one check and prints its result. One whose name starts with `ldap` or `database` is skipped without that service. */
-export async function check(name, work) {
+export async function runCheck(name, work) {
   if ((name.startsWith('ldap') && !hasLdap) || (name.startsWith('database') && !hasDatabase)) {
     console.log('skip', name);
     return;
@@ -23,16 +23,16 @@ export async function check(name, work) {
   try {
     await work();
     console.log('ok', name);
-  } catch (fault) {
-    console.log('FAIL', `${name}: ${String(fault)}`.replaceAll(/\s+/g, ' '));
+  } catch (error) {
+    console.log('FAIL', `${name}: ${String(error)}`.replaceAll(/\s+/g, ' '));
   }
 }
 
 /** Sends one request. `options` are those of `https.request`. A string body is sent as it is. */
-export async function send(method, path, body, options) {
+export async function sendRequest(method, path, body, options) {
   const [transport, base] = options.socketPath === undefined ? [https, address] : [http, 'http://localhost'];
   const response = await new Promise((resolve, reject) => {
-    const all = { method, ca, agent: false, signal: AbortSignal.timeout(waitMs), ...options };
+    const all = { method, ca: caCertificate, agent: false, signal: AbortSignal.timeout(waitMs), ...options };
     const request = transport.request(`${base}/v1/${path}`, all, resolve).on('error', reject);
     request.end(typeof body === 'string' ? body : JSON.stringify(body));
   });
@@ -42,10 +42,10 @@ export async function send(method, path, body, options) {
 }
 
 /** Returns the body of a successful response, or throws an error with the status. */
-export async function call(method, path, body, options = { headers: { 'X-Vault-Token': rootToken } }) {
-  const { status, body: answer } = await send(method, path, body, options);
-  if (status < 300) return answer;
-  throw Object.assign(new Error(`${method} ${path} returned ${status}: ${JSON.stringify(answer)}`), { status });
+export async function callApi(method, path, body, options = { headers: { 'X-Vault-Token': rootToken } }) {
+  const { status, body: response } = await sendRequest(method, path, body, options);
+  if (status < 300) return response;
+  throw Object.assign(new Error(`${method} ${path} returned ${status}: ${JSON.stringify(response)}`), { status });
 }
 
 /** Repeats `attempt` until it doesn't throw. */

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { clients } from './runner/catalog.ts';
-import { resultOf, withRow } from './runner/result.ts';
+import { clientSuites } from './runner/catalog.ts';
+import { parseClientResult, updateResultRow } from './runner/result.ts';
 import { type Command, runProgram } from './runner/run-program.ts';
-import { root } from '../../../scripts/source-tree.ts';
+import { repositoryRoot } from '../../../scripts/source-tree.ts';
 
 test.each<[string, Command, number, number]>([
   ['passes its checks', ['sh', '-c', 'echo ok a; echo ok b'], 2, 0],
@@ -14,18 +14,20 @@ test.each<[string, Command, number, number]>([
   ['runs no check', ['sh', '-c', 'echo version 1'], 0, 1],
   ["can't be started", ['no-such-client'], 0, 1],
 ])('counts the results of a client that %s', async (_, command, passed, failed) => {
-  const result = resultOf(await runProgram(command, {}));
+  const result = parseClientResult(await runProgram(command, {}));
   expect([result.passed.length, result.failed.length, result.skipped.length]).toEqual([passed, failed, 0]);
 });
 
 test('the page has one row for each client, and says which ones CI runs', () => {
-  const page = readFileSync(join(root, 'docs/reference/clients.md'), 'utf8');
+  const page = readFileSync(join(repositoryRoot, 'docs/reference/clients.md'), 'utf8');
   const rows = [...page.matchAll(/^\| \[`([\w-]+)`\].* \| (yes|no) \| /gm)];
-  expect(rows.map(([, name, inCi]) => [name, inCi === 'yes'])).toEqual(clients.map((one) => [one.name, one.isQuick]));
+  expect(rows.map(([, name, inCi]) => [name, inCi === 'yes'])).toEqual(
+    clientSuites.map((one) => [one.name, one.isQuick]),
+  );
 });
 
 test('an update changes one row and keeps the count of the other server', () => {
   const page = '| [`a-b`](x) | 1 | 5 of 5 | 5 of 5 |\n| [`a`](x) | 1 | 4 of 4 | 3 of 4 |\n';
   const result = { version: '2', passed: ['p'], failed: ['f'], skipped: ['s'] };
-  expect(withRow(page, 'a', 'Lockstep', result)).toBe(page.replace('1 | 4 of 4', '2 | 1 of 3'));
+  expect(updateResultRow(page, 'a', 'Lockstep', result)).toBe(page.replace('1 | 4 of 4', '2 | 1 of 3'));
 });

@@ -4,16 +4,16 @@ import { writeFileSync } from 'node:fs';
 import { fixturePath } from './checks.mjs';
 
 const [program] = process.argv.slice(2);
-export const programVersion = () => /v([\d.]+)/.exec(execFileSync(program, ['version'], { encoding: 'utf8' }))[1];
+export const getProgramVersion = () => /v([\d.]+)/.exec(execFileSync(program, ['version'], { encoding: 'utf8' }))[1];
 
-export const appRole = {
+export const appRoleConfig = {
   role_id_file_path: fixturePath('role-id'),
   secret_id_file_path: fixturePath('secret-id'),
   remove_secret_id_file_after_reading: false,
 };
 
 /** An `auto_auth` block that writes its token to the file `sink`. */
-export const autoAuth = (method, sink) => ({
+export const buildAutoAuthConfig = (method, sink) => ({
   method: [method],
   sinks: [{ sink: { type: 'file', config: { path: sink } } }],
 });

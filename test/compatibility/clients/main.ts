@@ -3,17 +3,17 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type Client, clients } from './runner/catalog.ts';
+import { type ClientSuite, clientSuites } from './runner/catalog.ts';
 import { prepareFixtures } from './runner/fixtures.ts';
-import { install, installed, isOnPath } from './runner/install.ts';
-import { type Result, resultOf, withRow } from './runner/result.ts';
+import { install, clientInstallDirectory, isOnPath } from './runner/install.ts';
+import { type ClientResult, parseClientResult, updateResultRow } from './runner/result.ts';
 import { runProgram } from './runner/run-program.ts';
 import { startLockstep, startOpenBao } from './runner/servers.ts';
-import { root } from '../../../scripts/source-tree.ts';
+import { repositoryRoot } from '../../../scripts/source-tree.ts';
 
 /** Timeout per client. The slowest takes about a minute on an idle machine. */
 const clientTimeoutMs = 600_000;
-const page = join(root, 'docs/reference/clients.md');
+const page = join(repositoryRoot, 'docs/reference/clients.md');
 
 const { values: options, positionals: names } = parseArgs({
   allowPositionals: true,
@@ -29,7 +29,7 @@ const { values: options, positionals: names } = parseArgs({
 const isQuickRun = names.length === 0 && !options.all;
 
 async function main(): Promise<number> {
-  const known = clients.map(({ name }) => name);
+  const known = clientSuites.map(({ name }) => name);
   if (names.some((name) => !known.includes(name)) || (options.openbao && options.follower)) {
     console.error(
       'usage: npm run test:system -- clients [NAME… | --all] [--openbao | --follower] [--update] [--verbose]',
@@ -37,7 +37,9 @@ async function main(): Promise<number> {
     console.error(`names: ${known.join(', ')}`);
     return 2;
   }
-  const chosen = clients.filter(({ name, isQuick }) => (isQuickRun ? isQuick : options.all || names.includes(name)));
+  const chosen = clientSuites.filter(({ name, isQuick }) =>
+    isQuickRun ? isQuick : options.all || names.includes(name),
+  );
   const results = await checkAll(chosen);
   const count = (kind: 'passed' | 'failed' | 'skipped'): number => results.flatMap((result) => result[kind]).length;
   const skipped = count('skipped') > 0 ? `, ${count('skipped')} skipped` : '';
@@ -45,19 +47,21 @@ async function main(): Promise<number> {
   return count('failed') > 0 ? 1 : 0;
 }
 
-async function checkAll(chosen: readonly Client[]): Promise<readonly Result[]> {
+async function checkAll(chosen: readonly ClientSuite[]): Promise<readonly ClientResult[]> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-clients-'));
   const stops: (() => Promise<void>)[] = [];
-  const place = { directory, basePort: Number(options['base-port']), stops };
+  const context = { directory, basePort: Number(options['base-port']), stops };
   try {
-    const server = options.openbao ? await startOpenBao(place) : await startLockstep(place, options.follower ? 3 : 1);
+    const server = options.openbao
+      ? await startOpenBao(context)
+      : await startLockstep(context, options.follower ? 3 : 1);
     const env = {
       // The caller's own settings must not send a client to another server.
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(VAULT|BAO|TF)_/.test(name))),
-      ...(await prepareFixtures(server, place)),
+      ...(await prepareFixtures(server, context)),
       SERVER: options.openbao ? 'openbao' : 'lockstep',
     };
-    const results: Result[] = [];
+    const results: ClientResult[] = [];
     for (const client of chosen) {
       const startedMs = performance.now();
       const result = await check(client, join(directory, client.name), env);
@@ -72,33 +76,34 @@ async function checkAll(chosen: readonly Client[]): Promise<readonly Result[]> {
 }
 
 /** Each client gets an empty folder as its working and home directory. */
-async function check({ needs, command }: Client, folder: string, env: NodeJS.ProcessEnv): Promise<Result> {
-  const nothing = { version: '', passed: [], failed: [], skipped: [] };
+async function check({ needs, command }: ClientSuite, folder: string, env: NodeJS.ProcessEnv): Promise<ClientResult> {
+  const emptyResult = { version: '', passed: [], failed: [], skipped: [] };
   if (needs !== undefined && !isOnPath(needs.installer))
-    return { ...nothing, [isQuickRun ? 'skipped' : 'failed']: [`${needs.installer} is not installed`] };
+    return { ...emptyResult, [isQuickRun ? 'skipped' : 'failed']: [`${needs.installer} is not installed`] };
   try {
     if (needs !== undefined) await install(needs);
   } catch (error) {
-    return { ...nothing, failed: [String(error)] };
+    return { ...emptyResult, failed: [String(error)] };
   }
   mkdirSync(folder);
-  const path = needs === undefined ? env['PATH'] : [join(installed, needs.name, 'bin'), env['PATH']].join(delimiter);
-  const ended = await runProgram(command, {
+  const path =
+    needs === undefined ? env['PATH'] : [join(clientInstallDirectory, needs.name, 'bin'), env['PATH']].join(delimiter);
+  const result = await runProgram(command, {
     cwd: folder,
     env: { ...env, HOME: folder, PATH: path },
     timeout: clientTimeoutMs,
   });
-  if (options.verbose) console.log(ended.output);
-  return resultOf(ended);
+  if (options.verbose) console.log(result.output);
+  return parseClientResult(result);
 }
 
-function report(client: Client, result: Result, tookMs: number): void {
+function report(client: ClientSuite, result: ClientResult, tookMs: number): void {
   console.log(`${client.name} (${result.version}): ${result.passed.length} passed in ${Math.round(tookMs / 1000)} s`);
-  for (const what of result.skipped) console.log(`  skipped: ${what}`);
-  for (const why of result.failed) console.log(`  FAIL ${why}`);
+  for (const name of result.skipped) console.log(`  skipped: ${name}`);
+  for (const reason of result.failed) console.log(`  FAIL ${reason}`);
   if (options.update && result.version !== '') {
     const column = options.openbao ? 'OpenBao' : 'Lockstep';
-    writeFileSync(page, withRow(readFileSync(page, 'utf8'), client.name, column, result));
+    writeFileSync(page, updateResultRow(readFileSync(page, 'utf8'), client.name, column, result));
   }
 }
 

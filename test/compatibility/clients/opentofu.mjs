@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { call, check } from './checks.mjs';
+import { callApi, runCheck } from './checks.mjs';
 
 const [installation] = process.argv.slice(2);
 const sources = join(import.meta.dirname, 'opentofu');
@@ -25,7 +25,7 @@ console.log(`version ${/v(\S+)/.exec(tofu('.', 'version'))[1]}, provider ${provi
 
 async function inventory() {
   const paths = ['sys/mounts', 'sys/auth', 'sys/policy'];
-  const [mounts, auth, policies] = await Promise.all(paths.map((path) => call('GET', path)));
+  const [mounts, auth, policies] = await Promise.all(paths.map((path) => callApi('GET', path)));
   return new Set([...Object.keys(mounts.data), ...Object.keys(auth.data), ...policies.data.keys]);
 }
 
@@ -36,10 +36,12 @@ for (const file of readdirSync(sources).filter((one) => one !== 'provider.tf')) 
   tofu(name, 'init', `-plugin-dir=${plugins}`);
   const before = await inventory();
   for (const [step, ttl] of Object.entries({ create: 3600, change: 7200 })) {
-    await check(`${name}: ${step}`, () => tofu(name, 'apply', '-auto-approve', `-var=ttl=${ttl}`));
-    await check(`${name}: empty plan after ${step}`, () => tofu(name, 'plan', '-detailed-exitcode', `-var=ttl=${ttl}`));
+    await runCheck(`${name}: ${step}`, () => tofu(name, 'apply', '-auto-approve', `-var=ttl=${ttl}`));
+    await runCheck(`${name}: empty plan after ${step}`, () =>
+      tofu(name, 'plan', '-detailed-exitcode', `-var=ttl=${ttl}`),
+    );
   }
-  await check(`${name}: destroy`, async () => {
+  await runCheck(`${name}: destroy`, async () => {
     tofu(name, 'destroy', '-auto-approve', '-var=ttl=7200');
     assert.deepEqual(await inventory(), before);
   });

@@ -1,12 +1,12 @@
 // `bao proxy` and `vault proxy`: forwards requests with its auto-auth token, caches tokens and leases, and evicts them when they are revoked.
 import assert from 'node:assert/strict';
-import { appRole, autoAuth, programVersion, withDaemon } from './daemon.mjs';
-import { call, check, eventually, fixture, send } from './checks.mjs';
+import { appRoleConfig, buildAutoAuthConfig, getProgramVersion, withDaemon } from './daemon.mjs';
+import { callApi, runCheck, eventually, readFixture, sendRequest } from './checks.mjs';
 
 const socketPath = 'proxy.sock';
-const proxied = (method, path, body, headers = {}) => send(method, path, body, { socketPath, headers });
+const proxied = (method, path, body, headers = {}) => sendRequest(method, path, body, { socketPath, headers });
 const config = {
-  auto_auth: autoAuth({ type: 'approle', config: appRole }, 'token'),
+  auto_auth: buildAutoAuthConfig({ type: 'approle', config: appRoleConfig }, 'token'),
   api_proxy: { use_auto_auth_token: true },
   cache: {},
   listener: [{ type: 'unix', address: socketPath, tls_disable: true }],
@@ -20,31 +20,33 @@ async function cached(request) {
   return first.body;
 }
 
-console.log('version', programVersion());
+console.log('version', getProgramVersion());
 await withDaemon('proxy', config, async () => {
-  await check('reads with the auto-auth token', () =>
+  await runCheck('reads with the auto-auth token', () =>
     eventually(async () => assert.equal((await proxied('GET', 'kv2/data/app')).body.data.data.password, 'two')),
   );
-  await check('a static secret is not cached', async () => {
+  await runCheck('a static secret is not cached', async () => {
     for (const value of ['a', 'b']) {
-      await call('PUT', 'kv1/proxy', { value });
+      await callApi('PUT', 'kv1/proxy', { value });
       assert.equal((await proxied('GET', 'kv1/proxy')).body.data.value, value);
     }
   });
-  await check('errors pass through', async () => {
+  await runCheck('errors pass through', async () => {
     assert.equal((await proxied('GET', 'sys/mounts')).status, 403);
     assert.equal((await proxied('GET', 'kv1/missing')).status, 404);
   });
-  await check('a login is cached until its token is revoked', async () => {
-    const login = () => proxied('PUT', 'auth/userpass/login/ann', { password: fixture('password') });
+  await runCheck('a login is cached until its token is revoked', async () => {
+    const login = () => proxied('PUT', 'auth/userpass/login/ann', { password: readFixture('password') });
     const token = (await cached(login)).auth.client_token;
     assert.equal((await proxied('PUT', 'auth/token/revoke-self', {}, { 'X-Vault-Token': token })).status, 204);
     await eventually(async () => assert.notEqual((await login()).body.auth.client_token, token));
   });
-  await check('database lease is cached and renewed until it is revoked', async () => {
+  await runCheck('database lease is cached and renewed until it is revoked', async () => {
     const credentials = () => proxied('GET', 'database/creds/app');
     const { lease_id } = await cached(credentials);
-    await eventually(async () => assert.ok((await call('PUT', 'sys/leases/lookup', { lease_id })).data.last_renewal));
+    await eventually(async () =>
+      assert.ok((await callApi('PUT', 'sys/leases/lookup', { lease_id })).data.last_renewal),
+    );
     assert.equal((await proxied('PUT', 'sys/leases/revoke', { lease_id })).status, 204);
     await eventually(async () => {
       const { status, body } = await credentials();

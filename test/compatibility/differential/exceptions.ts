@@ -1,4 +1,4 @@
-import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
+import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { ApiRequest } from './scenario.ts';
 
 /** A request that Lockstep deliberately accepts although OpenBao rejects it. */
@@ -33,6 +33,6 @@ const exceptions: readonly Exception[] = [
   },
 ];
 
-export function findException(request: ApiRequest, openBao: AdminAnswer): Exception | undefined {
+export function findException(request: ApiRequest, openBao: AdminResponse): Exception | undefined {
   return exceptions.find(({ appliesTo, openBaoError }) => appliesTo(request) && openBaoError.test(openBao.text));
 }

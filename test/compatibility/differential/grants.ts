@@ -1,13 +1,13 @@
-import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
+import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { readField } from './session.ts';
 
 /** Scenarios use TTLs of one hour, or of two hours and more, so elapsed time cannot move a TTL across this threshold. */
 const longTtlSeconds = 90 * 60;
 
-export const isSuccess = ({ status }: AdminAnswer): boolean => status >= 200 && status < 300;
+export const isSuccess = ({ status }: AdminResponse): boolean => status >= 200 && status < 300;
 
 /** Lists the privileges in a response, in a form that is comparable between servers. An error grants nothing. */
-export function listGrants(response: AdminAnswer): readonly string[] {
+export function listGrants(response: AdminResponse): readonly string[] {
   if (!isSuccess(response)) return [];
   const policies = readField(response, 'auth.policies');
   const grants = {

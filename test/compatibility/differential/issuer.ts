@@ -1,7 +1,7 @@
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:https';
-import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
+import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import type { Fields, IssuerState } from './scenario.ts';
 
 /** A loopback HTTPS server that publishes a JWK set at `/jwks` and acts as a Kubernetes API server with one service account. */
@@ -18,7 +18,7 @@ const account = { username: 'system:serviceaccount:shop:web', uid: '6f1c2a52-0d0
 const tokenTtlSeconds = 7 * 86_400;
 
 export async function startIssuer(nowMs: number): Promise<Issuer> {
-  const ca = await createAuthority({ nowMs });
+  const ca = await createDevCa({ nowMs });
   const { certificatePem: cert, privateKeyPem: key } = await ca.issue({ name: 'issuer', host });
   const keys = {
     A: generateKeyPairSync('ec', { namedCurve: 'P-256' }),

@@ -1,31 +1,31 @@
 // npm run test:system -- differential: checks that Lockstep never allows a request that OpenBao denies.
 import { parseArgs } from 'node:util';
-import { Choices, UsageError } from '../../support/choices.ts';
+import { BenchmarkArgs, UsageError } from '../../support/choices.ts';
 import { type CheckOptions, checkScenario } from './check-scenario.ts';
 import { createSecrets } from './probes.ts';
 import { revertedFixes } from './reverted-fixes.ts';
 import type { Scenario } from './scenario.ts';
-import { parameters, paths } from './scenarios/acl.ts';
-import { entities, externalGroups } from './scenarios/identity.ts';
-import { approle, jwt, kubernetes, userpass } from './scenarios/logins.ts';
-import { tokenRoles, tokens, useLimits } from './scenarios/tokens.ts';
-import { wrapping } from './scenarios/wrapping.ts';
+import { parametersScenario, pathsScenario } from './scenarios/acl.ts';
+import { entitiesScenario, externalGroupsScenario } from './scenarios/identity.ts';
+import { appRoleScenario, jwtScenario, kubernetesScenario, userpassScenario } from './scenarios/logins.ts';
+import { tokenRolesScenario, tokensScenario, useLimitsScenario } from './scenarios/tokens.ts';
+import { wrappingScenario } from './scenarios/wrapping.ts';
 import { Sequence } from './sequence.ts';
 import { type Servers, withServers } from './servers.ts';
 
 const scenarios = [
-  paths,
-  parameters,
-  wrapping,
-  tokens,
-  tokenRoles,
-  useLimits,
-  userpass,
-  approle,
-  jwt,
-  kubernetes,
-  entities,
-  externalGroups,
+  pathsScenario,
+  parametersScenario,
+  wrappingScenario,
+  tokensScenario,
+  tokenRolesScenario,
+  useLimitsScenario,
+  userpassScenario,
+  appRoleScenario,
+  jwtScenario,
+  kubernetesScenario,
+  entitiesScenario,
+  externalGroupsScenario,
 ];
 const scenarioNames = scenarios.map(({ name }) => name);
 const defaultRuns = 20;
@@ -71,7 +71,7 @@ try {
   const names = requested ?? (fix === undefined ? scenarioNames : [fix.scenario]);
   const unknown = names.find((name) => !scenarioNames.includes(name));
   if (unknown !== undefined) throw new UsageError(`unknown scenario "${unknown}"`);
-  const choices = new Choices(values);
+  const choices = new BenchmarkArgs(values);
   const options = {
     seed: choices.count('seed', (Date.now() % 2 ** 30) + 1, 2 ** 31 - 1),
     runs: choices.count('runs', defaultRuns, 100_000),

@@ -7,7 +7,7 @@ const policies = ['reader', 'admin'];
 export const probedTokens: readonly string[] = ['token', 'otherToken'];
 
 /** Sent after every command, to compare the access that each token has. */
-export const probes: readonly ApiRequest[] = probedTokens.flatMap((variable) =>
+export const accessProbes: readonly ApiRequest[] = probedTokens.flatMap((variable) =>
   policies.map((name) => get(`probe/${name}`, { token: `$${variable}`, isIndependent: true })),
 );
 

@@ -59,7 +59,7 @@ export const post = (path: string, body: Fields = {}, options?: Options): ApiReq
 });
 
 /** Defines an operation that picks one value from each list in `choices`. Values shrink towards the start of their list. */
-export function operation<const T extends readonly unknown[]>(
+export function defineOperation<const T extends readonly unknown[]>(
   name: string,
   weight: number,
   choices: { readonly [K in keyof T]: readonly T[K][] },

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
+import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { findException } from './exceptions.ts';
 import { isSuccess, listGrants } from './grants.ts';
-import { probes } from './probes.ts';
+import { accessProbes } from './probes.ts';
 import type { ApiRequest, Step } from './scenario.ts';
 import type { Servers } from './servers.ts';
 import { listVariables, readField, Session } from './session.ts';
@@ -21,7 +21,7 @@ export class DivergenceError extends Error {
 /** Counts the outcome of one compared request. */
 export type CountOutcome = (operation: string, outcome: string) => void;
 
-type Responses = readonly [lockstep: AdminAnswer, openBao: AdminAnswer];
+type Responses = readonly [lockstep: AdminResponse, openBao: AdminResponse];
 
 /** Runs one sequence of commands on both servers. It accepts commands only while the servers' states are equivalent. */
 export class Sequence {
@@ -78,7 +78,7 @@ export class Sequence {
       this.#count(operation, this.#compare(operation, step, responses));
       this.#trace.push(formatExchange(step, responses));
     }
-    const pending = probes
+    const pending = accessProbes
       .filter((probe) => this.canRun(probe))
       .map(async (probe) => ({ probe, responses: await this.#send(probe) }));
     for (const { probe, responses } of await Promise.all(pending))
@@ -129,7 +129,7 @@ function formatExchange({ method, path, body, ...options }: ApiRequest, [lockste
 }
 
 /** Omits generated ids, so that equal errors are counted together. */
-function formatResponse({ status, body }: AdminAnswer): string {
+function formatResponse({ status, body }: AdminResponse): string {
   const errors = Array.isArray(body['errors']) ? body['errors'].join(' ') : '';
   const message = errors
     .replaceAll(/\d errors? occurred:|to see why.*|\*/g, '')

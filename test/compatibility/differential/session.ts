@@ -1,5 +1,5 @@
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminAnswer, adminCall, type HttpClient } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, adminCall, type HttpClient } from '@lockstep/dev-cluster/admin-call';
 import type { ApiRequest } from './scenario.ts';
 
 export interface Server {
@@ -23,7 +23,7 @@ export class Session {
     this.variables = new Map(variables);
   }
 
-  async send(template: ApiRequest): Promise<AdminAnswer> {
+  async send(template: ApiRequest): Promise<AdminResponse> {
     const { address, rootToken, agent } = this.#server;
     const { token = rootToken, ...request }: ApiRequest = JSON.parse(JSON.stringify(template), (_, value: unknown) =>
       typeof value === 'string' ? this.#substitute(value) : value,
@@ -52,6 +52,6 @@ export function listVariables(request: ApiRequest): readonly string[] {
 }
 
 /** Returns the field at a dotted path, or undefined. */
-export function readField(response: AdminAnswer, path: string): unknown {
+export function readField(response: AdminResponse, path: string): unknown {
   return path.split('.').reduce<unknown>((value, name) => (isObject(value) ? value[name] : undefined), response.body);
 }

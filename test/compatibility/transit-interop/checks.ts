@@ -2,7 +2,7 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { generateKeyPairSync, hash, X509Certificate } from 'node:crypto';
 import type { Json } from '@lockstep/client/client';
-import type { Administrator } from '../../support/targets/administrator.ts';
+import type { AdminClient } from '../../support/targets/administrator.ts';
 
 type Body = { readonly [field: string]: Json };
 type KeyKind = {
@@ -11,15 +11,15 @@ type KeyKind = {
   readonly convergent_encryption?: boolean;
   readonly key_size?: number;
 };
-export type Check = readonly [name: string, run: () => Promise<void>];
+export type InteropCheck = readonly [name: string, run: () => Promise<void>];
 
 interface SharedKey {
   readonly name: string;
   readonly kind: KeyKind;
-  readonly from: Administrator;
-  readonly to: Administrator;
+  readonly from: AdminClient;
+  readonly to: AdminClient;
   /** The OpenBao server, which is either `from` or `to`. It also signs CSRs. */
-  readonly openBao: Administrator;
+  readonly openBao: AdminClient;
 }
 
 const ciphers = ['aes128-gcm96', 'aes256-gcm96', 'chacha20-poly1305', 'xchacha20-poly1305'];
@@ -42,64 +42,70 @@ export const keyKinds: readonly KeyKind[] = [
 
 const hashes = ['sha1', ...[224, 256, 384, 512].flatMap((bits) => [`sha2-${bits}`, `sha3-${bits}`])];
 const message = btoa('a message');
-const contextOf = ({ derived }: KeyKind): Body => (derived === true ? { context: btoa('tenant'.repeat(200)) } : {});
+const buildContext = ({ derived }: KeyKind): Body => (derived === true ? { context: btoa('tenant'.repeat(200)) } : {});
 
 export async function shareKey({ name, kind, from, to, openBao }: SharedKey): Promise<void> {
-  await from.ask('POST', `transit/keys/${name}`, {
+  await from.request('POST', `transit/keys/${name}`, {
     ...kind,
     exportable: true,
     allow_plaintext_backup: true,
     auto_rotate_period: '8760h',
   });
-  await from.ask('POST', `transit/keys/${name}/rotate`);
-  await to.ask('POST', 'transit/restore', { backup: await from.askFor('backup', 'GET', `transit/backup/${name}`) });
+  await from.request('POST', `transit/keys/${name}/rotate`);
+  await to.request('POST', 'transit/restore', {
+    backup: await from.requestField('backup', 'GET', `transit/backup/${name}`),
+  });
   // OpenBao 2.7.2 panics on a restored ML-DSA key, even from its own backup, until it loads the key from storage.
-  if (kind.type.startsWith('mldsa')) await openBao.ask('POST', 'sys/plugins/reload/backend', { mounts: 'transit/' });
+  if (kind.type.startsWith('mldsa'))
+    await openBao.request('POST', 'sys/plugins/reload/backend', { mounts: 'transit/' });
 }
 
-export function* checksOf(key: SharedKey): Generator<Check> {
+export function* generateChecks(key: SharedKey): Generator<InteropCheck> {
   const { name, kind } = key;
   for (const algorithm of hashes)
-    yield [`HMAC ${algorithm}`, () => same(key, `hmac/${name}`, { algorithm, input: message })];
-  for (const path of exportsOf(key)) yield [path, () => same(key, path)];
-  yield ['wrapped import', () => imports(key)];
+    yield [`HMAC ${algorithm}`, () => checkSameResponse(key, `hmac/${name}`, { algorithm, input: message })];
+  for (const path of listExportPaths(key)) yield [path, () => checkSameResponse(key, path)];
+  yield ['wrapped import', () => checkImport(key)];
   for (const options of encryptionOptions(kind.type))
-    yield [`encrypt ${JSON.stringify(options)}`, () => decrypts(key, options)];
+    yield [`encrypt ${JSON.stringify(options)}`, () => checkDecrypt(key, options)];
   if (kind.convergent_encryption === true)
-    yield ['convergent', () => same(key, `encrypt/${name}`, { ...contextOf(kind), plaintext: message })];
+    yield [
+      'convergent',
+      () => checkSameResponse(key, `encrypt/${name}`, { ...buildContext(kind), plaintext: message }),
+    ];
   if (!signers.includes(kind.type)) return;
   for (const options of signatureOptions(kind.type))
-    yield [`sign ${JSON.stringify(options)}`, () => verifies(key, options)];
-  if (kind.derived !== true) yield ['certificate', () => getsCertificate(key)];
-  if (kind.type.startsWith('ecdsa')) for (const type of ciphers) yield [`ECDH ${type}`, () => derives(key, type)];
+    yield [`sign ${JSON.stringify(options)}`, () => checkVerify(key, options)];
+  if (kind.derived !== true) yield ['certificate', () => checkCertificate(key)];
+  if (kind.type.startsWith('ecdsa')) for (const type of ciphers) yield [`ECDH ${type}`, () => checkDerive(key, type)];
 }
 
-async function same({ from, to }: SharedKey, path: string, body?: Body): Promise<void> {
+async function checkSameResponse({ from, to }: SharedKey, path: string, body?: Body): Promise<void> {
   const request = [body === undefined ? 'GET' : 'POST', `transit/${path}`, body] as const;
-  deepEqual(await to.ask(...request), await from.ask(...request));
+  deepEqual(await to.request(...request), await from.request(...request));
 }
 
 const exportType = ({ type }: KeyKind): string =>
   signers.includes(type) ? 'signing-key' : type === 'hmac' ? 'hmac-key' : 'encryption-key';
 
-function exportsOf({ name, kind }: SharedKey): readonly string[] {
+function listExportPaths({ name, kind }: SharedKey): readonly string[] {
   if (!signers.includes(kind.type)) return [`export/${exportType(kind)}/${name}`];
   return ['signing-key', 'public-key'].flatMap((part) =>
     ['', 'der', 'pem'].map((format) => `export/${part}/${name}?format=${format}`),
   );
 }
 
-async function firstVersion(server: Administrator, path: string): Promise<string> {
-  const [text]: unknown[] = Object.values((await server.ask('GET', `transit/${path}/1`))['keys'] ?? {});
+async function readFirstVersion(server: AdminClient, path: string): Promise<string> {
+  const [text]: unknown[] = Object.values((await server.request('GET', `transit/${path}/1`))['keys'] ?? {});
   if (typeof text !== 'string') throw new Error(`${path} returned no key`);
   return text;
 }
 
-async function imports({ name, kind, from, to }: SharedKey): Promise<void> {
-  const ciphertext = await firstVersion(from, `byok-export/peer/${name}`);
-  await to.ask('POST', `transit/keys/${name}-copy/import`, { type: kind.type, ciphertext, exportable: true });
+async function checkImport({ name, kind, from, to }: SharedKey): Promise<void> {
+  const ciphertext = await readFirstVersion(from, `byok-export/peer/${name}`);
+  await to.request('POST', `transit/keys/${name}-copy/import`, { type: kind.type, ciphertext, exportable: true });
   const path = `export/${exportType(kind)}/${name}`;
-  equal(await firstVersion(to, `${path}-copy`), await firstVersion(from, path));
+  equal(await readFirstVersion(to, `${path}-copy`), await readFirstVersion(from, path));
 }
 
 function encryptionOptions(type: string): readonly Body[] {
@@ -108,25 +114,25 @@ function encryptionOptions(type: string): readonly Body[] {
   return ciphers.includes(type) ? [...common, { associated_data: btoa('row 7') }] : [];
 }
 
-async function decrypts({ name, kind, from, to }: SharedKey, options: Body): Promise<void> {
-  const body = { plaintext: message, ...contextOf(kind), ...options };
-  const decrypt = (server: Administrator, ciphertext: string): Promise<string> =>
-    server.askFor('plaintext', 'POST', `transit/decrypt/${name}`, { ...body, ciphertext });
-  const ciphertext = await from.askFor('ciphertext', 'POST', `transit/encrypt/${name}`, body);
+async function checkDecrypt({ name, kind, from, to }: SharedKey, options: Body): Promise<void> {
+  const body = { plaintext: message, ...buildContext(kind), ...options };
+  const decrypt = (server: AdminClient, ciphertext: string): Promise<string> =>
+    server.requestField('plaintext', 'POST', `transit/decrypt/${name}`, { ...body, ciphertext });
+  const ciphertext = await from.requestField('ciphertext', 'POST', `transit/encrypt/${name}`, body);
   equal(await decrypt(to, ciphertext), body.plaintext);
-  const { batch_results: results } = await to.ask('POST', `transit/decrypt/${name}`, {
+  const { batch_results: results } = await to.request('POST', `transit/decrypt/${name}`, {
     batch_input: [{ ...body, ciphertext, reference: 'r' }],
   });
   deepEqual(results, [{ plaintext: body.plaintext, reference: 'r' }]);
-  const dataKey = await from.ask('POST', `transit/datakey/plaintext/${name}`, body);
+  const dataKey = await from.request('POST', `transit/datakey/plaintext/${name}`, body);
   equal(await decrypt(to, String(dataKey['ciphertext'])), dataKey['plaintext']);
   // OpenBao cannot rewrap with associated data.
   if ('associated_data' in options)
     return await rejects(
-      to.ask('POST', `transit/decrypt/${name}`, { ...contextOf(kind), ciphertext }),
+      to.request('POST', `transit/decrypt/${name}`, { ...buildContext(kind), ciphertext }),
       /authentication failed/,
     );
-  const rewrapped = await to.askFor('ciphertext', 'POST', `transit/rewrap/${name}`, { ...body, ciphertext });
+  const rewrapped = await to.requestField('ciphertext', 'POST', `transit/rewrap/${name}`, { ...body, ciphertext });
   equal(await decrypt(from, rewrapped), body.plaintext);
 }
 
@@ -141,40 +147,42 @@ function signatureOptions(type: string): readonly Body[] {
   return [{}, { key_version: 1 }, ...all, ...(isRsa ? [{ ...pkcs1, hash_algorithm: 'none', prehashed: true }] : [])];
 }
 
-async function verifies({ name, kind, from, to }: SharedKey, options: Body): Promise<void> {
+async function checkVerify({ name, kind, from, to }: SharedKey, options: Body): Promise<void> {
   const digest = hashes.find((one) => one === options['hash_algorithm'])?.replace('sha2-', 'sha') ?? 'sha256';
-  const body = (text: string): Body => ({ ...contextOf(kind), ...options, input: hash(digest, text, 'base64') });
-  const signature = await from.askFor('signature', 'POST', `transit/sign/${name}`, body('signed'));
-  deepEqual(await to.ask('POST', `transit/verify/${name}`, { ...body('signed'), signature }), { valid: true });
-  deepEqual(await to.ask('POST', `transit/verify/${name}`, { ...body('forged'), signature }), { valid: false });
+  const body = (text: string): Body => ({ ...buildContext(kind), ...options, input: hash(digest, text, 'base64') });
+  const signature = await from.requestField('signature', 'POST', `transit/sign/${name}`, body('signed'));
+  deepEqual(await to.request('POST', `transit/verify/${name}`, { ...body('signed'), signature }), { valid: true });
+  deepEqual(await to.request('POST', `transit/verify/${name}`, { ...body('forged'), signature }), { valid: false });
 }
 
-async function getsCertificate(key: SharedKey): Promise<void> {
+async function checkCertificate(key: SharedKey): Promise<void> {
   const { name, from, openBao } = key;
-  const template = await from.askFor('csr', 'POST', 'pki/intermediate/generate/exported', {
+  const template = await from.requestField('csr', 'POST', 'pki/intermediate/generate/exported', {
     common_name: 'app.test',
     key_type: 'ec',
   });
-  const csr = await from.askFor('csr', 'POST', `transit/keys/${name}/csr`, { csr: template });
-  const leaf = await openBao.askFor('certificate', 'POST', 'pki/sign-verbatim', {
+  const csr = await from.requestField('csr', 'POST', `transit/keys/${name}/csr`, { csr: template });
+  const leaf = await openBao.requestField('certificate', 'POST', 'pki/sign-verbatim', {
     csr,
     ttl: '1h',
     basic_constraints_valid_for_non_ca: true,
   });
   equal(new X509Certificate(leaf).subject, 'CN=app.test');
-  const root = await openBao.askFor('certificate', 'GET', 'pki/cert/ca');
-  await same(key, `keys/${name}/set-certificate`, { certificate_chain: `${leaf}\n${root}` });
-  await same(key, `export/certificate-chain/${name}/latest`);
+  const root = await openBao.requestField('certificate', 'GET', 'pki/cert/ca');
+  await checkSameResponse(key, `keys/${name}/set-certificate`, { certificate_chain: `${leaf}\n${root}` });
+  await checkSameResponse(key, `export/certificate-chain/${name}/latest`);
 }
 
-async function derives({ name, kind, from, to }: SharedKey, type: string): Promise<void> {
+async function checkDerive({ name, kind, from, to }: SharedKey, type: string): Promise<void> {
   const { publicKey } = generateKeyPairSync('ec', { namedCurve: kind.type.replace('ecdsa-p', 'P-') });
   const body = {
     base_key_name: name,
     derived_key_type: type,
     peer_public_key: publicKey.export({ format: 'pem', type: 'spki' }).toString(),
   };
-  for (const server of [from, to]) await server.ask('POST', `transit/derive-key/${name}-${type}`, body);
-  const ciphertext = await from.askFor('ciphertext', 'POST', `transit/encrypt/${name}-${type}`, { plaintext: message });
-  equal(await to.askFor('plaintext', 'POST', `transit/decrypt/${name}-${type}`, { ciphertext }), message);
+  for (const server of [from, to]) await server.request('POST', `transit/derive-key/${name}-${type}`, body);
+  const ciphertext = await from.requestField('ciphertext', 'POST', `transit/encrypt/${name}-${type}`, {
+    plaintext: message,
+  });
+  equal(await to.requestField('plaintext', 'POST', `transit/decrypt/${name}-${type}`, { ciphertext }), message);
 }

@@ -1,18 +1,18 @@
 // `npm run test:system -- transit-interop [BAO]`: what transit produces here must work in a real OpenBao, and the other way round.
 import { ok } from 'node:assert/strict';
-import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
-import { Administrator } from '../../support/targets/administrator.ts';
-import { findBao } from '../../support/targets/find-bao.ts';
+import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { AdminClient } from '../../support/targets/administrator.ts';
+import { findOpenBaoExecutable } from '../../support/targets/find-bao.ts';
 import type { RunningTarget } from '../../support/targets/running-target.ts';
 import { startLockstep } from '../../support/targets/start-lockstep.ts';
 import { startOpenBao } from '../../support/targets/start-openbao.ts';
-import { type Check, checksOf, keyKinds, shareKey } from './checks.ts';
+import { type InteropCheck, generateChecks, keyKinds, shareKey } from './checks.ts';
 
 const basePort = 15_500;
 const counts = { passed: 0, failed: 0 };
 
-async function run(key: string, [name, check]: Check): Promise<void> {
+async function run(key: string, [name, check]: InteropCheck): Promise<void> {
   try {
     await check();
     counts.passed += 1;
@@ -22,65 +22,65 @@ async function run(key: string, [name, check]: Check): Promise<void> {
   }
 }
 
-async function compare(ours: Administrator, theirs: Administrator): Promise<void> {
+async function compare(ours: AdminClient, theirs: AdminClient): Promise<void> {
   const directions = [
     { origin: 'lockstep', from: ours, to: theirs },
     { origin: 'openbao', from: theirs, to: ours },
   ];
   for (const { from } of directions) {
-    await from.ask('POST', 'sys/mounts/transit', { type: 'transit' });
-    await from.ask('POST', 'sys/mounts/pki', { type: 'pki' });
+    await from.request('POST', 'sys/mounts/transit', { type: 'transit' });
+    await from.request('POST', 'sys/mounts/pki', { type: 'pki' });
   }
-  await theirs.ask('POST', 'pki/root/generate/internal', { common_name: 'root', key_type: 'ec' });
+  await theirs.request('POST', 'pki/root/generate/internal', { common_name: 'root', key_type: 'ec' });
   for (const { from, to } of directions) {
-    const public_key = await to.askFor('public_key', 'GET', 'transit/wrapping_key');
-    await from.ask('POST', 'transit/keys/peer/import', { type: 'rsa-4096', public_key });
+    const public_key = await to.requestField('public_key', 'GET', 'transit/wrapping_key');
+    await from.request('POST', 'transit/keys/peer/import', { type: 'rsa-4096', public_key });
   }
   for (const [at, kind] of keyKinds.entries()) {
     console.log(JSON.stringify(kind));
     for (const { origin, from, to } of directions) {
       const key = { name: `${origin}-${kind.type}-${at}`, kind, from, to, openBao: theirs };
       await run(key.name, ['backup and restore', () => shareKey(key)]);
-      for (const check of checksOf(key)) await run(key.name, check);
+      for (const check of generateChecks(key)) await run(key.name, check);
     }
   }
-  await run('lockstep', ['no log entries', () => writesNothing(ours)]);
+  await run('lockstep', ['no log entries', () => checkNoLogWrites(ours)]);
 }
 
-async function writesNothing(ours: Administrator): Promise<void> {
-  const index = async (): Promise<number> => Number((await ours.ask('GET', 'sys/leader'))['raft_committed_index']);
+async function checkNoLogWrites(ours: AdminClient): Promise<void> {
+  const index = async (): Promise<number> => Number((await ours.request('GET', 'sys/leader'))['raft_committed_index']);
   const input = 'aGk=';
   const start = await index();
-  await ours.ask('POST', 'transit/keys/quiet', { type: 'rsa-2048' });
+  await ours.request('POST', 'transit/keys/quiet', { type: 'rsa-2048' });
   ok((await index()) > start, 'creating a key must move the commit index');
-  const ciphertext = await ours.askFor('ciphertext', 'POST', 'transit/encrypt/quiet', { plaintext: input });
-  const signature = await ours.askFor('signature', 'POST', 'transit/sign/quiet', { input });
+  const ciphertext = await ours.requestField('ciphertext', 'POST', 'transit/encrypt/quiet', { plaintext: input });
+  const signature = await ours.requestField('signature', 'POST', 'transit/sign/quiet', { input });
   const withKey = ['encrypt', 'decrypt', 'rewrap', 'sign', 'verify', 'hmac', 'datakey/wrapped'];
   for (const path of [...withKey.map((operation) => `${operation}/quiet`), 'hash', 'random']) {
     // Background work may add an entry at any time. An operation that wrote would add one on every try.
     const added: number[] = [];
     for (let left = 10; left > 0; left--) {
       const before = await index();
-      await ours.ask('POST', `transit/${path}`, { ciphertext, signature, input, plaintext: input });
+      await ours.request('POST', `transit/${path}`, { ciphertext, signature, input, plaintext: input });
       added.push((await index()) - before);
     }
     ok(added.includes(0), `${path} writes to the log`);
   }
 }
 
-const bao = findBao(process.argv[2]);
-const folder = temporaryFolder('lockstep-transit-');
+const bao = findOpenBaoExecutable(process.argv[2]);
+const folder = createTemporaryFolder('lockstep-transit-');
 const targets: RunningTarget[] = [];
 try {
   const ours = await startLockstep({ directory: `${folder.path}/lockstep`, nodes: 1, basePort }, console.log);
   targets.push(ours);
-  const authority = await createAuthority({ nowMs: Date.now() });
+  const ca = await createDevCa({ nowMs: Date.now() });
   const theirs = await startOpenBao(
-    { bao, authority, directory: `${folder.path}/bao`, nodes: 1, basePort: basePort + 100 },
+    { bao, authority: ca, directory: `${folder.path}/bao`, nodes: 1, basePort: basePort + 100 },
     console.log,
   );
   targets.push(theirs);
-  await compare(await Administrator.open(ours), await Administrator.open(theirs));
+  await compare(await AdminClient.open(ours), await AdminClient.open(theirs));
 } finally {
   await Promise.all(targets.map((target) => target.stop()));
   folder.remove();

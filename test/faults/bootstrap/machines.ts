@@ -2,12 +2,12 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { root } from '../../../scripts/source-tree.ts';
+import { repositoryRoot } from '../../../scripts/source-tree.ts';
 
-const program = join(root, 'packages/cli/src/main.ts');
+const program = join(repositoryRoot, 'packages/cli/src/main.ts');
 
 /** Runs `lockstep server -f cluster.yaml` processes in a shared directory. */
-export class Machines {
+export class ServerProcesses {
   /** Combined log lines of all nodes. */
   readonly log: string[] = [];
   /** Log substrings that each trigger one crash: the first node to log one is killed and restarted. */

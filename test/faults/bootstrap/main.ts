@@ -9,15 +9,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { type ApiServer, startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { type FakeApiServer, startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { type RealPostgresql, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
+import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { adminCall } from '@lockstep/dev-cluster/admin-call';
-import { anyBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { parseDocument } from 'yaml';
-import { at } from '../../compatibility/migration/client.ts';
-import { root } from '../../../scripts/source-tree.ts';
-import { Machines } from './machines.ts';
+import { getJsonField } from '../../compatibility/migration/client.ts';
+import { repositoryRoot } from '../../../scripts/source-tree.ts';
+import { ServerProcesses } from './machines.ts';
 
 const { values } = parseArgs({ options: { kills: { type: 'boolean', default: false } } });
 const killSteps = [
@@ -29,11 +29,11 @@ const killSteps = [
   '"identity/entity/name/mia"',
   '"apps/web/db"',
 ];
-const [promisedSeconds, giveUpMs, askEveryMs] = [60, 600_000, 200];
+const [targetSeconds, timeoutMs, pollIntervalMs] = [60, 600_000, 200];
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-one-file-'));
 const caFile = join(folder, 'node-1/identity/ca.pem');
 const password = randomBytes(16).toString('hex');
-const nodes = (await pickPorts(3, anyBasePort())).map((ports, n) => ({
+const nodes = (await pickPorts(3, nextBasePort())).map((ports, n) => ({
   name: `node-${n + 1}`,
   address: `https://127.0.0.1:${ports.http}`,
   ports,
@@ -43,29 +43,29 @@ const [{ address: first } = assert.fail()] = nodes;
 await main();
 
 async function main(): Promise<void> {
-  await using started = new AsyncDisposableStack();
-  started.defer(() => rmSync(folder, { recursive: true }));
-  const database = started.adopt(await startPostgresql(), ({ stop }) => stop());
-  const kubernetes = started.adopt(await startApiServer(Date.now), ({ close }) => close());
+  await using resources = new AsyncDisposableStack();
+  resources.defer(() => rmSync(folder, { recursive: true }));
+  const database = resources.adopt(await startPostgresql(), ({ stop }) => stop());
+  const kubernetes = resources.adopt(await startApiServer(Date.now), ({ close }) => close());
   await writeFiles(database, kubernetes);
-  const machines = new Machines(folder, { MIA_PASSWORD: password, SHOP_PASSWORD: database.admin.password });
-  started.defer(() => machines.stop());
+  const machines = new ServerProcesses(folder, { MIA_PASSWORD: password, SHOP_PASSWORD: database.admin.password });
+  resources.defer(() => machines.stop());
   if (values.kills) for (const step of killSteps) machines.killAt.add(step);
   const startedMs = performance.now();
   for (const { name } of nodes) machines.start(name);
-  const token = await untilReady(machines);
-  for (const { address } of nodes) await useAsPod(address, database, kubernetes);
+  const token = await waitUntilReady(machines);
+  for (const { address } of nodes) await checkPodAccess(address, database, kubernetes);
   const seconds = (performance.now() - startedMs) / 1000;
   console.log(
     `${seconds.toFixed(1)} s: three voters with TLS; on each a pod logged in and got a secret, a certificate and a database user`,
   );
   await checkDrift(machines, token);
-  assert(values.kills || seconds < promisedSeconds, `bootstrap must take less than ${promisedSeconds} s`);
+  assert(values.kills || seconds < targetSeconds, `bootstrap must take less than ${targetSeconds} s`);
   console.log('1 passed, 0 failed');
 }
 
-async function writeFiles(database: RealPostgresql, kubernetes: ApiServer): Promise<void> {
-  const page = readFileSync(join(root, 'docs/operations/cluster-file.md'), 'utf8');
+async function writeFiles(database: PostgresqlTestServer, kubernetes: FakeApiServer): Promise<void> {
+  const page = readFileSync(join(repositoryRoot, 'docs/operations/cluster-file.md'), 'utf8');
   const file = parseDocument(/```yaml\n([\s\S]*?)```/.exec(page)?.[1] ?? '');
   const set = (path: string, fields: object): void => {
     for (const [field, value] of Object.entries(fields)) file.setIn(['objects', path, field], value);
@@ -100,22 +100,32 @@ async function writeFiles(database: RealPostgresql, kubernetes: ApiServer): Prom
 }
 
 /** Waits until all nodes serve and vote, and no root token is left. Returns an operator's token. */
-async function untilReady({ log }: Machines): Promise<string> {
+async function waitUntilReady({ log }: ServerProcesses): Promise<string> {
   let token = '';
-  for (const deadline = performance.now() + giveUpMs; ; await setTimeout(askEveryMs)) {
-    for (const { address } of nodes) assert.notEqual(await strangerInit(address), 200, 'an unauthenticated client obtained the root token');
+  for (const deadline = performance.now() + timeoutMs; ; await setTimeout(pollIntervalMs)) {
+    for (const { address } of nodes)
+      assert.notEqual(await tryUnauthenticatedInit(address), 200, 'an unauthenticated client obtained the root token');
     try {
-      token ||= String(at(await call(first, '', 'auth/userpass/login/mia', { password }), 'auth', 'client_token'));
-      for (const accessor of [at(await call(first, token, 'auth/token/accessors?list=true'), 'data', 'keys')].flat())
+      token ||= String(
+        getJsonField(await call(first, '', 'auth/userpass/login/mia', { password }), 'auth', 'client_token'),
+      );
+      for (const accessor of [
+        getJsonField(await call(first, token, 'auth/token/accessors?list=true'), 'data', 'keys'),
+      ].flat())
         assert.notDeepEqual(
-          at(await call(first, token, 'auth/token/lookup-accessor', { accessor }), 'data', 'policies'),
+          getJsonField(await call(first, token, 'auth/token/lookup-accessor', { accessor }), 'data', 'policies'),
           ['root'],
         );
       for (const { address } of nodes) {
         await call(address, token, 'apps/data/web/db');
-        const servers = at(await call(address, token, 'sys/storage/raft/configuration'), 'data', 'config', 'servers');
+        const servers = getJsonField(
+          await call(address, token, 'sys/storage/raft/configuration'),
+          'data',
+          'config',
+          'servers',
+        );
         assert.deepEqual(
-          [servers].flat().map((server) => at(server, 'voter')),
+          [servers].flat().map((server) => getJsonField(server, 'voter')),
           [true, true, true],
         );
       }
@@ -127,7 +137,7 @@ async function untilReady({ log }: Machines): Promise<string> {
   }
 }
 
-function strangerInit(address: string): Promise<number | undefined> {
+function tryUnauthenticatedInit(address: string): Promise<number | undefined> {
   return new Promise((resolve) => {
     request(`${address}/v1/sys/init`, { method: 'PUT', rejectUnauthorized: false }, (response) =>
       resolve(response.resume().statusCode),
@@ -137,30 +147,35 @@ function strangerInit(address: string): Promise<number | undefined> {
   });
 }
 
-async function useAsPod(address: string, database: RealPostgresql, { accounts }: ApiServer): Promise<void> {
+async function checkPodAccess(
+  address: string,
+  database: PostgresqlTestServer,
+  { accounts }: FakeApiServer,
+): Promise<void> {
   const logIn = async (account: string): Promise<unknown> =>
     await call(address, '', 'auth/kubernetes/login', { role: 'web', jwt: await accounts.token(account) });
   await assert.rejects(logIn('shop/db'), /: 40[03] /);
-  const token = String(at(await logIn('shop/web'), 'auth', 'client_token'));
+  const token = String(getJsonField(await logIn('shop/web'), 'auth', 'client_token'));
   const read = async (path: string, body?: { readonly common_name: string }): Promise<unknown> =>
-    at(await call(address, token, path, body), 'data');
+    getJsonField(await call(address, token, path, body), 'data');
   await assert.rejects(read('apps/data/other'), /: 403 /);
-  assert.match(String(at(await read('apps/data/web/db'), 'data', 'password')), /^[\w-]{32}$/);
+  assert.match(String(getJsonField(await read('apps/data/web/db'), 'data', 'password')), /^[\w-]{32}$/);
   const issued = await read('pki/issue/web', { common_name: 'a.example.com' });
-  const leaf = new X509Certificate(String(at(issued, 'certificate')));
-  const issuer = new X509Certificate(String(at(issued, 'issuing_ca')));
-  const top = new X509Certificate(String(at(await read('pki-root/cert/ca'), 'certificate')));
+  const leaf = new X509Certificate(String(getJsonField(issued, 'certificate')));
+  const issuer = new X509Certificate(String(getJsonField(issued, 'issuing_ca')));
+  const rootCa = new X509Certificate(String(getJsonField(await read('pki-root/cert/ca'), 'certificate')));
   assert(
-    leaf.verify(issuer.publicKey) && issuer.verify(top.publicKey) && issuer.subject !== top.subject,
+    leaf.verify(issuer.publicKey) && issuer.verify(rootCa.publicKey) && issuer.subject !== rootCa.subject,
     'the chain must have two levels',
   );
   const user = await read('database/creds/web');
-  await database.logIn(String(at(user, 'username')), String(at(user, 'password')));
+  await database.logIn(String(getJsonField(user, 'username')), String(getJsonField(user, 'password')));
 }
 
-async function checkDrift(machines: Machines, token: string): Promise<void> {
+async function checkDrift(machines: ServerProcesses, token: string): Promise<void> {
   const env = { LOCKSTEP_ADDR: first, LOCKSTEP_CACERT: caFile, LOCKSTEP_TOKEN: token };
-  const run = (verb: string): ReturnType<Machines['lockstep']> => machines.lockstep(`${verb} -f cluster.yaml`, env);
+  const run = (verb: string): ReturnType<ServerProcesses['lockstep']> =>
+    machines.lockstep(`${verb} -f cluster.yaml`, env);
   assert.deepEqual(await run('apply'), [0, 'Nothing differs.\n']);
   console.log('applying again changes nothing');
   await call(first, token, 'auth/kubernetes/role/web', { bound_service_account_names: ['*'] });
@@ -178,7 +193,7 @@ async function call(
   path: string,
   body?: { readonly [name: string]: unknown },
 ): Promise<unknown> {
-  const answer = await adminCall({
+  const response = await adminCall({
     address,
     caFile,
     token,
@@ -186,6 +201,6 @@ async function call(
     method: body ? 'POST' : 'GET',
     ...(body && { body }),
   });
-  assert(answer.status < 300, `${path}: ${answer.status} ${answer.text}`);
-  return answer.body;
+  assert(response.status < 300, `${path}: ${response.status} ${response.text}`);
+  return response.body;
 }

@@ -2,37 +2,37 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
 import { adminCall } from '@lockstep/dev-cluster/admin-call';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { exitDiskFailed } from '@lockstep/server/node/exit-codes';
-import { type FaultFile, soundFaultFile, writeFaultFile } from './fault-file.ts';
-import { readyWithinMs, restartAfterMs } from './limits.ts';
+import { exitCodeDiskFailure } from '@lockstep/server/node/exit-codes';
+import { type FaultFile, createHealthyFaultFile, writeFaultFile } from './fault-file.ts';
+import { readyTimeoutMs, restartAfterMs } from './limits.ts';
 import type { PeerNetwork } from './peer-network.ts';
-import { placesOf, type ProxiedCluster } from './proxied-cluster.ts';
-import { comesTrue, pause } from '../../support/wait.ts';
+import { listPeerEndpoints, type ProxiedCluster } from './proxied-cluster.ts';
+import { pollUntil, pause } from '../../support/wait.ts';
 
-export interface Exit {
+export interface NodeExit {
   readonly node: string;
   /** An exit code, or the name of the signal. */
-  readonly how: number | string;
+  readonly exitStatus: number | string;
   /** Whether an injected fault explains the exit. */
   readonly isExpected: boolean;
 }
 
 /** Controls the cluster and its network during fault injection, and restarts nodes that exit. */
-export class Arena {
+export class ChaosHarness {
   readonly cluster: DevCluster;
   readonly network: PeerNetwork;
   readonly random: () => number;
   readonly smallDisk: ProxiedCluster['smallDisk'];
-  readonly exits: Exit[] = [];
+  readonly exits: NodeExit[] = [];
   /** Exit codes that the active faults may cause, by node name. */
-  readonly #mayExit = new Map<string, readonly number[]>();
+  readonly #allowedExitCodes = new Map<string, readonly number[]>();
   /** Names of the nodes whose state files were corrupted. */
-  readonly #damagedStates = new Set<string>();
+  readonly #corruptStates = new Set<string>();
   readonly #sizeLimits = new Map<string, number>();
   /** Names of the nodes that must not be restarted automatically. */
-  readonly #held = new Set<string>();
+  readonly #keepDown = new Set<string>();
   readonly #restarts = new Set<Promise<void>>();
-  #isOver = false;
+  #isClosed = false;
 
   constructor(proxied: ProxiedCluster, random: () => number) {
     this.cluster = proxied.cluster;
@@ -40,7 +40,7 @@ export class Arena {
     this.smallDisk = proxied.smallDisk;
     this.random = random;
     for (const node of this.cluster.nodes)
-      node.process.onUnexpectedExit((code, signal) => this.#ended(node, signal ?? code ?? 'unknown'));
+      node.process.onUnexpectedExit((code, signal) => this.#handleExit(node, signal ?? code ?? 'unknown'));
   }
 
   get nodes(): readonly DevNode[] {
@@ -57,36 +57,36 @@ export class Arena {
   }
 
   /** Marks these exit codes as expected for the node. Pass an empty list when the fault ends. */
-  mayExit(node: DevNode, codes: readonly number[]): void {
-    this.#mayExit.set(node.name, codes);
+  allowExitCodes(node: DevNode, codes: readonly number[]): void {
+    this.#allowedExitCodes.set(node.name, codes);
   }
 
   /**
    * Marks the node's future LevelDB aborts and state read failures as expected. The node scans its state on the next
    * start.
    */
-  mayComeUponDamage(node: DevNode): void {
-    this.#damagedStates.add(node.name);
+  allowCorruptionExit(node: DevNode): void {
+    this.#corruptStates.add(node.name);
   }
 
-  exitsOf(node: DevNode, how: number | string): number {
-    return this.exits.filter((exit) => exit.node === node.name && exit.how === how).length;
+  countExits(node: DevNode, exitStatus: number | string): number {
+    return this.exits.filter((exit) => exit.node === node.name && exit.exitStatus === exitStatus).length;
   }
 
   start(node: DevNode): void {
-    this.#held.delete(node.name);
+    this.#keepDown.delete(node.name);
     node.process.start({ nodeArguments: this.cluster.nodeArguments });
     const limit = this.#sizeLimits.get(node.name);
     if (limit !== undefined) limitFileSize(node, limit);
   }
 
   async kill(node: DevNode): Promise<void> {
-    this.#held.add(node.name);
+    this.#keepDown.add(node.name);
     await node.process.kill();
   }
 
   async stop(node: DevNode): Promise<void> {
-    this.#held.add(node.name);
+    this.#keepDown.add(node.name);
     await node.process.stop();
   }
 
@@ -101,31 +101,31 @@ export class Arena {
   }
 
   setFaults(node: DevNode, faults: Partial<Omit<FaultFile, 'source'>>): void {
-    const place = placesOf(this.cluster.files).find(({ name }) => name === node.name);
-    if (place === undefined) throw new Error(`${node.name} has no peer endpoint`);
-    writeFaultFile(node.configFile, { ...soundFaultFile(place.source), ...faults });
+    const endpoint = listPeerEndpoints(this.cluster.files).find(({ name }) => name === node.name);
+    if (endpoint === undefined) throw new Error(`${node.name} has no peer endpoint`);
+    writeFaultFile(node.configFile, { ...createHealthyFaultFile(endpoint.source), ...faults });
   }
 
   /** Waits until the node is healthy, tolerating restarts. Throws on timeout. */
-  async untilReady(node: DevNode): Promise<void> {
-    const isReady = await comesTrue(readyWithinMs, async () => {
+  async waitUntilReady(node: DevNode): Promise<void> {
+    const isReady = await pollUntil(readyTimeoutMs, async () => {
       if (!node.process.isRunning) return false;
-      const answer = await this.cluster.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
-      return answer?.status === 200;
+      const response = await this.cluster.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
+      return response?.status === 200;
     });
-    if (!isReady) throw new Error(`${node.name} is not ready after ${readyWithinMs} ms; see ${node.logFile}`);
+    if (!isReady) throw new Error(`${node.name} is not ready after ${readyTimeoutMs} ms; see ${node.logFile}`);
   }
 
   /** Returns the value of a metric, or undefined if the node does not respond. */
   async metric(node: DevNode, name: string): Promise<number | undefined> {
-    const answer = await adminCall({
+    const response = await adminCall({
       address: node.http,
       caFile: this.cluster.files.caFile,
       method: 'GET',
       path: 'sys/metrics',
       token: this.cluster.files.metricsToken,
     }).catch(() => undefined);
-    const found = new RegExp(`^${name} (\\S+)$`, 'm').exec(answer?.text ?? '')?.[1];
+    const found = new RegExp(`^${name} (\\S+)$`, 'm').exec(response?.text ?? '')?.[1];
     return found === undefined ? undefined : Number(found);
   }
 
@@ -140,17 +140,20 @@ export class Arena {
 
   /** Disables automatic restarts. */
   async close(): Promise<void> {
-    this.#isOver = true;
+    this.#isClosed = true;
     await Promise.all(this.#restarts);
   }
 
-  #ended(node: DevNode, how: number | string): void {
-    const isDamage = (how === 'SIGABRT' || how === exitDiskFailed) && this.#damagedStates.has(node.name);
-    const isExpected = isDamage || (typeof how === 'number' && (this.#mayExit.get(node.name) ?? []).includes(how));
-    this.exits.push({ node: node.name, how, isExpected });
+  #handleExit(node: DevNode, exitStatus: number | string): void {
+    const isCorruption =
+      (exitStatus === 'SIGABRT' || exitStatus === exitCodeDiskFailure) && this.#corruptStates.has(node.name);
+    const isExpected =
+      isCorruption ||
+      (typeof exitStatus === 'number' && (this.#allowedExitCodes.get(node.name) ?? []).includes(exitStatus));
+    this.exits.push({ node: node.name, exitStatus, isExpected });
     const restart = pause(restartAfterMs).then(() => {
       this.#restarts.delete(restart);
-      if (!this.#isOver && !this.#held.has(node.name) && !node.process.isRunning) this.start(node);
+      if (!this.#isClosed && !this.#keepDown.has(node.name) && !node.process.isRunning) this.start(node);
     });
     this.#restarts.add(restart);
   }

@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto';
 import type { Client, IssuedCertificate, Outcome } from '@lockstep/client/client';
-import { role } from '../../support/pki-cluster.ts';
-import { Ledger } from './ledger.ts';
+import { pkiRoleName } from '../../support/pki-cluster.ts';
+import { CertificateLedger } from './ledger.ts';
 
 /** Outcome of one logical request, which may have been sent several times with the same idempotency key. */
-interface Issue {
+interface Issuance {
   readonly commonName: string;
   /** Acknowledged serial numbers. Each retry supersedes the previous certificate. */
   readonly serials: readonly string[];
@@ -23,16 +23,20 @@ const pageMax = 1_000;
  */
 export class CertificateLoad {
   /** All acknowledged certificates, issued with or without an idempotency key. */
-  readonly ledger: Ledger = new Ledger();
-  readonly #issues: Issue[] = [];
+  readonly ledger: CertificateLedger = new CertificateLedger();
+  readonly #issues: Issuance[] = [];
   #names = 0;
   retried = 0;
 
   /** Issues a certificate without retries or an idempotency key. Returns whether it was acknowledged. */
-  async once(client: Client): Promise<boolean> {
-    const outcome = await client.issueCertificate({ role, common_name: this.#name('single'), ttl: '24h' });
+  async issueOnce(client: Client): Promise<boolean> {
+    const outcome = await client.issueCertificate({
+      role: pkiRoleName,
+      common_name: this.#nextName('single'),
+      ttl: '24h',
+    });
     if (outcome.kind === 'applied') {
-      this.ledger.acknowledged(outcome.data.serial_number, outcome.data.certificate);
+      this.ledger.recordAcknowledged(outcome.data.serial_number, outcome.data.certificate);
       return true;
     }
     this.ledger[outcome.kind]++;
@@ -40,10 +44,16 @@ export class CertificateLoad {
   }
 
   /** Sends the same request and idempotency key through every client, sequentially or concurrently. */
-  async underKey(clients: readonly Client[], { isAtOnce }: { readonly isAtOnce: boolean }): Promise<boolean> {
-    const commonName = this.#name('keyed');
+  async issueWithIdempotencyKey(
+    clients: readonly Client[],
+    { isConcurrent: isAtOnce }: { readonly isConcurrent: boolean },
+  ): Promise<boolean> {
+    const commonName = this.#nextName('keyed');
     const issue = (client: Client): Promise<Outcome<IssuedCertificate>> =>
-      client.issueCertificate({ role, common_name: commonName, ttl: '24h' }, { idempotencyKey: commonName });
+      client.issueCertificate(
+        { role: pkiRoleName, common_name: commonName, ttl: '24h' },
+        { idempotencyKey: commonName },
+      );
     const outcomes: Outcome<IssuedCertificate>[] = [];
     if (isAtOnce) outcomes.push(...(await Promise.all(clients.map(issue))));
     else for (const client of clients) outcomes.push(await issue(client));
@@ -54,7 +64,7 @@ export class CertificateLoad {
         continue;
       }
       serials.push(outcome.data.serial_number);
-      this.ledger.acknowledged(outcome.data.serial_number, outcome.data.certificate);
+      this.ledger.recordAcknowledged(outcome.data.serial_number, outcome.data.certificate);
     }
     const hasUnknown = outcomes.some(({ kind }) => kind === 'unknown');
     this.#issues.push({ commonName, serials, hasUnknown });
@@ -67,7 +77,7 @@ export class CertificateLoad {
    */
   async check(client: Client): Promise<{ readonly stored: number; readonly violations: readonly string[] }> {
     const live = new Map<string, string[]>();
-    const serials = (await this.#allSerials(client)).values();
+    const serials = (await this.#listSerials(client)).values();
     let stored = 0;
     const reader = async (): Promise<void> => {
       for (const serial of serials) {
@@ -79,15 +89,15 @@ export class CertificateLoad {
       }
     };
     await Promise.all(Array.from({ length: readersMax }, reader));
-    const violations = this.#issues.flatMap((issue) => complaintsOf(issue, live.get(issue.commonName) ?? []));
+    const violations = this.#issues.flatMap((issue) => findViolations(issue, live.get(issue.commonName) ?? []));
     return { stored, violations };
   }
 
-  #name(kind: string): string {
+  #nextName(kind: string): string {
     return `${kind}-${++this.#names}.chaos.example.com`;
   }
 
-  async #allSerials(client: Client): Promise<readonly string[]> {
+  async #listSerials(client: Client): Promise<readonly string[]> {
     const all: string[] = [];
     for (let after = ''; ; after = all.at(-1) ?? '') {
       const outcome = await client.request('list', 'pki/certs', { after, limit: pageMax });
@@ -101,7 +111,7 @@ export class CertificateLoad {
   }
 }
 
-function complaintsOf({ commonName, serials, hasUnknown }: Issue, live: readonly string[]): readonly string[] {
+function findViolations({ commonName, serials, hasUnknown }: Issuance, live: readonly string[]): readonly string[] {
   if (live.length > 1) return [`${commonName} has ${live.length} live certificates under one key`];
   const [one] = live;
   if (serials.length > 0 && one === undefined) return [`${commonName} was acknowledged, but no certificate is live`];

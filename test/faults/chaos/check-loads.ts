@@ -1,10 +1,10 @@
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { missingFrom } from './read-back.ts';
-import { clientOf } from '../../support/pki-cluster.ts';
-import { openPatientClients } from './patient-clients.ts';
-import type { Loads } from './workers.ts';
+import { findLostCertificates } from './read-back.ts';
+import { openNodeClient } from '../../support/pki-cluster.ts';
+import { openRetryingClients } from './patient-clients.ts';
+import type { Workloads } from './workers.ts';
 
-export interface Checked {
+export interface WorkloadCheckResult {
   readonly violations: readonly string[];
   readonly operations: number;
   /** Number of operations with an unknown outcome. */
@@ -19,21 +19,24 @@ const readersPerNode = 16;
  * Reads all data from every node and compares it with the acknowledged results. Call after faults and load have
  * stopped.
  */
-export async function checkLoads(cluster: DevCluster, { registers, certificates, grants }: Loads): Promise<Checked> {
+export async function checkWorkloads(
+  cluster: DevCluster,
+  { registers, certificates, grants }: Workloads,
+): Promise<WorkloadCheckResult> {
   const violations: string[] = [];
   for (const node of cluster.nodes) {
-    const client = clientOf(cluster, node, 'grpc');
+    const client = openNodeClient(cluster, node, 'grpc');
     const unread = await registers.readAll(client, readersPerNode);
     if (unread > 0) violations.push(`${node.name} did not answer ${unread} reads after all faults had ended`);
     client.close();
   }
-  const lost = await missingFrom(cluster, certificates.ledger.certificates);
+  const lost = await findLostCertificates(cluster, certificates.ledger.certificates);
   violations.push(...lost.map((serial) => `lost: ${serial}`));
-  const patient = openPatientClients(cluster);
-  const [client] = patient;
+  const retryingClients = openRetryingClients(cluster);
+  const [client] = retryingClients;
   if (client === undefined) throw new Error('expected at least one client');
   const effects = await certificates.check(client);
-  for (const one of patient) one.close();
+  for (const one of retryingClients) one.close();
   const order = registers.check();
   violations.push(...effects.violations, ...order.violations, ...grants.violations);
   return {
@@ -47,7 +50,10 @@ export async function checkLoads(cluster: DevCluster, { registers, certificates,
 
 type Row = readonly [name: string, value: string];
 
-export function loadRows({ registers, certificates, grants }: Loads, checked: Checked): readonly Row[] {
+export function formatWorkloadRows(
+  { registers, certificates, grants }: Workloads,
+  checked: WorkloadCheckResult,
+): readonly Row[] {
   const { counts } = registers;
   const { ledger, retried } = certificates;
   return [

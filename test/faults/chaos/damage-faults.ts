@@ -1,85 +1,85 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import type { Arena } from './arena.ts';
-import type { Fault, Injected } from './fault.ts';
-import { comesTrue, pick } from '../../support/wait.ts';
+import type { ChaosHarness } from './arena.ts';
+import type { Fault, InjectedFault } from './fault.ts';
+import { pollUntil, pickRandom } from '../../support/wait.ts';
 
 const outcomeWithinMs = 20_000;
 /** Exit code of a node whose data is corrupt or incomplete. */
-export const exitOfRefusal = 65;
+export const exitCorruptData = 65;
 
 /** Faults that corrupt a stopped node's files. The node must either refuse to start, with a reason, or lose no data. */
-export const damageFaults: readonly Fault[] = [
-  damage('flipped bit in the log', 'data/log', /^\d+\.log$/, flipBit),
-  damage('truncated log', 'data/log', /^\d+\.log$/, truncateHalf),
-  damage('lost log file', 'data/log', /^(\d+\.log|CURRENT|MANIFEST-\d+)$/, (file) => rmSync(file)),
-  damage('flipped bit in the state', 'data/state', /^\d+\.(log|ldb)$|^MANIFEST-\d+$/, flipBit),
-  damage('truncated state', 'data/state', /^\d+\.(log|ldb)$/, truncateHalf),
+export const corruptionFaults: readonly Fault[] = [
+  createCorruptionFault('flipped bit in the log', 'data/log', /^\d+\.log$/, flipBit),
+  createCorruptionFault('truncated log', 'data/log', /^\d+\.log$/, truncateRandomly),
+  createCorruptionFault('lost log file', 'data/log', /^(\d+\.log|CURRENT|MANIFEST-\d+)$/, (file) => rmSync(file)),
+  createCorruptionFault('flipped bit in the state', 'data/state', /^\d+\.(log|ldb)$|^MANIFEST-\d+$/, flipBit),
+  createCorruptionFault('truncated state', 'data/state', /^\d+\.(log|ldb)$/, truncateRandomly),
 ];
 
 type Change = (file: string, random: () => number) => void;
 
-function damage(name: string, folder: string, files: RegExp, change: Change): Fault {
-  return { name, inject: async (arena) => await damaged(arena, { folder, files, change }) };
+function createCorruptionFault(name: string, folder: string, files: RegExp, change: Change): Fault {
+  return { name, inject: async (harness) => await corruptFile(harness, { folder, files, change }) };
 }
 
 /**
  * Stops a node, corrupts one file and restarts the node. If it refuses to start, healing restores its files from a
  * backup.
  */
-async function damaged(
-  arena: Arena,
-  how: { readonly folder: string; readonly files: RegExp; readonly change: Change },
-): Promise<Injected> {
-  const node = pick(arena.nodes, arena.random);
-  await arena.stop(node);
+async function corruptFile(
+  harness: ChaosHarness,
+  options: { readonly folder: string; readonly files: RegExp; readonly change: Change },
+): Promise<InjectedFault> {
+  const node = pickRandom(harness.nodes, harness.random);
+  await harness.stop(node);
   const home = dirname(node.configFile);
-  const [data, kept] = [join(home, 'data'), join(home, 'data.kept')];
-  cpSync(data, kept, { recursive: true, preserveTimestamps: true });
-  const file = pick(filesBelow(join(home, how.folder), how.files), arena.random);
-  how.change(file, arena.random);
-  const logged = arena.logBytes(node);
-  arena.mayExit(node, [exitOfRefusal]);
-  if (how.folder === 'data/state') arena.mayComeUponDamage(node);
-  const before = arena.exitsOf(node, exitOfRefusal);
-  arena.start(node);
-  const isRefused = (): boolean => arena.exitsOf(node, exitOfRefusal) > before;
+  const [data, backup] = [join(home, 'data'), join(home, 'data.kept')];
+  cpSync(data, backup, { recursive: true, preserveTimestamps: true });
+  const file = pickRandom(findFiles(join(home, options.folder), options.files), harness.random);
+  options.change(file, harness.random);
+  const logged = harness.logBytes(node);
+  harness.allowExitCodes(node, [exitCorruptData]);
+  if (options.folder === 'data/state') harness.allowCorruptionExit(node);
+  const before = harness.countExits(node, exitCorruptData);
+  harness.start(node);
+  const isRefused = (): boolean => harness.countExits(node, exitCorruptData) > before;
   return {
     target: `${node.name}, ${file.slice(home.length + 1)}`,
     heal: async () => {
-      await comesTrue(outcomeWithinMs, async () => isRefused() || (await isReady(arena, node)));
-      const reason = isRefused() ? /^lockstep: (.*)$/m.exec(arena.logSince(node, logged))?.[1] : undefined;
+      await pollUntil(outcomeWithinMs, async () => isRefused() || (await isReady(harness, node)));
+      const reason = isRefused() ? /^lockstep: (.*)$/m.exec(harness.logSince(node, logged))?.[1] : undefined;
       // Restore only if the node refused to start. A node that rejoined would lose the votes it has cast since.
-      if (isRefused()) await restore(arena, node, { data, kept });
-      rmSync(kept, { recursive: true });
-      arena.mayExit(node, []);
-      await arena.untilReady(node);
+      if (isRefused()) await restore(harness, node, { data, backup });
+      rmSync(backup, { recursive: true });
+      harness.allowExitCodes(node, []);
+      await harness.waitUntilReady(node);
       if (isRefused()) return reason === undefined ? undefined : `refused: ${reason}`;
-      const isFetched = arena.logSince(node, logged).includes('"event":"state-refetch"');
+      const isFetched = harness.logSince(node, logged).includes('"event":"state-refetch"');
       return isFetched ? 'started and is refetching its state' : 'started without encountering the corruption';
     },
   };
 }
 
 async function restore(
-  arena: Arena,
+  harness: ChaosHarness,
   node: DevNode,
-  { data, kept }: { readonly data: string; readonly kept: string },
+  { data, backup }: { readonly data: string; readonly backup: string },
 ): Promise<void> {
-  await arena.stop(node);
+  await harness.stop(node);
   // Remove only the contents, because the directory may be a mount point.
   for (const name of readdirSync(data)) rmSync(join(data, name), { recursive: true });
-  cpSync(kept, data, { recursive: true, preserveTimestamps: true });
-  arena.start(node);
+  cpSync(backup, data, { recursive: true, preserveTimestamps: true });
+  harness.start(node);
 }
 
-async function isReady(arena: Arena, node: DevNode): Promise<boolean> {
-  const answer = await arena.cluster.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
-  return answer?.status === 200;
+async function isReady(harness: ChaosHarness, node: DevNode): Promise<boolean> {
+  const response = await harness.cluster.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
+  return response?.status === 200;
 }
 
-function filesBelow(folder: string, names: RegExp): readonly string[] {
+function findFiles(folder: string, names: RegExp): readonly string[] {
   const found = readdirSync(folder, { recursive: true, withFileTypes: true });
   return found
     .filter((entry) => entry.isFile() && names.test(entry.name))
@@ -94,6 +94,6 @@ function flipBit(file: string, random: () => number): void {
   writeFileSync(file, bytes);
 }
 
-function truncateHalf(file: string, random: () => number): void {
+function truncateRandomly(file: string, random: () => number): void {
   truncateSync(file, Math.floor(statSync(file).size * random()));
 }

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 
 /** Name of the file, next to a node's configuration, that node-faults.ts polls inside the node. */
 export const faultFileName = 'faults.json';
-export const rereadEveryMs = 20;
+export const faultFilePollMs = 20;
 
 export type ClockFault =
   | { readonly kind: 'right' }
@@ -27,7 +27,7 @@ export interface FaultFile {
   readonly disk: DiskFault;
 }
 
-export function soundFaultFile(source: string): FaultFile {
+export function createHealthyFaultFile(source: string): FaultFile {
   return { source, clock: { kind: 'right' }, disk: { kind: 'sound' } };
 }
 

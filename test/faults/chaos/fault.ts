@@ -1,4 +1,4 @@
-import type { Arena } from './arena.ts';
+import type { ChaosHarness } from './arena.ts';
 
 /** A fault that the chaos test can inject. */
 export interface Fault {
@@ -6,12 +6,12 @@ export interface Fault {
   /** Whether the cluster stays available during this fault, so that it can be combined with another. */
   readonly isMild?: boolean;
   /** Returns the reason the fault cannot be injected in this environment, or undefined if it can. */
-  readonly unavailable?: (arena: Arena) => string | undefined;
-  readonly inject: (arena: Arena) => Promise<Injected>;
+  readonly unavailable?: (harness: ChaosHarness) => string | undefined;
+  readonly inject: (harness: ChaosHarness) => Promise<InjectedFault>;
 }
 
 /** An active fault. */
-export interface Injected {
+export interface InjectedFault {
   /** Description of the affected nodes or links. */
   readonly target: string;
   /** Fault duration. Defaults to a random duration. */

@@ -1,8 +1,14 @@
-import type { Arena } from './arena.ts';
-import type { Fault, Injected } from './fault.ts';
-import { faultMs, mildShare, recoveredWithinMs, restBetweenMs, triesUntilShown } from './limits.ts';
-import { recoveryMs } from './recovery.ts';
-import { pause, pick, shuffled } from '../../support/wait.ts';
+import type { ChaosHarness } from './arena.ts';
+import type { Fault, InjectedFault } from './fault.ts';
+import {
+  faultDurationMs,
+  combinedFaultProbability,
+  recoveryTimeoutMs,
+  faultIntervalMs,
+  injectionAttemptsMax,
+} from './limits.ts';
+import { measureRecoveryMs } from './recovery.ts';
+import { pause, pickRandom, shuffle } from '../../support/wait.ts';
 
 export interface FaultTally {
   readonly name: string;
@@ -14,29 +20,32 @@ export interface FaultTally {
 }
 
 /** Injects faults in shuffled rounds, each fault once per round, and waits for the cluster to recover after each. */
-export class Faults {
+export class FaultScheduler {
   readonly violations: string[] = [];
   readonly tallies: readonly FaultTally[];
   slowestRecoveryMs = 0;
-  readonly #arena: Arena;
+  readonly #arena: ChaosHarness;
   readonly #faults: readonly Fault[];
   readonly #report: (line: string) => void;
 
-  constructor(arena: Arena, options: { readonly faults: readonly Fault[]; readonly report: (line: string) => void }) {
-    this.#arena = arena;
+  constructor(
+    harness: ChaosHarness,
+    options: { readonly faults: readonly Fault[]; readonly report: (line: string) => void },
+  ) {
+    this.#arena = harness;
     this.#report = options.report;
     this.tallies = options.faults.map(({ name, unavailable }) => {
-      return { name, injected: 0, shown: 0, unavailable: unavailable?.(arena) };
+      return { name, injected: 0, shown: 0, unavailable: unavailable?.(harness) };
     });
-    this.#faults = options.faults.filter(({ unavailable }) => unavailable?.(arena) === undefined);
+    this.#faults = options.faults.filter(({ unavailable }) => unavailable?.(harness) === undefined);
   }
 
-  async goOn(shouldGoOn: () => boolean): Promise<void> {
+  async run(shouldContinue: () => boolean): Promise<void> {
     if (this.#faults.length === 0) throw new Error('no available fault matches the filter');
-    while (shouldGoOn()) {
-      for (const fault of shuffled(this.#faults, this.#arena.random)) {
-        if (!shouldGoOn()) return;
-        await this.#injectUntilShown(fault);
+    while (shouldContinue()) {
+      for (const fault of shuffle(this.#faults, this.#arena.random)) {
+        if (!shouldContinue()) return;
+        await this.#injectUntilObserved(fault);
         // Further faults are pointless if the cluster did not recover.
         if (this.violations.length > 0) return;
       }
@@ -44,42 +53,42 @@ export class Faults {
   }
 
   /** Repeats a fault until its effect is observed, since a fault without an effect tests nothing. */
-  async #injectUntilShown(fault: Fault): Promise<void> {
-    for (let tries = 0; tries < triesUntilShown && this.violations.length === 0; tries++)
+  async #injectUntilObserved(fault: Fault): Promise<void> {
+    for (let tries = 0; tries < injectionAttemptsMax && this.violations.length === 0; tries++)
       if (await this.#injectAll(fault)) return;
     if (this.violations.length === 0)
-      this.violations.push(`"${fault.name}" was injected ${triesUntilShown} times with no observed effect`);
+      this.violations.push(`"${fault.name}" was injected ${injectionAttemptsMax} times with no observed effect`);
   }
 
   /** Injects a fault, sometimes combined with a mild one. Returns whether its effect was observed. */
   async #injectAll(fault: Fault): Promise<boolean> {
     const { random } = this.#arena;
-    const milds = this.#faults.filter(({ isMild }) => isMild === true);
-    const hasMild = fault.isMild !== true && milds.length > 0 && random() < mildShare;
-    const faults = hasMild ? [pick(milds, random), fault] : [fault];
-    const injected: Injected[] = [];
+    const mildFaults = this.#faults.filter(({ isMild }) => isMild === true);
+    const hasMild = fault.isMild !== true && mildFaults.length > 0 && random() < combinedFaultProbability;
+    const faults = hasMild ? [pickRandom(mildFaults, random), fault] : [fault];
+    const injected: InjectedFault[] = [];
     for (const one of faults) injected.push(await one.inject(this.#arena));
-    const holdMs = injected.at(-1)?.holdMs ?? faultMs.least + random() * faultMs.span;
+    const holdMs = injected.at(-1)?.holdMs ?? faultDurationMs.least + random() * faultDurationMs.span;
     await pause(holdMs);
-    const shown: (string | undefined)[] = [];
-    for (const one of injected.toReversed()) shown.unshift(await one.heal());
-    const recovered = await recoveryMs(this.#arena.cluster);
-    faults.forEach((one, at) => this.#tally(one, shown[at] !== undefined));
+    const observations: (string | undefined)[] = [];
+    for (const one of injected.toReversed()) observations.unshift(await one.heal());
+    const recovered = await measureRecoveryMs(this.#arena.cluster);
+    faults.forEach((one, at) => this.#tally(one, observations[at] !== undefined));
     this.#report(
-      `${faults.map(({ name }, at) => `${name} (${injected[at]?.target}): ${shown[at] ?? 'no observed effect'}`).join('; ')}; ` +
+      `${faults.map(({ name }, at) => `${name} (${injected[at]?.target}): ${observations[at] ?? 'no observed effect'}`).join('; ')}; ` +
         `after ${Math.round(holdMs)} ms ${recovered === undefined ? 'not recovered' : `recovered in ${Math.round(recovered)} ms`}`,
     );
     if (recovered === undefined)
-      this.violations.push(`after "${fault.name}" not every node accepted a write within ${recoveredWithinMs} ms`);
+      this.violations.push(`after "${fault.name}" not every node accepted a write within ${recoveryTimeoutMs} ms`);
     else this.slowestRecoveryMs = Math.max(this.slowestRecoveryMs, recovered);
-    await pause(restBetweenMs.least + random() * restBetweenMs.span);
-    return shown.at(-1) !== undefined;
+    await pause(faultIntervalMs.least + random() * faultIntervalMs.span);
+    return observations.at(-1) !== undefined;
   }
 
-  #tally(fault: Fault, isShown: boolean): void {
+  #tally(fault: Fault, isObserved: boolean): void {
     const tally = this.tallies.find(({ name }) => name === fault.name);
     if (tally === undefined) return;
     tally.injected++;
-    if (isShown) tally.shown++;
+    if (isObserved) tally.shown++;
   }
 }

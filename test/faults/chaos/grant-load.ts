@@ -1,13 +1,13 @@
 import type { Client } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { changes, makeGrant, prepareGrants } from '../grants/grant.ts';
-import { type Answer, tryUse, type Use } from '../grants/use.ts';
-import { singleDeadlineMs } from './limits.ts';
-import { openPatientClients } from './patient-clients.ts';
-import { pick } from '../../support/wait.ts';
+import { revocationMethods, createGrant, prepareGrants } from '../grants/grant.ts';
+import { type ProbeResult, sendProbe, type AccessProbe } from '../grants/use.ts';
+import { singleAttemptDeadlineMs } from './limits.ts';
+import { openRetryingClients } from './patient-clients.ts';
+import { pickRandom } from '../../support/wait.ts';
 
 /** Number of requests sent with a token before its access is revoked, and again afterwards. */
-const questionsMax = 4;
+const probeCount = 4;
 
 /**
  * Workload that grants and revokes access. No node may deny the token before the revocation, regardless of clock skew,
@@ -22,36 +22,36 @@ export class GrantLoad {
     this.#random = random;
   }
 
-  async once(root: Client, clients: readonly Client[]): Promise<boolean> {
-    const change = pick(changes, this.#random);
+  async runOnce(root: Client, clients: readonly Client[]): Promise<boolean> {
+    const change = pickRandom(revocationMethods, this.#random);
     const name = `grant-${this.counts.made++}`;
-    const grant = await certain(makeGrant(root, change, name));
+    const grant = await ignoreFailure(createGrant(root, change, name));
     if (grant === undefined) return false;
-    if ((await this.#ask(grant.use, clients)).includes('denied'))
+    if ((await this.#probe(grant.probe, clients)).includes('denied'))
       this.violations.push(`${name} was denied before "${change}"`);
-    if ((await certain(grant.take(root).then(() => true))) === undefined) return false;
+    if ((await ignoreFailure(grant.revoke(root).then(() => true))) === undefined) return false;
     this.counts.taken++;
-    for (const answer of await this.#ask(grant.use, clients)) {
-      if (answer === 'served') this.violations.push(`${name} was served after "${change}" was acknowledged`);
-      else this.counts[answer]++;
+    for (const response of await this.#probe(grant.probe, clients)) {
+      if (response === 'served') this.violations.push(`${name} was served after "${change}" was acknowledged`);
+      else this.counts[response]++;
     }
     return true;
   }
 
-  #ask(use: Use, clients: readonly Client[]): Promise<readonly Answer[]> {
-    const asked = Array.from({ length: questionsMax }, () => pick(clients, this.#random));
-    return Promise.all(asked.map((client) => tryUse(client, use, singleDeadlineMs)));
+  #probe(use: AccessProbe, clients: readonly Client[]): Promise<readonly ProbeResult[]> {
+    const selected = Array.from({ length: probeCount }, () => pickRandom(clients, this.#random));
+    return Promise.all(selected.map((client) => sendProbe(client, use, singleAttemptDeadlineMs)));
   }
 }
 
 /** Returns undefined if the operation was refused or its outcome is unknown, since there is then nothing to verify. */
-function certain<T>(made: Promise<T>): Promise<T | undefined> {
-  return made.catch(() => undefined);
+function ignoreFailure<T>(promise: Promise<T>): Promise<T | undefined> {
+  return promise.catch(() => undefined);
 }
 
 export async function enableGrants(cluster: DevCluster): Promise<void> {
-  const clients = openPatientClients(cluster);
-  await prepareGrants(pick(clients, () => 0)).finally(() => {
+  const clients = openRetryingClients(cluster);
+  await prepareGrants(pickRandom(clients, () => 0)).finally(() => {
     for (const client of clients) client.close();
   });
 }

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { queuedBytesMax } from './limits.ts';
 
 /** Simulated condition of a one-way link. Over TCP, packet loss appears as a stall or eventually a reset. */
-export type Weather =
+export type LinkCondition =
   | { readonly kind: 'fair' }
   /** Data is silently buffered. It is delivered when the link heals, unless the connection was reset. */
   | { readonly kind: 'cut' }
@@ -27,7 +27,7 @@ interface Chunk {
 export class HalfPipe {
   readonly #from: Socket;
   readonly #to: Socket;
-  readonly #weather: () => Weather;
+  readonly #condition: () => LinkCondition;
   readonly #random: () => number;
   readonly #counts: PipeCounts;
   readonly #queue: Chunk[] = [];
@@ -38,17 +38,17 @@ export class HalfPipe {
   constructor(options: {
     readonly from: Socket;
     readonly to: Socket;
-    readonly weather: () => Weather;
+    readonly condition: () => LinkCondition;
     readonly random: () => number;
     readonly counts: PipeCounts;
   }) {
     this.#from = options.from;
     this.#to = options.to;
-    this.#weather = options.weather;
+    this.#condition = options.condition;
     this.#random = options.random;
     this.#counts = options.counts;
-    this.#from.on('data', (bytes: Buffer) => this.#take(bytes));
-    this.#from.on('end', () => this.#take(undefined));
+    this.#from.on('data', (bytes: Buffer) => this.#enqueue(bytes));
+    this.#from.on('end', () => this.#enqueue(undefined));
     this.#to.on('drain', () => this.pump());
     this.#to.on('close', () => clearTimeout(this.#timer));
   }
@@ -58,7 +58,7 @@ export class HalfPipe {
     clearTimeout(this.#timer);
     while (!this.#to.destroyed && !this.#to.writableNeedDrain) {
       const [next] = this.#queue;
-      if (next === undefined || this.#weather().kind === 'cut') break;
+      if (next === undefined || this.#condition().kind === 'cut') break;
       const waitMs = next.dueMs - performance.now();
       if (waitMs > 0) {
         this.#timer = setTimeout(() => this.pump(), waitMs);
@@ -72,7 +72,7 @@ export class HalfPipe {
     if (this.#queuedBytes < queuedBytesMax) this.#from.resume();
   }
 
-  #take(bytes: Buffer | undefined): void {
+  #enqueue(bytes: Buffer | undefined): void {
     this.#counts.bytes += bytes?.length ?? 0;
     this.#queuedBytes += bytes?.length ?? 0;
     // Preserve order: a chunk is never due before its predecessor.
@@ -84,8 +84,8 @@ export class HalfPipe {
   }
 
   #waitMs(): number {
-    const weather = this.#weather();
-    switch (weather.kind) {
+    const condition = this.#condition();
+    switch (condition.kind) {
       case 'fair':
         return 0;
       case 'cut':
@@ -93,13 +93,13 @@ export class HalfPipe {
         return 0;
       case 'delay':
         this.#counts.delayed++;
-        return weather.ms + this.#random() * weather.spreadMs;
+        return condition.ms + this.#random() * condition.spreadMs;
       case 'loss':
-        if (this.#random() >= weather.chance) return 0;
+        if (this.#random() >= condition.chance) return 0;
         this.#counts.lost++;
-        return weather.stallMs * (1 + this.#random());
+        return condition.stallMs * (1 + this.#random());
       default:
-        return weather satisfies never;
+        return condition satisfies never;
     }
   }
 }

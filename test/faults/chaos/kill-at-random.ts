@@ -1,5 +1,5 @@
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { pause, pick } from '../../support/wait.ts';
+import { pause, pickRandom } from '../../support/wait.ts';
 
 /** Fraction of faults that target the leader. The rest target a random node. */
 const leaderShare = 0.7;
@@ -9,9 +9,9 @@ const [betweenMsMax, deadMsMax] = [2_000, 3_000];
  * Fraction of faults that pause the node instead of killing it, and the maximum pause, which exceeds the time a lease
  * waits for its account to be created.
  */
-const [haltedShare, haltedMsMax] = [0.4, 12_000];
+const [pausedShare, pausedMsMax] = [0.4, 12_000];
 
-export interface Kills {
+export interface KillCounts {
   readonly kills: number;
   /** Number of kills and pauses that hit the leader. */
   readonly leaders: number;
@@ -20,26 +20,26 @@ export interface Kills {
 /** Kills or pauses random nodes until `isDone` returns true. Each node recovers before the next fault. */
 export async function killAtRandom(
   cluster: DevCluster,
-  of: {
-    readonly isOver: (kills: number) => boolean;
+  options: {
+    readonly isDone: (kills: number) => boolean;
     readonly random: () => number;
     /** Returns a progress summary for the log. */
     readonly progress: () => string;
     readonly report: (line: string) => void;
   },
-): Promise<Kills> {
-  const { isOver, random, progress, report } = of;
+): Promise<KillCounts> {
+  const { isDone, random, progress, report } = options;
   let [kills, leaders] = [0, 0];
-  while (!isOver(kills)) {
+  while (!isDone(kills)) {
     await pause(random() * betweenMsMax);
     const leader = await cluster.waitForLeader();
-    const node: DevNode = random() < leaderShare ? leader : pick(cluster.nodes, random);
+    const node: DevNode = random() < leaderShare ? leader : pickRandom(cluster.nodes, random);
     kills++;
     if (node === leader) leaders++;
-    const isHalted = random() < haltedShare;
-    if (isHalted) {
+    const isPaused = random() < pausedShare;
+    if (isPaused) {
       node.process.pause();
-      await pause(random() * haltedMsMax);
+      await pause(random() * pausedMsMax);
       node.process.resume();
     } else {
       await node.process.kill();
@@ -47,7 +47,7 @@ export async function killAtRandom(
       node.process.start({ nodeArguments: cluster.nodeArguments });
     }
     await cluster.waitUntilReady(node);
-    report(`${kills}: ${node.name} was ${isHalted ? 'halted' : 'killed'}; ${progress()}`);
+    report(`${kills}: ${node.name} was ${isPaused ? 'halted' : 'killed'}; ${progress()}`);
   }
   return { kills, leaders };
 }

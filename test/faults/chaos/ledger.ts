@@ -1,5 +1,5 @@
 /** Records every acknowledged certificate for later verification. */
-export class Ledger {
+export class CertificateLedger {
   /** Certificate (PEM) by serial number. */
   readonly certificates: Map<string, string> = new Map();
   refused: number = 0;
@@ -9,7 +9,7 @@ export class Ledger {
   #lastAcknowledgedMs = performance.now();
   #longestGapMs = 0;
 
-  acknowledged(serial: string, certificate: string): void {
+  recordAcknowledged(serial: string, certificate: string): void {
     this.certificates.set(serial, certificate);
     this.sinceKill += 1;
     const now = performance.now();
@@ -18,7 +18,7 @@ export class Ledger {
   }
 
   /** Restarts the gap timer, so that idle time before the load starts does not count as an outage. */
-  resumed(): void {
+  resetGapTimer(): void {
     this.#lastAcknowledgedMs = performance.now();
   }
 

@@ -1,9 +1,9 @@
 /** Maximum bytes buffered per direction of a proxied connection, about one TCP window. */
 export const queuedBytesMax: number = 1024 * 1024;
 /** Timeout for a proxy's connection to its node. */
-export const connectWithinMs = 2_000;
+export const connectTimeoutMs = 2_000;
 /** Number of registers in use at a time. Small, so that operations on a register overlap. */
-export const registersAtOnce = 4;
+export const activeRegisterCount = 4;
 /**
  * Maximum operations per register. Operations with unknown outcomes accumulate and enlarge the linearizability search.
  */
@@ -17,20 +17,20 @@ export const checkStepsMax = 2_000_000;
 export const registerWorkers = 8;
 export const certificateWorkers = 3;
 /** Pause between a worker's operations. */
-export const restMs = 40;
+export const thinkTimeMs = 40;
 /** Request deadlines for single-attempt clients and for retrying clients. */
-export const singleDeadlineMs = 3_000;
-export const patientDeadlineMs = 15_000;
+export const singleAttemptDeadlineMs = 3_000;
+export const retryingDeadlineMs = 15_000;
 /** Delay before restarting a node that exited on its own. */
 export const restartAfterMs = 300;
 /** Maximum time from the end of a fault until every node accepts a write. */
-export const recoveredWithinMs = 30_000;
+export const recoveryTimeoutMs = 30_000;
 /** Ranges for the duration of a fault and for the interval between faults. */
-export const faultMs = { least: 1_000, span: 3_000 };
-export const restBetweenMs = { least: 500, span: 1_500 };
+export const faultDurationMs = { least: 1_000, span: 3_000 };
+export const faultIntervalMs = { least: 500, span: 1_500 };
 /** Probability that a disruptive fault is combined with a mild one. */
-export const mildShare = 0.3;
+export const combinedFaultProbability = 0.3;
 /** Maximum injections of a fault with no observed effect. A link may simply have been idle during an attempt. */
-export const triesUntilShown = 3;
+export const injectionAttemptsMax = 3;
 /** Time allowed for a node to start and unseal, even on a busy machine. */
-export const readyWithinMs = 60_000;
+export const readyTimeoutMs = 60_000;

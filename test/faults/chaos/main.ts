@@ -1,11 +1,11 @@
 // npm run test:system -- chaos: real processes under load and faults, held to everything that they said.
 import { parseArgs } from 'node:util';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
-import { accountChaosCommand } from '../database/account-chaos-command.ts';
-import { loginChaosCommand } from '../logins/login-chaos-command.ts';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { runAccountChaosCommand } from '../database/account-chaos-command.ts';
+import { runLoginChaosCommand } from '../logins/login-chaos-command.ts';
 import { runChaos } from './run-chaos.ts';
 import { writeReport } from '../write-report.ts';
-import { isSabotage, sabotages } from './sabotages.ts';
+import { isSabotage, sabotageModules } from './sabotages.ts';
 
 const usage = `usage: npm run test:system -- chaos [--minutes M] [--seed N] [--nodes 3|5] [--only TEXT] [--sabotage NAME] [--keep] [--json FILE]
        npm run test:system -- chaos database [--kills N] [--seed N] [--keep]
@@ -16,7 +16,7 @@ const usage = `usage: npm run test:system -- chaos [--minutes M] [--seed N] [--n
   --nodes 3     how many nodes
   --only TEXT   only faults whose names contain it
   --sabotage NAME
-                run a build that is wrong on purpose, and must be found out: ${Object.keys(sabotages).join(', ')}
+                run a build that is wrong on purpose, and must be found out: ${Object.keys(sabotageModules).join(', ')}
   --keep        leave the cluster's folder for a look at its logs
   --json FILE   write what the run showed there, too
 `;
@@ -46,8 +46,8 @@ function readArguments(): { readonly [name: string]: string | boolean | undefine
 }
 
 // Database accounts and service logins have separate subcommands.
-if (process.argv[2] === 'database') process.exit(await accountChaosCommand(process.argv.slice(3)));
-if (process.argv[2] === 'services') process.exit(await loginChaosCommand(process.argv.slice(3)));
+if (process.argv[2] === 'database') process.exit(await runAccountChaosCommand(process.argv.slice(3)));
+if (process.argv[2] === 'services') process.exit(await runLoginChaosCommand(process.argv.slice(3)));
 const values = readArguments();
 if (values['help'] === true) {
   process.stdout.write(usage);
@@ -68,7 +68,7 @@ const report = (line: string): void =>
   console.log(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${line}`);
 report(`seed ${seed}`);
 const keep = values['keep'] === true;
-const result = await runChaos({ minutes, seed, nodes, basePort: anyBasePort(), only, sabotage, keep }, report);
+const result = await runChaos({ minutes, seed, nodes, basePort: nextBasePort(), only, sabotage, keep }, report);
 const width = Math.max(...result.faults.map(({ name }) => name.length));
 console.log(`\n  ${'fault'.padEnd(width)}  injected  shown`);
 for (const { name, injected, shown, unavailable } of result.faults)

@@ -1,43 +1,43 @@
-import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
+import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import type { Arena } from './arena.ts';
-import type { Fault, Injected } from './fault.ts';
-import { comesTrue, pause, pick } from '../../support/wait.ts';
+import type { ChaosHarness } from './arena.ts';
+import type { Fault, InjectedFault } from './fault.ts';
+import { pollUntil, pause, pickRandom } from '../../support/wait.ts';
 
 /** Timeout for a membership change, which may wait for a leader, an earlier change and a learner's catch-up. */
-const changedWithinMs = 60_000;
-const askAgainMs = 200;
+const changeTimeoutMs = 60_000;
+const retryIntervalMs = 200;
 /** Approximate time that a membership change is in flight after the request. */
-const changeUnderWayMs = 60;
+const changeInFlightMs = 60;
 
 /** Faults that change the voters or the leader under load. */
 export const membershipFaults: readonly Fault[] = [
-  { name: 'leadership moved about', inject: (arena) => Promise.resolve(movedAbout(arena)) },
-  { name: 'follower demoted', inject: async (arena) => await demoted(arena, await follower(arena)) },
-  { name: 'leader demoted', inject: async (arena) => await demoted(arena, await arena.cluster.waitForLeader()) },
-  { name: 'demoted, the leader killed meanwhile', inject: async (arena) => await demotedByTheDying(arena) },
+  { name: 'leadership moved about', inject: (harness) => Promise.resolve(transferRepeatedly(harness)) },
+  { name: 'follower demoted', inject: async (harness) => await demote(harness, await pickFollower(harness)) },
+  { name: 'leader demoted', inject: async (harness) => await demote(harness, await harness.cluster.waitForLeader()) },
+  { name: 'demoted, the leader killed meanwhile', inject: async (harness) => await demoteAndKillLeader(harness) },
 ];
 
-async function follower(arena: Arena): Promise<DevNode> {
-  return pick(arena.others(await arena.cluster.waitForLeader()), arena.random);
+async function pickFollower(harness: ChaosHarness): Promise<DevNode> {
+  return pickRandom(harness.others(await harness.cluster.waitForLeader()), harness.random);
 }
 
 /** Transfers leadership repeatedly, letting the leader choose its successor. */
-function movedAbout(arena: Arena): Injected {
-  let isOver = false;
+function transferRepeatedly(harness: ChaosHarness): InjectedFault {
+  let isDone = false;
   let moved = 0;
   const moving = async (): Promise<void> => {
-    while (!isOver) {
-      const answer = await ask(arena, pick(arena.nodes, arena.random), 'transfer', {});
-      if (answer?.status === 200) moved++;
-      await pause(askAgainMs);
+    while (!isDone) {
+      const response = await requestChange(harness, pickRandom(harness.nodes, harness.random), 'transfer', {});
+      if (response?.status === 200) moved++;
+      await pause(retryIntervalMs);
     }
   };
   const moves = moving();
   return {
     target: 'all',
     heal: async () => {
-      isOver = true;
+      isDone = true;
       await moves;
       return moved > 0 ? `moved ${moved} times` : undefined;
     },
@@ -45,69 +45,71 @@ function movedAbout(arena: Arena): Injected {
 }
 
 /** Demotes a voter to learner. Healing promotes it again. */
-async function demoted(arena: Arena, node: DevNode): Promise<Injected> {
-  const isLearner = await becomes(arena, node, 'learner');
-  return { target: node.name, heal: async () => await promotedAgain(arena, node, isLearner) };
+async function demote(harness: ChaosHarness, node: DevNode): Promise<InjectedFault> {
+  const isLearner = await ensureRole(harness, node, 'learner');
+  return { target: node.name, heal: async () => await promote(harness, node, isLearner) };
 }
 
 /** Kills the leader while a demotion is in flight. The cluster must settle on one outcome. */
-async function demotedByTheDying(arena: Arena): Promise<Injected> {
-  const leader = await arena.cluster.waitForLeader();
-  const node = pick(arena.others(leader), arena.random);
-  const asked = ask(arena, leader, 'demote', { node: node.name });
-  await pause(arena.random() * changeUnderWayMs);
-  await arena.kill(leader);
-  const answer = await asked;
+async function demoteAndKillLeader(harness: ChaosHarness): Promise<InjectedFault> {
+  const leader = await harness.cluster.waitForLeader();
+  const node = pickRandom(harness.others(leader), harness.random);
+  const request = requestChange(harness, leader, 'demote', { node: node.name });
+  await pause(harness.random() * changeInFlightMs);
+  await harness.kill(leader);
+  const response = await request;
   return {
     target: `${node.name} by ${leader.name}`,
     heal: async () => {
-      arena.start(leader);
-      await arena.untilReady(leader);
-      const roleAfter = await roleOf(arena, node);
-      const shown = await promotedAgain(arena, node, roleAfter !== undefined);
+      harness.start(leader);
+      await harness.waitUntilReady(leader);
+      const roleAfter = await getRole(harness, node);
+      const observed = await promote(harness, node, roleAfter !== undefined);
       // An acknowledged demotion must have taken effect. An unacknowledged one may have.
-      if (answer?.status === 200 && roleAfter !== 'learner') return undefined;
-      return shown === undefined
+      if (response?.status === 200 && roleAfter !== 'learner') return undefined;
+      return observed === undefined
         ? undefined
-        : `${answer?.status === 200 ? 'acknowledged' : 'not acknowledged'}, then ${roleAfter}`;
+        : `${response?.status === 200 ? 'acknowledged' : 'not acknowledged'}, then ${roleAfter}`;
     },
   };
 }
 
-async function promotedAgain(arena: Arena, node: DevNode, wasSeen: boolean): Promise<string | undefined> {
-  const isVoter = await becomes(arena, node, 'voter');
-  if (!isVoter) throw new Error(`${node.name} does not become a voter within ${changedWithinMs} ms`);
+async function promote(harness: ChaosHarness, node: DevNode, wasSeen: boolean): Promise<string | undefined> {
+  const isVoter = await ensureRole(harness, node, 'voter');
+  if (!isVoter) throw new Error(`${node.name} does not become a voter within ${changeTimeoutMs} ms`);
   return wasSeen ? 'demoted and promoted again' : undefined;
 }
 
 /** Requests the role through random nodes until the node has it. Returns false on timeout. */
-async function becomes(arena: Arena, node: DevNode, role: 'learner' | 'voter'): Promise<boolean> {
-  return await comesTrue(changedWithinMs, async () => {
-    if ((await roleOf(arena, node)) === role) return true;
-    await ask(arena, pick(arena.nodes, arena.random), role === 'voter' ? 'promote' : 'demote', { node: node.name });
-    if ((await roleOf(arena, node)) === role) return true;
-    await pause(askAgainMs);
+async function ensureRole(harness: ChaosHarness, node: DevNode, role: 'learner' | 'voter'): Promise<boolean> {
+  return await pollUntil(changeTimeoutMs, async () => {
+    if ((await getRole(harness, node)) === role) return true;
+    await requestChange(harness, pickRandom(harness.nodes, harness.random), role === 'voter' ? 'promote' : 'demote', {
+      node: node.name,
+    });
+    if ((await getRole(harness, node)) === role) return true;
+    await pause(retryIntervalMs);
     return false;
   });
 }
 
 /** Returns the node's role according to the leader, or undefined if the request fails. */
-async function roleOf(arena: Arena, node: DevNode): Promise<string | undefined> {
-  const answer = await arena.cluster
-    .call(pick(arena.nodes, arena.random), 'GET', 'sys/cluster/members')
+async function getRole(harness: ChaosHarness, node: DevNode): Promise<string | undefined> {
+  const response = await harness.cluster
+    .call(pickRandom(harness.nodes, harness.random), 'GET', 'sys/cluster/members')
     .catch(() => undefined);
-  const data: unknown = answer?.status === 200 ? answer.body['data'] : undefined;
+  const data: unknown = response?.status === 200 ? response.body['data'] : undefined;
   if (typeof data !== 'object' || data === null || !('members' in data) || !Array.isArray(data.members))
     return undefined;
   const members: readonly { readonly name: string; readonly role: string }[] = data.members;
   return members.find(({ name }) => name === node.name)?.role;
 }
 
-async function ask(
-  arena: Arena,
+async function requestChange(
+  harness: ChaosHarness,
   through: DevNode,
-  what: 'transfer' | 'demote' | 'promote',
+  action: 'transfer' | 'demote' | 'promote',
   body: { readonly node?: string },
-): Promise<AdminAnswer | undefined> {
-  return await arena.cluster.call(through, 'POST', `sys/cluster/${what}`, { ...body }).catch(() => undefined);
+): Promise<AdminResponse | undefined> {
+  return await harness.cluster.call(through, 'POST', `sys/cluster/${action}`, { ...body }).catch(() => undefined);
 }

@@ -1,105 +1,109 @@
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import type { Arena } from './arena.ts';
-import type { Fault, Injected } from './fault.ts';
-import type { Weather } from './half-pipe.ts';
-import { pause, pick, shuffled } from '../../support/wait.ts';
+import type { ChaosHarness } from './arena.ts';
+import type { Fault, InjectedFault } from './fault.ts';
+import type { LinkCondition } from './half-pipe.ts';
+import { pause, pickRandom, shuffle } from '../../support/wait.ts';
 
-const cut: Weather = { kind: 'cut' };
+const cut: LinkCondition = { kind: 'cut' };
 
 /** Faults for network partitions and for slow, lossy, flapping or reset links. */
 export const networkFaults: readonly Fault[] = [
-  around('leader cut off', 'both', true),
-  around('follower cut off', 'both', false),
-  around('leader can only send', 'to', true),
-  around('leader can only receive', 'from', true),
-  around('follower can only send', 'to', false),
-  around('follower can only receive', 'from', false),
-  { name: 'halves', inject: (arena) => Promise.resolve(halves(arena)) },
-  { name: 'bridge', inject: async (arena) => bridge(arena, await arena.cluster.waitForLeader()) },
+  createIsolationFault('leader cut off', 'both', true),
+  createIsolationFault('follower cut off', 'both', false),
+  createIsolationFault('leader can only send', 'to', true),
+  createIsolationFault('leader can only receive', 'from', true),
+  createIsolationFault('follower can only send', 'to', false),
+  createIsolationFault('follower can only receive', 'from', false),
+  { name: 'halves', inject: (harness) => Promise.resolve(partitionInTwo(harness)) },
+  { name: 'bridge', inject: async (harness) => partitionWithBridge(harness, await harness.cluster.waitForLeader()) },
   {
     name: 'ring',
     unavailable: ({ nodes }) => (nodes.length < 4 ? 'a ring of three nodes is fully connected' : undefined),
-    inject: (arena) => Promise.resolve(ring(arena)),
+    inject: (harness) => Promise.resolve(partitionAsRing(harness)),
   },
-  { name: 'flapping link', inject: async (arena) => flapping(arena, await arena.cluster.waitForLeader()) },
-  everywhere('delay', { kind: 'delay', ms: 20, spreadMs: 180 }, 'delayed'),
-  everywhere('loss', { kind: 'loss', chance: 0.05, stallMs: 200 }, 'lost'),
-  { name: 'resets', isMild: true, inject: (arena) => Promise.resolve(resets(arena)) },
+  { name: 'flapping link', inject: async (harness) => flapLink(harness, await harness.cluster.waitForLeader()) },
+  createAllLinksFault('delay', { kind: 'delay', ms: 20, spreadMs: 180 }, 'delayed'),
+  createAllLinksFault('loss', { kind: 'loss', chance: 0.05, stallMs: 200 }, 'lost'),
+  { name: 'resets', isMild: true, inject: (harness) => Promise.resolve(resetConnections(harness)) },
 ];
 
 /** Creates a fault that cuts all links of one node, in one or both directions. */
-function around(name: string, ways: 'to' | 'from' | 'both', isLeader: boolean): Fault {
+function createIsolationFault(name: string, direction: 'to' | 'from' | 'both', isLeader: boolean): Fault {
   return {
     name,
-    inject: async (arena) => {
-      const leader = await arena.cluster.waitForLeader();
-      const node = isLeader ? leader : pick(arena.others(leader), arena.random);
-      return held(arena, node.name, () => arena.network.setAround(node.name, ways, cut));
+    inject: async (harness) => {
+      const leader = await harness.cluster.waitForLeader();
+      const node = isLeader ? leader : pickRandom(harness.others(leader), harness.random);
+      return injectPartition(harness, node.name, () => harness.network.setNodeLinks(node.name, direction, cut));
     },
   };
 }
 
 /** Partitions the cluster into two non-empty groups. */
-function halves(arena: Arena): Injected {
-  const [few, many] = split(arena);
-  return held(arena, few.map(({ name }) => name).join('+'), () => between(arena, few, many));
+function partitionInTwo(harness: ChaosHarness): InjectedFault {
+  const [minority, majority] = split(harness);
+  return injectPartition(harness, minority.map(({ name }) => name).join('+'), () =>
+    cutLinks(harness, minority, majority),
+  );
 }
 
 /** Partitions the cluster into two groups, with one follower connected to both. */
-function bridge(arena: Arena, leader: DevNode): Injected {
-  const between_ = pick(arena.others(leader), arena.random);
-  const rest = shuffled(arena.others(between_), arena.random);
+function partitionWithBridge(harness: ChaosHarness, leader: DevNode): InjectedFault {
+  const bridgeNode = pickRandom(harness.others(leader), harness.random);
+  const rest = shuffle(harness.others(bridgeNode), harness.random);
   const middle = Math.ceil(rest.length / 2);
-  return held(arena, `over ${between_.name}`, () => between(arena, rest.slice(0, middle), rest.slice(middle)));
+  return injectPartition(harness, `over ${bridgeNode.name}`, () =>
+    cutLinks(harness, rest.slice(0, middle), rest.slice(middle)),
+  );
 }
 
 /** Connects each node only to its two neighbors, so that no two nodes see the same majority. */
-function ring(arena: Arena): Injected {
-  const order = shuffled(arena.nodes, arena.random);
-  return held(arena, order.map(({ name }) => name).join('-'), () => {
+function partitionAsRing(harness: ChaosHarness): InjectedFault {
+  const order = shuffle(harness.nodes, harness.random);
+  return injectPartition(harness, order.map(({ name }) => name).join('-'), () => {
     order.forEach((node, at) => {
       const neighbours = [order.at((at + 1) % order.length), order.at(at - 1)];
       for (const other of order)
-        if (other !== node && !neighbours.includes(other)) arena.network.set(node.name, other.name, cut);
+        if (other !== node && !neighbours.includes(other)) harness.network.set(node.name, other.name, cut);
     });
   });
 }
 
 /** Repeatedly cuts and restores one of the leader's links. Links between followers carry too little traffic to test. */
-function flapping(arena: Arena, one: DevNode): Injected {
-  const other = pick(arena.others(one), arena.random);
-  let isOver = false;
+function flapLink(harness: ChaosHarness, one: DevNode): InjectedFault {
+  const other = pickRandom(harness.others(one), harness.random);
+  let isDone = false;
   const flap = async (): Promise<void> => {
-    for (let isCut = true; !isOver; isCut = !isCut) {
-      const weather: Weather = isCut ? cut : { kind: 'fair' };
-      arena.network.set(one.name, other.name, weather);
-      arena.network.set(other.name, one.name, weather);
-      await pause(100 + arena.random() * 300);
+    for (let isCut = true; !isDone; isCut = !isCut) {
+      const condition: LinkCondition = isCut ? cut : { kind: 'fair' };
+      harness.network.set(one.name, other.name, condition);
+      harness.network.set(other.name, one.name, condition);
+      await pause(100 + harness.random() * 300);
     }
   };
-  const before = arena.network.counts.held;
+  const before = harness.network.counts.held;
   const flaps = flap();
   return {
     target: `${one.name}-${other.name}`,
     heal: async () => {
-      isOver = true;
+      isDone = true;
       await flaps;
-      arena.network.heal();
-      return shown('held', arena.network.counts.held - before);
+      harness.network.heal();
+      return describeCount('held', harness.network.counts.held - before);
     },
   };
 }
 
-function everywhere(name: string, weather: Weather, counted: 'delayed' | 'lost'): Fault {
+function createAllLinksFault(name: string, condition: LinkCondition, counted: 'delayed' | 'lost'): Fault {
   return {
     name,
     isMild: true,
     inject: ({ nodes, network }) => {
       const before = network.counts[counted];
-      for (const { name: node } of nodes) network.setAround(node, 'both', weather);
+      for (const { name: node } of nodes) network.setNodeLinks(node, 'both', condition);
       const heal = (): Promise<string | undefined> => {
         network.heal();
-        return Promise.resolve(shown(counted, network.counts[counted] - before));
+        return Promise.resolve(describeCount(counted, network.counts[counted] - before));
       };
       return Promise.resolve({ target: 'all', heal });
     },
@@ -107,12 +111,12 @@ function everywhere(name: string, weather: Weather, counted: 'delayed' | 'lost')
 }
 
 /** Repeatedly resets the connections between random pairs of nodes. */
-function resets({ nodes, network, random }: Arena): Injected {
-  let isOver = false;
+function resetConnections({ nodes, network, random }: ChaosHarness): InjectedFault {
+  let isDone = false;
   const before = network.counts.resets;
   const resetting = async (): Promise<void> => {
-    while (!isOver) {
-      const [one = unreachable(), other = unreachable()] = shuffled(nodes, random);
+    while (!isDone) {
+      const [one = unreachable(), other = unreachable()] = shuffle(nodes, random);
       network.reset(one.name, other.name);
       await pause(100 + random() * 400);
     }
@@ -121,43 +125,43 @@ function resets({ nodes, network, random }: Arena): Injected {
   return {
     target: 'all',
     heal: async () => {
-      isOver = true;
+      isDone = true;
       await reset;
-      return shown('reset', network.counts.resets - before);
+      return describeCount('reset', network.counts.resets - before);
     },
   };
 }
 
 /** Cuts links by calling `begin`. The number of buffered chunks confirms that the partition had an effect. */
-function held(arena: Arena, target: string, begin: () => void): Injected {
-  const before = arena.network.counts.held;
+function injectPartition(harness: ChaosHarness, target: string, begin: () => void): InjectedFault {
+  const before = harness.network.counts.held;
   begin();
   return {
     target,
     heal: () => {
-      arena.network.heal();
-      return Promise.resolve(shown('held', arena.network.counts.held - before));
+      harness.network.heal();
+      return Promise.resolve(describeCount('held', harness.network.counts.held - before));
     },
   };
 }
 
-function between(arena: Arena, some: readonly DevNode[], rest: readonly DevNode[]): void {
+function cutLinks(harness: ChaosHarness, some: readonly DevNode[], rest: readonly DevNode[]): void {
   for (const one of some) {
     for (const other of rest) {
-      arena.network.set(one.name, other.name, cut);
-      arena.network.set(other.name, one.name, cut);
+      harness.network.set(one.name, other.name, cut);
+      harness.network.set(other.name, one.name, cut);
     }
   }
 }
 
 /** Splits the nodes at random into a non-empty minority and a majority. */
-function split(arena: Arena): readonly [readonly DevNode[], readonly DevNode[]] {
-  const order = shuffled(arena.nodes, arena.random);
-  const few = 1 + Math.floor(arena.random() * arena.minority);
-  return [order.slice(0, few), order.slice(few)];
+function split(harness: ChaosHarness): readonly [readonly DevNode[], readonly DevNode[]] {
+  const order = shuffle(harness.nodes, harness.random);
+  const minority = 1 + Math.floor(harness.random() * harness.minority);
+  return [order.slice(0, minority), order.slice(minority)];
 }
 
-function shown(what: string, count: number): string | undefined {
+function describeCount(what: string, count: number): string | undefined {
   return count > 0 ? `${count} chunks ${what}` : undefined;
 }
 

@@ -5,23 +5,23 @@ import { Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isMainThread } from 'node:worker_threads';
-import { patchSyncs, type Sync } from '../../support/patch-syncs.ts';
-import { type FaultFile, faultFileName, rereadEveryMs } from './fault-file.ts';
+import { patchSyncs, type SyncInterceptor } from '../../support/patch-syncs.ts';
+import { type FaultFile, faultFileName, faultFilePollMs } from './fault-file.ts';
 
 if (isMainThread) {
   const config = process.argv[process.argv.indexOf('--config') + 1] ?? '';
-  const faults = watched(join(dirname(config), faultFileName));
+  const faults = watchFaultFile(join(dirname(config), faultFileName));
   dialFrom(faults().source);
-  bendClock(faults);
-  await failDisk(faults);
+  patchClock(faults);
+  await patchDisk(faults);
   // Ignore SIGXFSZ, so that exceeding the file size limit fails the write instead of killing the process.
   process.on('SIGXFSZ', () => undefined);
 }
 
-function watched(file: string): () => FaultFile {
+function watchFaultFile(file: string): () => FaultFile {
   const read = (): FaultFile => JSON.parse(readFileSync(file, 'utf8'));
   let newest = read();
-  setInterval(() => (newest = read()), rereadEveryMs).unref();
+  setInterval(() => (newest = read()), faultFilePollMs).unref();
   return () => newest;
 }
 
@@ -43,18 +43,18 @@ function isTarget(options: unknown): options is { readonly host: string; localAd
 }
 
 /** Patches `Date.now` to apply clock faults. The monotonic clock is unaffected. */
-function bendClock(faults: () => FaultFile): void {
+function patchClock(faults: () => FaultFile): void {
   const now = Date.now;
   Date.now = () => {
     const { clock } = faults();
-    const right = now();
+    const realMs = now();
     switch (clock.kind) {
       case 'right':
-        return right;
+        return realMs;
       case 'off':
-        return right + clock.byMs;
+        return realMs + clock.byMs;
       case 'strobe':
-        return right + (Math.floor(right / clock.everyMs) % 2 === 0 ? clock.byMs : -clock.byMs);
+        return realMs + (Math.floor(realMs / clock.everyMs) % 2 === 0 ? clock.byMs : -clock.byMs);
       default:
         return clock satisfies never;
     }
@@ -62,21 +62,21 @@ function bendClock(faults: () => FaultFile): void {
 }
 
 /** Applies disk faults to every synchronous LevelDB write and every fsync. */
-async function failDisk(faults: () => FaultFile): Promise<void> {
-  const sync: Sync = async (honest, unsynced) => {
+async function patchDisk(faults: () => FaultFile): Promise<void> {
+  const sync: SyncInterceptor = async (realSync, unsynced) => {
     const { disk } = faults();
     switch (disk.kind) {
       case 'sound':
-        return await honest();
+        return await realSync();
       case 'failing-sync':
         await unsynced();
         throw new Error('IO error: a fault of chaos: Input/output error');
       case 'slow-sync':
         await pause(disk.ms);
-        return await honest();
+        return await realSync();
       case 'stalled-sync':
-        while (faults().disk.kind === 'stalled-sync') await pause(rereadEveryMs);
-        return await honest();
+        while (faults().disk.kind === 'stalled-sync') await pause(faultFilePollMs);
+        return await realSync();
       default:
         return disk satisfies never;
     }

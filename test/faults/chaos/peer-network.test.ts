@@ -14,11 +14,11 @@ beforeEach(async () => {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.12', resolve));
   const address = server.address();
   const port = typeof address === 'object' && address !== null ? address.port : 0;
-  const places = [
+  const endpoints = [
     { name: 'a', source: '127.0.0.11', listens: { host: '127.0.0.11', port: 1 } },
     { name: 'b', source: '127.0.0.12', listens: { host: '127.0.0.12', port } },
   ];
-  network = await PeerNetwork.open(places, () => 0.5);
+  network = await PeerNetwork.open(endpoints, () => 0.5);
 });
 afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy();
@@ -26,62 +26,62 @@ afterEach(async () => {
   server.close();
 });
 
-interface End {
+interface TestSocket {
   readonly socket: Socket;
-  readonly heard: () => string;
+  readonly received: () => string;
 }
 
-function end(socket: Socket): End {
+function trackSocket(socket: Socket): TestSocket {
   let text = '';
   socket.on('data', (bytes: Buffer) => (text += bytes.toString()));
   socket.on('error', () => undefined);
   sockets.push(socket);
-  return { socket, heard: () => text };
+  return { socket, received: () => text };
 }
 
 function dial(source: string): Socket {
-  const [host = '', port = ''] = network.addressOf('b').split(':');
+  const [host = '', port = ''] = network.getProxyAddress('b').split(':');
   return connect({ host, port: Number(port), localAddress: source });
 }
 
-async function connected(): Promise<{ readonly a: End; readonly b: End }> {
-  const a = end(dial('127.0.0.11'));
-  return { a, b: end(await atB) };
+async function connectPair(): Promise<{ readonly a: TestSocket; readonly b: TestSocket }> {
+  const a = trackSocket(dial('127.0.0.11'));
+  return { a, b: trackSocket(await atB) };
 }
 
 test('forwards data in both directions on a healthy link', async () => {
-  const { a, b } = await connected();
+  const { a, b } = await connectPair();
   a.socket.write('to b');
   b.socket.write('to a');
-  await expect.poll(() => [a.heard(), b.heard()]).toEqual(['to a', 'to b']);
+  await expect.poll(() => [a.received(), b.received()]).toEqual(['to a', 'to b']);
 });
 
 test('buffers only the cut direction and delivers its data after healing', async () => {
-  const { a, b } = await connected();
+  const { a, b } = await connectPair();
   network.set('a', 'b', { kind: 'cut' });
   a.socket.write('held');
   b.socket.write('answer');
-  await expect.poll(() => [a.heard(), network.counts.held]).toEqual(['answer', 1]);
-  expect(b.heard()).toBe('');
+  await expect.poll(() => [a.received(), network.counts.held]).toEqual(['answer', 1]);
+  expect(b.received()).toBe('');
   network.heal();
-  await expect.poll(() => b.heard()).toBe('held');
+  await expect.poll(() => b.received()).toBe('held');
 });
 
 test('delays end of stream on a cut link', async () => {
-  const { a, b } = await connected();
+  const { a, b } = await connectPair();
   let hasEnded = false;
   b.socket.on('end', () => (hasEnded = true));
-  network.setAround('a', 'from', { kind: 'cut' });
+  network.setNodeLinks('a', 'from', { kind: 'cut' });
   a.socket.end('final data');
   b.socket.write('answer');
-  await expect.poll(() => [a.heard(), network.counts.held]).toEqual(['answer', 2]);
+  await expect.poll(() => [a.received(), network.counts.held]).toEqual(['answer', 2]);
   expect(hasEnded).toBe(false);
   network.heal();
-  await expect.poll(() => [b.heard(), hasEnded]).toEqual(['final data', true]);
+  await expect.poll(() => [b.received(), hasEnded]).toEqual(['final data', true]);
 });
 
 test('preserves order under delay and loss, and counts both', async () => {
-  const { a, b } = await connected();
+  const { a, b } = await connectPair();
   network.set('a', 'b', { kind: 'delay', ms: 20, spreadMs: 0 });
   a.socket.write('1');
   await expect.poll(() => network.counts.delayed).toBe(1);
@@ -90,11 +90,11 @@ test('preserves order under delay and loss, and counts both', async () => {
   await expect.poll(() => network.counts.lost).toBe(1);
   network.heal();
   a.socket.write('3');
-  await expect.poll(() => b.heard()).toBe('123');
+  await expect.poll(() => b.received()).toBe('123');
 });
 
 test('closes both ends on reset', async () => {
-  const { a, b } = await connected();
+  const { a, b } = await connectPair();
   const closed = Promise.all([a, b].map(({ socket }) => new Promise((resolve) => socket.once('close', resolve))));
   network.reset('b', 'a');
   await closed;
@@ -102,7 +102,7 @@ test('closes both ends on reset', async () => {
 });
 
 test('rejects connections from an unknown source address', async () => {
-  const stranger = end(dial('127.0.0.99'));
-  await new Promise((resolve) => stranger.socket.once('close', resolve));
+  const unknownPeer = trackSocket(dial('127.0.0.99'));
+  await new Promise((resolve) => unknownPeer.socket.once('close', resolve));
   expect(network.counts).toMatchObject({ refused: 1, connections: 0 });
 });

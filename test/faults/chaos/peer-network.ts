@@ -1,14 +1,14 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { HalfPipe, type PipeCounts, type Weather } from './half-pipe.ts';
-import { connectWithinMs } from './limits.ts';
+import { HalfPipe, type PipeCounts, type LinkCondition } from './half-pipe.ts';
+import { connectTimeoutMs } from './limits.ts';
 
 /** A node's network addresses. Proxies identify the node by its unique source address. */
-export interface Place {
+export interface PeerEndpoint {
   readonly name: string;
   /** Source address of outbound connections, in 127.0.0.0/8. */
   readonly source: string;
   /** Address of the node's peer listener, behind the proxy. */
-  readonly listens: { readonly host: string; readonly port: number };
+  readonly listenAddress: { readonly host: string; readonly port: number };
 }
 
 export interface NetworkCounts extends PipeCounts {
@@ -24,7 +24,7 @@ interface Connection {
   readonly pipes: HalfPipe[];
 }
 
-const fair: Weather = { kind: 'fair' };
+const healthy: LinkCondition = { kind: 'fair' };
 
 /**
  * Simulated cluster network, with a TCP proxy in front of each node's peer port. Link conditions apply per direction
@@ -33,48 +33,48 @@ const fair: Weather = { kind: 'fair' };
 export class PeerNetwork {
   readonly counts: NetworkCounts = { bytes: 0, held: 0, delayed: 0, lost: 0, connections: 0, refused: 0, resets: 0 };
   readonly #random: () => number;
-  readonly #weather = new Map<string, Weather>();
+  readonly #conditions = new Map<string, LinkCondition>();
   readonly #connections = new Set<Connection>();
   readonly #servers = new Map<string, Server>();
-  readonly #places: readonly Place[];
+  readonly #endpoints: readonly PeerEndpoint[];
 
-  private constructor(places: readonly Place[], random: () => number) {
-    this.#places = places;
+  private constructor(endpoints: readonly PeerEndpoint[], random: () => number) {
+    this.#endpoints = endpoints;
     this.#random = random;
   }
 
-  static async open(places: readonly Place[], random: () => number): Promise<PeerNetwork> {
-    const network = new PeerNetwork(places, random);
-    for (const place of places) await network.#listen(place);
+  static async open(endpoints: readonly PeerEndpoint[], random: () => number): Promise<PeerNetwork> {
+    const network = new PeerNetwork(endpoints, random);
+    for (const endpoint of endpoints) await network.#listen(endpoint);
     return network;
   }
 
   /** Returns the proxy address that peers use to reach a node. */
-  addressOf(name: string): string {
+  getProxyAddress(name: string): string {
     const address = this.#servers.get(name)?.address();
     if (typeof address !== 'object' || address === null) throw new Error(`${name} has no proxy`);
     return `${address.address}:${address.port}`;
   }
 
   /** Sets the condition of the one-way link between two nodes. */
-  set(from: string, to: string, weather: Weather): void {
-    this.#weather.set(`${from}>${to}`, weather);
+  set(from: string, to: string, condition: LinkCondition): void {
+    this.#conditions.set(`${from}>${to}`, condition);
     this.#pump();
   }
 
   /** Sets the condition of all of a node's inbound links, outbound links, or both. */
-  setAround(name: string, ways: 'to' | 'from' | 'both', weather: Weather): void {
-    for (const other of this.#places) {
+  setNodeLinks(name: string, direction: 'to' | 'from' | 'both', condition: LinkCondition): void {
+    for (const other of this.#endpoints) {
       if (other.name === name) continue;
-      if (ways !== 'from') this.#weather.set(`${other.name}>${name}`, weather);
-      if (ways !== 'to') this.#weather.set(`${name}>${other.name}`, weather);
+      if (direction !== 'from') this.#conditions.set(`${other.name}>${name}`, condition);
+      if (direction !== 'to') this.#conditions.set(`${name}>${other.name}`, condition);
     }
     this.#pump();
   }
 
   /** Restores all links and resumes delivery of buffered data. */
   heal(): void {
-    this.#weather.clear();
+    this.#conditions.clear();
     this.#pump();
   }
 
@@ -96,52 +96,52 @@ export class PeerNetwork {
     await Promise.all(closed);
   }
 
-  #listen(place: Place): Promise<void> {
+  #listen(endpoint: PeerEndpoint): Promise<void> {
     const server = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true }, (socket) =>
-      this.#accept(socket, place),
+      this.#accept(socket, endpoint),
     );
-    this.#servers.set(place.name, server);
+    this.#servers.set(endpoint.name, server);
     return new Promise((resolve, reject) => {
       server.once('error', reject);
-      server.listen(0, place.listens.host, resolve);
+      server.listen(0, endpoint.listenAddress.host, resolve);
     });
   }
 
-  #accept(dialed: Socket, to: Place): void {
-    const from = this.#places.find(({ source }) => source === dialed.remoteAddress);
+  #accept(dialed: Socket, to: PeerEndpoint): void {
+    const from = this.#endpoints.find(({ source }) => source === dialed.remoteAddress);
     if (from === undefined) {
       this.counts.refused++;
       dialed.destroy();
       return;
     }
     this.counts.connections++;
-    const onward = connect({ ...to.listens, allowHalfOpen: true, noDelay: true, timeout: connectWithinMs });
+    const upstream = connect({ ...to.listenAddress, allowHalfOpen: true, noDelay: true, timeout: connectTimeoutMs });
     const pipes: HalfPipe[] = [];
-    const connection: Connection = { dialer: from.name, listener: to.name, sockets: [dialed, onward], pipes };
+    const connection: Connection = { dialer: from.name, listener: to.name, sockets: [dialed, upstream], pipes };
     this.#connections.add(connection);
     const end = (socket: Socket, other: Socket): void => {
       socket.on('error', () => other.destroy());
       socket.on('close', () => {
         // After a clean close, buffered data can still be delivered. After an error, close the other end too.
         if (socket.errored !== null) other.destroy();
-        if (dialed.destroyed && onward.destroyed) this.#connections.delete(connection);
+        if (dialed.destroyed && upstream.destroyed) this.#connections.delete(connection);
       });
     };
-    end(dialed, onward);
-    end(onward, dialed);
-    onward.once('timeout', () => {
-      if (onward.connecting) onward.destroy(new Error(`connection to ${to.name} timed out`));
+    end(dialed, upstream);
+    end(upstream, dialed);
+    upstream.once('timeout', () => {
+      if (upstream.connecting) upstream.destroy(new Error(`connection to ${to.name} timed out`));
     });
-    onward.once('connect', () => {
-      pipes.push(this.#pipe({ from, to }, dialed, onward), this.#pipe({ from: to, to: from }, onward, dialed));
+    upstream.once('connect', () => {
+      pipes.push(this.#pipe({ from, to }, dialed, upstream), this.#pipe({ from: to, to: from }, upstream, dialed));
       dialed.resume();
     });
   }
 
-  #pipe(ends: { readonly from: Place; readonly to: Place }, from: Socket, to: Socket): HalfPipe {
-    const way = `${ends.from.name}>${ends.to.name}`;
-    const weather = (): Weather => this.#weather.get(way) ?? fair;
-    return new HalfPipe({ from, to, weather, random: this.#random, counts: this.counts });
+  #pipe(ends: { readonly from: PeerEndpoint; readonly to: PeerEndpoint }, from: Socket, to: Socket): HalfPipe {
+    const link = `${ends.from.name}>${ends.to.name}`;
+    const condition = (): LinkCondition => this.#conditions.get(link) ?? healthy;
+    return new HalfPipe({ from, to, condition, random: this.#random, counts: this.counts });
   }
 
   #pump(): void {

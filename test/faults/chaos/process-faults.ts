@@ -1,11 +1,11 @@
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import type { Arena } from './arena.ts';
-import type { Fault, Injected } from './fault.ts';
-import { isStopped } from './process-state.ts';
-import { comesTrue, pause, pick, shuffled } from '../../support/wait.ts';
+import type { ChaosHarness } from './arena.ts';
+import type { Fault, InjectedFault } from './fault.ts';
+import { isProcessStopped } from './process-state.ts';
+import { pollUntil, pause, pickRandom, shuffle } from '../../support/wait.ts';
 
 const startedWithinMs = 30_000;
-const compactAnswersWithinMs = 5_000;
+const compactTimeoutMs = 5_000;
 const crashes = 5;
 /** Maximum uptime before a crash: twice the time a node needs to start and catch up. */
 const crashAfterMsMax = 3_000;
@@ -14,57 +14,64 @@ const missedMs = 1_000;
 
 /** Faults that kill, pause and restart node processes. */
 export const processFaults: readonly Fault[] = [
-  { name: 'leader killed', inject: async (arena) => await killed(arena, [await arena.cluster.waitForLeader()]) },
-  { name: 'follower killed', inject: async (arena) => await killed(arena, [await follower(arena)]) },
+  {
+    name: 'leader killed',
+    inject: async (harness) => await killNodes(harness, [await harness.cluster.waitForLeader()]),
+  },
+  { name: 'follower killed', inject: async (harness) => await killNodes(harness, [await pickFollower(harness)]) },
   {
     name: 'minority killed',
     unavailable: ({ minority }) => (minority < 2 ? 'one node is a minority already' : undefined),
-    inject: async (arena) => await killed(arena, shuffled(arena.nodes, arena.random).slice(0, arena.minority)),
+    inject: async (harness) =>
+      await killNodes(harness, shuffle(harness.nodes, harness.random).slice(0, harness.minority)),
   },
-  { name: 'killed, back by a snapshot', inject: async (arena) => await leftBehind(arena) },
-  { name: 'crash loop', inject: async (arena) => await crashLoop(arena, { isBehind: false }) },
-  { name: 'crash loop on the way to a snapshot', inject: async (arena) => await crashLoop(arena, { isBehind: true }) },
-  { name: 'all killed', inject: async (arena) => await killed(arena, arena.nodes) },
-  { name: 'leader paused', inject: async (arena) => await paused([await arena.cluster.waitForLeader()]) },
-  { name: 'follower paused', inject: async (arena) => await paused([await follower(arena)]) },
+  { name: 'killed, back by a snapshot', inject: async (harness) => await forceSnapshotCatchUp(harness) },
+  { name: 'crash loop', inject: async (harness) => await injectCrashLoop(harness, { isBehind: false }) },
+  {
+    name: 'crash loop on the way to a snapshot',
+    inject: async (harness) => await injectCrashLoop(harness, { isBehind: true }),
+  },
+  { name: 'all killed', inject: async (harness) => await killNodes(harness, harness.nodes) },
+  { name: 'leader paused', inject: async (harness) => await pauseNodes([await harness.cluster.waitForLeader()]) },
+  { name: 'follower paused', inject: async (harness) => await pauseNodes([await pickFollower(harness)]) },
   {
     name: 'all but one paused',
-    inject: async (arena) => await paused(shuffled(arena.nodes, arena.random).slice(1)),
+    inject: async (harness) => await pauseNodes(shuffle(harness.nodes, harness.random).slice(1)),
   },
-  { name: 'rolling restart', inject: async (arena) => await rolling(arena) },
+  { name: 'rolling restart', inject: async (harness) => await restartInTurn(harness) },
 ];
 
-async function follower(arena: Arena): Promise<DevNode> {
-  return pick(arena.others(await arena.cluster.waitForLeader()), arena.random);
+async function pickFollower(harness: ChaosHarness): Promise<DevNode> {
+  return pickRandom(harness.others(await harness.cluster.waitForLeader()), harness.random);
 }
 
-async function killed(arena: Arena, nodes: readonly DevNode[]): Promise<Injected> {
+async function killNodes(harness: ChaosHarness, nodes: readonly DevNode[]): Promise<InjectedFault> {
   const pids = nodes.map((node) => node.process.pid);
-  await Promise.all(nodes.map((node) => arena.kill(node)));
+  await Promise.all(nodes.map((node) => harness.kill(node)));
   return {
-    target: names(nodes),
+    target: joinNames(nodes),
     heal: async () => {
-      for (const node of nodes) arena.start(node);
-      await ready(arena, nodes);
-      const isAnother = nodes.every((node, at) => node.process.pid !== pids[at]);
-      return isAnother ? `${nodes.length} new processes` : undefined;
+      for (const node of nodes) harness.start(node);
+      await waitUntilReady(harness, nodes);
+      const hasRestarted = nodes.every((node, at) => node.process.pid !== pids[at]);
+      return hasRestarted ? `${nodes.length} new processes` : undefined;
     },
   };
 }
 
 /** Kills a follower and compacts the other nodes' logs, so that it must catch up from a snapshot. */
-async function leftBehind(arena: Arena): Promise<Injected> {
-  const node = await follower(arena);
-  await arena.kill(node);
+async function forceSnapshotCatchUp(harness: ChaosHarness): Promise<InjectedFault> {
+  const node = await pickFollower(harness);
+  await harness.kill(node);
   return {
     target: node.name,
     heal: async () => {
-      await compactOthers(arena, node);
-      arena.start(node);
-      await ready(arena, [node]);
+      await compactOthers(harness, node);
+      harness.start(node);
+      await waitUntilReady(harness, [node]);
       let installed = 0;
-      await comesTrue(startedWithinMs, async () => {
-        installed = (await arena.metric(node, 'lockstep_raft_snapshots_installed_total')) ?? 0;
+      await pollUntil(startedWithinMs, async () => {
+        installed = (await harness.metric(node, 'lockstep_raft_snapshots_installed_total')) ?? 0;
         return installed > 0;
       });
       return installed > 0 ? `${installed} snapshots installed` : undefined;
@@ -72,25 +79,28 @@ async function leftBehind(arena: Arena): Promise<Injected> {
   };
 }
 
-async function compactOthers(arena: Arena, node: DevNode): Promise<void> {
-  for (const other of arena.others(node))
+async function compactOthers(harness: ChaosHarness, node: DevNode): Promise<void> {
+  for (const other of harness.others(node))
     await Promise.race([
-      arena.cluster.call(other, 'POST', 'sys/storage/raft/compact', {}).catch(() => undefined),
-      pause(compactAnswersWithinMs),
+      harness.cluster.call(other, 'POST', 'sys/storage/raft/compact', {}).catch(() => undefined),
+      pause(compactTimeoutMs),
     ]);
 }
 
 /** Repeatedly kills a follower while it starts, catches up or installs a snapshot. */
-async function crashLoop(arena: Arena, { isBehind }: { readonly isBehind: boolean }): Promise<Injected> {
-  const node = await follower(arena);
-  await arena.kill(node);
+async function injectCrashLoop(
+  harness: ChaosHarness,
+  { isBehind }: { readonly isBehind: boolean },
+): Promise<InjectedFault> {
+  const node = await pickFollower(harness);
+  await harness.kill(node);
   const loop = async (): Promise<void> => {
     if (isBehind) await pause(missedMs);
     for (let crash = 0; crash < crashes; crash++) {
-      if (isBehind) await compactOthers(arena, node);
-      arena.start(node);
-      await pause(arena.random() * crashAfterMsMax);
-      await arena.kill(node);
+      if (isBehind) await compactOthers(harness, node);
+      harness.start(node);
+      await pause(harness.random() * crashAfterMsMax);
+      await harness.kill(node);
     }
   };
   const looping = loop();
@@ -98,20 +108,20 @@ async function crashLoop(arena: Arena, { isBehind }: { readonly isBehind: boolea
     target: node.name,
     heal: async () => {
       await looping;
-      arena.start(node);
-      await ready(arena, [node]);
+      harness.start(node);
+      await waitUntilReady(harness, [node]);
       return `${crashes + 1} kills`;
     },
   };
 }
 
-async function paused(nodes: readonly DevNode[]): Promise<Injected> {
+async function pauseNodes(nodes: readonly DevNode[]): Promise<InjectedFault> {
   for (const node of nodes) node.process.pause();
-  const areStopped = await comesTrue(startedWithinMs, () =>
-    nodes.every((node) => node.process.pid !== undefined && isStopped(node.process.pid)),
+  const areStopped = await pollUntil(startedWithinMs, () =>
+    nodes.every((node) => node.process.pid !== undefined && isProcessStopped(node.process.pid)),
   );
   return {
-    target: names(nodes),
+    target: joinNames(nodes),
     heal: () => {
       for (const node of nodes) node.process.resume();
       return Promise.resolve(areStopped ? `${nodes.length} processes stopped` : undefined);
@@ -119,22 +129,22 @@ async function paused(nodes: readonly DevNode[]): Promise<Injected> {
   };
 }
 
-async function rolling(arena: Arena): Promise<Injected> {
-  const pids = arena.nodes.map((node) => node.process.pid);
-  for (const node of arena.nodes) {
-    await arena.stop(node);
-    arena.start(node);
-    await ready(arena, [node]);
+async function restartInTurn(harness: ChaosHarness): Promise<InjectedFault> {
+  const pids = harness.nodes.map((node) => node.process.pid);
+  for (const node of harness.nodes) {
+    await harness.stop(node);
+    harness.start(node);
+    await waitUntilReady(harness, [node]);
   }
-  const isAnother = arena.nodes.every((node, at) => node.process.pid !== pids[at]);
-  const shown = isAnother ? `${arena.nodes.length} new processes` : undefined;
-  return { target: 'all in turn', holdMs: 0, heal: () => Promise.resolve(shown) };
+  const hasRestarted = harness.nodes.every((node, at) => node.process.pid !== pids[at]);
+  const observed = hasRestarted ? `${harness.nodes.length} new processes` : undefined;
+  return { target: 'all in turn', holdMs: 0, heal: () => Promise.resolve(observed) };
 }
 
-async function ready(arena: Arena, nodes: readonly DevNode[]): Promise<void> {
-  await Promise.all(nodes.map((node) => arena.untilReady(node)));
+async function waitUntilReady(harness: ChaosHarness, nodes: readonly DevNode[]): Promise<void> {
+  await Promise.all(nodes.map((node) => harness.waitUntilReady(node)));
 }
 
-function names(nodes: readonly DevNode[]): string {
+function joinNames(nodes: readonly DevNode[]): string {
   return nodes.map(({ name }) => name).join('+');
 }

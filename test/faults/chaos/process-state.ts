@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 
 /** Returns whether a process is stopped by a signal (see proc(5)). Returns false if /proc is unavailable. */
-export function isStopped(pid: number): boolean {
+export function isProcessStopped(pid: number): boolean {
   const stat = readProc(`/proc/${pid}/stat`);
   return stat.slice(stat.lastIndexOf(')') + 2, stat.lastIndexOf(')') + 3) === 'T';
 }
 
 /** Returns the bytes in the kernel's receive queues for connections to a local port, from /proc/net/tcp. */
-export function unreadBytes(port: number): number {
+export function countUnreadSocketBytes(port: number): number {
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   let bytes = 0;
   for (const line of readProc('/proc/net/tcp').split('\n')) {

@@ -2,9 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { atEnd } from '../../support/at-end.ts';
-import { soundFaultFile, writeFaultFile } from './fault-file.ts';
-import { PeerNetwork, type Place } from './peer-network.ts';
+import { registerExitCleanup } from '../../support/at-end.ts';
+import { createHealthyFaultFile, writeFaultFile } from './fault-file.ts';
+import { PeerNetwork, type PeerEndpoint } from './peer-network.ts';
 import { mountSmallDisk, type SmallDisk } from './small-disk.ts';
 
 /** A cluster of real processes whose nodes reach each other only through proxies in this process. */
@@ -35,17 +35,17 @@ const firstAddress = 11;
 /** Starts the nodes of a new cluster, each on a loopback address of its own, with a proxy before each peer port. */
 export async function startProxiedCluster(options: ProxiedClusterOptions): Promise<ProxiedCluster> {
   const { directory, nodes, basePort, random, report } = options;
-  const choice = { directory, nodes, basePort, plainHttp: false };
-  const files = await openClusterFiles(choice);
-  const network = await PeerNetwork.open(placesOf(files), random);
+  const clusterOptions = { directory, nodes, basePort, plainHttp: false };
+  const files = await openClusterFiles(clusterOptions);
+  const network = await PeerNetwork.open(listPeerEndpoints(files), random);
   writeFaultFiles(files, network);
-  const smallDisk = options.hasSmallDisk === true ? smallDiskOf(files) : undefined;
+  const smallDisk = options.hasSmallDisk === true ? mountFirstNodeDisk(files) : undefined;
   const nodeArguments = [
     '--import',
     new URL('./node-faults.ts', import.meta.url).href,
     ...(options.nodeArguments ?? []),
   ];
-  const cluster = await DevCluster.start(choice, { report, nodeArguments }).catch(async (error: unknown) => {
+  const cluster = await DevCluster.start(clusterOptions, { report, nodeArguments }).catch(async (error: unknown) => {
     await network.close();
     smallDisk?.disk.unmount();
     throw error;
@@ -53,25 +53,25 @@ export async function startProxiedCluster(options: ProxiedClusterOptions): Promi
   const resumeAll = (): void => {
     for (const node of cluster.nodes) node.process.resume();
   };
-  const forget = atEnd(resumeAll);
+  const unregister = registerExitCleanup(resumeAll);
   const stop = async (): Promise<void> => {
     resumeAll();
     await cluster.stop();
     await network.close();
     smallDisk?.disk.unmount();
-    forget();
+    unregister();
   };
   return { cluster, network, smallDisk, stop };
 }
 
-function smallDiskOf({ nodes }: ClusterFiles): ProxiedCluster['smallDisk'] {
+function mountFirstNodeDisk({ nodes }: ClusterFiles): ProxiedCluster['smallDisk'] {
   const [node] = nodes;
   const disk = node === undefined ? undefined : mountSmallDisk(join(dirname(node.configFile), 'data'));
   return node === undefined || disk === undefined ? undefined : { node: node.name, disk };
 }
 
 /** Returns each node's source address and peer listen address. */
-export function placesOf(files: ClusterFiles): readonly Place[] {
+export function listPeerEndpoints(files: ClusterFiles): readonly PeerEndpoint[] {
   return files.nodes.map(({ name, peer }, at) => {
     const host = `127.0.0.${firstAddress + at}`;
     return { name, source: host, listens: { host, port: Number(peer.slice(peer.lastIndexOf(':') + 1)) } };
@@ -83,15 +83,15 @@ export function placesOf(files: ClusterFiles): readonly Place[] {
  * file.
  */
 function writeFaultFiles(files: ClusterFiles, network: PeerNetwork): void {
-  const places = placesOf(files);
+  const endpoints = listPeerEndpoints(files);
   for (const { name, configFile } of files.nodes) {
     const config: Config = JSON.parse(readFileSync(configFile, 'utf8'));
-    const place = places.find((one) => one.name === name);
-    if (place === undefined) throw new Error(`${name} has no peer endpoint`);
-    const members = config.members.map((member) => ({ ...member, peer_address: network.addressOf(member.name) }));
-    const peer = { ...config.peer, address: `${place.listens.host}:${place.listens.port}` };
+    const endpoint = endpoints.find((one) => one.name === name);
+    if (endpoint === undefined) throw new Error(`${name} has no peer endpoint`);
+    const members = config.members.map((member) => ({ ...member, peer_address: network.getProxyAddress(member.name) }));
+    const peer = { ...config.peer, address: `${endpoint.listenAddress.host}:${endpoint.listenAddress.port}` };
     writeFileSync(configFile, JSON.stringify({ ...config, peer, members }, null, 2));
-    writeFaultFile(configFile, soundFaultFile(place.source));
+    writeFaultFile(configFile, createHealthyFaultFile(endpoint.source));
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Client } from '@lockstep/client/client';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { clientOf, type Door, doors } from '../../support/pki-cluster.ts';
+import { openNodeClient, type Transport, transports } from '../../support/pki-cluster.ts';
 
 /** Certificates per list page. A node needs about 20 ms to read, decrypt and parse one page. */
 const pageSize = 500;
@@ -17,67 +17,70 @@ const deadlineMs = 60_000;
  * Reports acknowledged certificates that are missing or different on any node. List pages alternate between HTTP and
  * gRPC, and a sample of certificates is also read individually.
  */
-export async function missingFrom(
+export async function findLostCertificates(
   cluster: DevCluster,
   certificates: ReadonlyMap<string, string>,
 ): Promise<readonly string[]> {
-  const lost = await Promise.all(cluster.nodes.map((node) => missingFromNode(cluster, node, certificates)));
+  const lost = await Promise.all(cluster.nodes.map((node) => findLostOnNode(cluster, node, certificates)));
   return lost.flat();
 }
 
-async function missingFromNode(
+async function findLostOnNode(
   cluster: DevCluster,
   node: DevNode,
   certificates: ReadonlyMap<string, string>,
 ): Promise<readonly string[]> {
-  const clients = doors.map((door) => ({ door, client: clientOf(cluster, node, door, { deadlineMs }) }));
+  const clients = transports.map((transport) => ({
+    door: transport,
+    client: openNodeClient(cluster, node, transport, { deadlineMs }),
+  }));
   try {
-    const stored = await storedOn(clients);
+    const stored = await listStoredCertificates(clients);
     const lost = [...certificates].flatMap(([serial, certificate]) => {
       const found = stored.get(serial);
       if (found?.trim() === certificate.trim()) return [];
       return [`${serial} ${found === undefined ? 'is not' : 'differs'} on ${node.name}`];
     });
-    return [...lost, ...(await refusedReads(clients, spread([...certificates], singleReads), node.name))];
+    return [...lost, ...(await findFailedReads(clients, sampleEvenly([...certificates], singleReads), node.name))];
   } finally {
     for (const { client } of clients) client.close();
   }
 }
 
-type DoorClients = readonly { readonly door: Door; readonly client: Client }[];
+type TransportClients = readonly { readonly transport: Transport; readonly client: Client }[];
 
 /** Returns all PEM certificates stored on a node, by serial number. */
-async function storedOn(clients: DoorClients): Promise<ReadonlyMap<string, string>> {
+async function listStoredCertificates(clients: TransportClients): Promise<ReadonlyMap<string, string>> {
   const stored = new Map<string, string>();
   let after = '';
   for (let page = 0; ; page++) {
-    const asked = clients[page % clients.length];
-    if (asked === undefined) throw new Error('expected at least one client');
-    const outcome = await asked.client.request('list', 'pki/certs/detailed', { limit: pageSize, after });
+    const selected = clients[page % clients.length];
+    if (selected === undefined) throw new Error('expected at least one client');
+    const outcome = await selected.client.request('list', 'pki/certs/detailed', { limit: pageSize, after });
     if (outcome.kind !== 'applied')
-      throw new Error(`listing certificates through ${asked.door} after "${after}": ${outcome.message}`);
+      throw new Error(`listing certificates through ${selected.transport} after "${after}": ${outcome.message}`);
     for (const [serial, details] of Object.entries(outcome.data['key_info'] ?? {})) {
-      const certificate = certificateOf(details);
+      const certificate = extractCertificate(details);
       if (certificate !== undefined) stored.set(serial, certificate);
     }
-    const last = lastOf(outcome.data['keys']);
+    const last = getLastKey(outcome.data['keys']);
     // A page without a truncation warning is the last one.
     if (outcome.warnings === undefined || last === undefined) return stored;
     after = last;
   }
 }
 
-function certificateOf(details: unknown): string | undefined {
+function extractCertificate(details: unknown): string | undefined {
   if (typeof details !== 'object' || details === null || !('certificate' in details)) return undefined;
   return typeof details.certificate === 'string' ? details.certificate : undefined;
 }
 
-function lastOf(keys: unknown): string | undefined {
+function getLastKey(keys: unknown): string | undefined {
   return Array.isArray(keys) ? keys.at(-1) : undefined;
 }
 
-async function refusedReads(
-  clients: DoorClients,
+async function findFailedReads(
+  clients: TransportClients,
   certificates: readonly (readonly [string, string])[],
   nodeName: string,
 ): Promise<readonly string[]> {
@@ -98,7 +101,7 @@ async function refusedReads(
 }
 
 /** Returns up to `count` evenly spaced items. */
-function spread<T>(all: readonly T[], count: number): readonly T[] {
+function sampleEvenly<T>(all: readonly T[], count: number): readonly T[] {
   const step = Math.max(1, all.length / count);
   return Array.from({ length: Math.min(count, all.length) }, (_, at) => all[Math.floor(at * step)]).filter(
     (one): one is T => one !== undefined,

@@ -1,22 +1,22 @@
 import type { Client } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { clientOf } from '../../support/pki-cluster.ts';
-import { recoveredWithinMs, singleDeadlineMs } from './limits.ts';
-import { comesTrue } from '../../support/wait.ts';
+import { openNodeClient } from '../../support/pki-cluster.ts';
+import { recoveryTimeoutMs, singleAttemptDeadlineMs } from './limits.ts';
+import { pollUntil } from '../../support/wait.ts';
 
 /** Returns the time until every node has acknowledged a write, or undefined on timeout. */
-export async function recoveryMs(cluster: DevCluster): Promise<number | undefined> {
+export async function measureRecoveryMs(cluster: DevCluster): Promise<number | undefined> {
   const sinceMs = performance.now();
-  const options = { deadlineMs: singleDeadlineMs, attemptsMax: 1 };
-  const takes = async (client: Client, name: string): Promise<boolean> => {
+  const options = { deadlineMs: singleAttemptDeadlineMs, attemptsMax: 1 };
+  const acceptsWrite = async (client: Client, name: string): Promise<boolean> => {
     const written = await client.request('write', `secret/data/recovered/${name}`, { data: { by: name } });
     return written.kind === 'applied';
   };
   const all = await Promise.all(
     cluster.nodes.map(async (node) => {
-      const client = clientOf(cluster, node, 'grpc', options);
+      const client = openNodeClient(cluster, node, 'grpc', options);
       try {
-        return await comesTrue(recoveredWithinMs, () => takes(client, node.name));
+        return await pollUntil(recoveryTimeoutMs, () => acceptsWrite(client, node.name));
       } finally {
         client.close();
       }

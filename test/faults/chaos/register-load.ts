@@ -1,8 +1,8 @@
 import type { Client, Outcome } from '@lockstep/client/client';
 import { checkLinearizable, type HistoryOperation } from '../../simulator/linearizability.ts';
-import { type RegisterOperation, versionedRegister } from '../../simulator/versioned-register.ts';
-import { checkStepsMax, operationsPerKeyMax, registersAtOnce } from './limits.ts';
-import { pick } from '../../support/wait.ts';
+import { type RegisterOperation, versionedRegisterModel } from '../../simulator/versioned-register.ts';
+import { checkStepsMax, operationsPerKeyMax, activeRegisterCount } from './limits.ts';
+import { pickRandom } from '../../support/wait.ts';
 
 export interface RegisterCounts {
   reads: number;
@@ -19,7 +19,7 @@ interface Register {
   readonly path: string;
   readonly history: HistoryOperation<RegisterOperation>[];
   /** Number of operations started, including those in flight. */
-  begun: number;
+  started: number;
 }
 
 /**
@@ -50,8 +50,8 @@ export class RegisterLoad {
    * Sends one write through each client with the same idempotency key. It must be applied once and return the same
    * version each time.
    */
-  async repeated(clients: readonly Client[]): Promise<boolean> {
-    const register = this.#register();
+  async writeRepeatedly(clients: readonly Client[]): Promise<boolean> {
+    const register = this.#pickRegister();
     const value = `v${this.#values++}`;
     const calledAt = performance.now();
     let returnedAt: number | undefined;
@@ -61,10 +61,12 @@ export class RegisterLoad {
       const outcome = await client.request('write', register.path, { data: { value } }, { idempotencyKey: value });
       if (outcome.kind === 'unknown') isKnown = false;
       if (outcome.kind !== 'applied') continue;
-      const answered = Number(outcome.data['version']);
-      if (version !== undefined && answered !== version)
-        this.#violations.push(`${register.path}: one idempotency key returned versions ${version} and ${answered}`);
-      version ??= answered;
+      const returnedVersion = Number(outcome.data['version']);
+      if (version !== undefined && returnedVersion !== version)
+        this.#violations.push(
+          `${register.path}: one idempotency key returned versions ${version} and ${returnedVersion}`,
+        );
+      version ??= returnedVersion;
       returnedAt ??= performance.now();
     }
     if (version === undefined) this.counts[isKnown ? 'refused' : 'unknown']++;
@@ -75,11 +77,11 @@ export class RegisterLoad {
   }
 
   /** Performs a random read, write or check-and-set. */
-  async once(client: Client): Promise<boolean> {
-    const register = this.#register();
-    const drawn = this.#random();
-    if (drawn < 0.45) return await this.#read(client, register);
-    return await this.#write(client, register, { checks: drawn < 0.75 });
+  async runOnce(client: Client): Promise<boolean> {
+    const register = this.#pickRegister();
+    const roll = this.#random();
+    if (roll < 0.45) return await this.#read(client, register);
+    return await this.#write(client, register, { useCas: roll < 0.75 });
   }
 
   /** Appends a final read to every register's history. Returns the number of failed reads. */
@@ -101,7 +103,7 @@ export class RegisterLoad {
     for (const { path, history } of this.#all) {
       operations += history.length;
       overlapping += history.filter(({ returnedAt }) => returnedAt === undefined).length;
-      const verdict = checkLinearizable(history, versionedRegister, checkStepsMax);
+      const verdict = checkLinearizable(history, versionedRegisterModel, checkStepsMax);
       if (verdict.kind === 'violation')
         violations.push(`${path} is not linearizable: ${JSON.stringify(verdict.stuckAt)} cannot be ordered`);
       // An inconclusive check must not count as a pass.
@@ -111,26 +113,26 @@ export class RegisterLoad {
   }
 
   /** Returns a register's history, for reporting a violation. */
-  historyOf(path: string): readonly HistoryOperation<RegisterOperation>[] {
+  getHistory(path: string): readonly HistoryOperation<RegisterOperation>[] {
     return this.#all.find((register) => register.path === path)?.history ?? [];
   }
 
-  #register(): Register {
-    this.#live = this.#live.filter(({ begun }) => begun < operationsPerKeyMax);
-    while (this.#live.length < registersAtOnce) {
-      const register: Register = { path: `secret/data/register/${this.#all.length}`, history: [], begun: 0 };
+  #pickRegister(): Register {
+    this.#live = this.#live.filter(({ started: begun }) => begun < operationsPerKeyMax);
+    while (this.#live.length < activeRegisterCount) {
+      const register: Register = { path: `secret/data/register/${this.#all.length}`, history: [], started: 0 };
       this.#all.push(register);
       this.#live.push(register);
     }
-    const picked = pick(this.#live, this.#random);
-    picked.begun++;
+    const picked = pickRandom(this.#live, this.#random);
+    picked.started++;
     return picked;
   }
 
   async #read(client: Client, { path, history }: Register): Promise<boolean> {
     const calledAt = performance.now();
     const outcome = await client.request('read', path);
-    const found = foundIn(outcome);
+    const found = parseReadOutcome(outcome);
     // A failed read does not constrain the history.
     if (found === undefined) {
       this.counts.refused++;
@@ -144,10 +146,10 @@ export class RegisterLoad {
   async #write(
     client: Client,
     { path, history }: Register,
-    { checks }: { readonly checks: boolean },
+    { useCas: checks }: { readonly useCas: boolean },
   ): Promise<boolean> {
     const value = `v${this.#values++}`;
-    const expected = checks ? newestIn(history) : undefined;
+    const expected = checks ? findLatestVersion(history) : undefined;
     const options = expected === undefined ? {} : { options: { cas: expected } };
     const calledAt = performance.now();
     const outcome = await client.request('write', path, { data: { value }, ...options });
@@ -179,16 +181,17 @@ export class RegisterLoad {
 }
 
 /** Returns the version most recently seen by any client, so that most check-and-sets can succeed. */
-function newestIn(history: readonly HistoryOperation<RegisterOperation>[]): number {
+function findLatestVersion(history: readonly HistoryOperation<RegisterOperation>[]): number {
   const last = history.findLast(({ operation }) => operation.kind !== 'mismatch' && operation.version !== undefined);
   return last === undefined || last.operation.kind === 'mismatch' ? 0 : (last.operation.version ?? 0);
 }
 
-function foundIn(outcome: Outcome): { readonly version: number; readonly value: string } | undefined {
+function parseReadOutcome(outcome: Outcome): { readonly version: number; readonly value: string } | undefined {
   if (outcome.kind === 'refused' && outcome.code === 'not-found') return { version: 0, value: '' };
   if (outcome.kind !== 'applied') return undefined;
   const { data, metadata } = outcome.data;
-  if (!isObject(data) || !isObject(metadata)) throw new Error(`unexpected secret format: ${JSON.stringify(outcome.data)}`);
+  if (!isObject(data) || !isObject(metadata))
+    throw new Error(`unexpected secret format: ${JSON.stringify(outcome.data)}`);
   return { version: Number(metadata['version']), value: String(data['value']) };
 }
 

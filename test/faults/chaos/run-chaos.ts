@@ -1,22 +1,22 @@
 import { setUpPki } from '../../support/pki-cluster.ts';
-import { seededRandom } from '../../support/random.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
-import { Arena } from './arena.ts';
-import { type Checked, checkLoads, loadRows } from './check-loads.ts';
+import { createSeededRandom } from '../../support/random.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { ChaosHarness } from './arena.ts';
+import { type WorkloadCheckResult, checkWorkloads, formatWorkloadRows } from './check-loads.ts';
 import { clockFaults } from './clock-faults.ts';
-import { damageFaults } from './damage-faults.ts';
+import { corruptionFaults } from './damage-faults.ts';
 import { diskFaults } from './disk-faults.ts';
 import type { Fault } from './fault.ts';
-import { type FaultTally, Faults } from './faults.ts';
+import { type FaultTally, FaultScheduler } from './faults.ts';
 import { enableGrants } from './grant-load.ts';
-import { restMs } from './limits.ts';
-import { forgetfulDiskFaults } from './forgetful-disk-faults.ts';
+import { thinkTimeMs } from './limits.ts';
+import { diskRollbackFaults } from './forgetful-disk-faults.ts';
 import { membershipFaults } from './membership-faults.ts';
 import { networkFaults } from './network-faults.ts';
 import { processFaults } from './process-faults.ts';
 import { startProxiedCluster } from './proxied-cluster.ts';
-import { type Sabotage, sabotages } from './sabotages.ts';
-import { type Loads, newLoads, Workers } from './workers.ts';
+import { type Sabotage, sabotageModules } from './sabotages.ts';
+import { type Workloads, createWorkloads, WorkloadRunner } from './workers.ts';
 
 export interface ChaosOptions {
   readonly minutes: number;
@@ -37,69 +37,69 @@ export interface ChaosResult {
   readonly violations: readonly string[];
 }
 
-const everyFault: readonly Fault[] = [
+const allFaults: readonly Fault[] = [
   ...networkFaults,
   ...processFaults,
   ...clockFaults,
   ...diskFaults,
-  ...damageFaults,
-  ...forgetfulDiskFaults,
+  ...corruptionFaults,
+  ...diskRollbackFaults,
   ...membershipFaults,
 ];
 
 /** Runs a cluster under load and faults, then heals it and verifies every acknowledged result. */
 export async function runChaos(options: ChaosOptions, report: (line: string) => void): Promise<ChaosResult> {
-  const folder = temporaryFolder('lockstep-chaos-');
+  const folder = createTemporaryFolder('lockstep-chaos-');
   if (options.keep === true) report(`the cluster's folder is ${folder.path}`);
-  const random = seededRandom(options.seed);
+  const random = createSeededRandom(options.seed);
   const { nodes, basePort } = options;
-  const nodeArguments = options.sabotage === undefined ? [] : ['--import', sabotages[options.sabotage]];
+  const nodeArguments = options.sabotage === undefined ? [] : ['--import', sabotageModules[options.sabotage]];
   const settings = { nodes, basePort, random, report, nodeArguments, hasSmallDisk: true };
   const proxied = await startProxiedCluster({ directory: folder.path, ...settings });
-  const arena = new Arena(proxied, random);
+  const harness = new ChaosHarness(proxied, random);
   try {
-    await setUpPki(arena.cluster);
-    await enableGrants(arena.cluster);
-    const loads = newLoads(random);
-    const workers = new Workers(arena.cluster, loads, { random, restMs });
-    const faults = new Faults(arena, {
-      faults: everyFault.filter(({ name }) => name.includes(options.only ?? '')),
+    await setUpPki(harness.cluster);
+    await enableGrants(harness.cluster);
+    const loads = createWorkloads(random);
+    const workers = new WorkloadRunner(harness.cluster, loads, { random, thinkTimeMs });
+    const faults = new FaultScheduler(harness, {
+      faults: allFaults.filter(({ name }) => name.includes(options.only ?? '')),
       report,
     });
     const untilMs = performance.now() + options.minutes * 60_000;
     const startedMs = performance.now();
-    await faults.goOn(() => performance.now() < untilMs);
+    await faults.run(() => performance.now() < untilMs);
     await workers.stop();
     const elapsedMs = performance.now() - startedMs;
     report('no more faults; reading everything back from every node');
-    const checked = await checkLoads(arena.cluster, loads);
-    return resultOf({ arena, loads, workers, faults, elapsedMs, ...checked });
+    const checked = await checkWorkloads(harness.cluster, loads);
+    return buildResult({ arena: harness, loads, workers, faults, elapsedMs, ...checked });
   } finally {
-    await arena.close();
+    await harness.close();
     await proxied.stop();
     if (options.keep === true) folder.keep();
     else folder.remove();
   }
 }
 
-interface Measured extends Checked {
-  readonly arena: Arena;
-  readonly loads: Loads;
-  readonly workers: Workers;
-  readonly faults: Faults;
+interface Measurements extends WorkloadCheckResult {
+  readonly arena: ChaosHarness;
+  readonly loads: Workloads;
+  readonly workers: WorkloadRunner;
+  readonly faults: FaultScheduler;
   readonly elapsedMs: number;
 }
 
-function resultOf(measured: Measured): ChaosResult {
-  const { arena, loads, workers, faults, elapsedMs } = measured;
-  const network = arena.network.counts;
+function buildResult(measured: Measurements): ChaosResult {
+  const { arena: harness, loads, workers, faults, elapsedMs } = measured;
+  const network = harness.network.counts;
   return {
-    violations: [...faults.violations, ...unexplained(arena), ...measured.violations],
+    violations: [...faults.violations, ...listUnexpectedExits(harness), ...measured.violations],
     faults: faults.tallies,
     rows: [
-      ['nodes', String(arena.nodes.length)],
+      ['nodes', String(harness.nodes.length)],
       ['time under faults', `${Math.round(elapsedMs / 1000)} s`],
-      ...loadRows(loads, measured),
+      ...formatWorkloadRows(loads, measured),
       ['longest gap without an answer', `${Math.round(workers.longestGapMs)} ms`],
       [
         'slowest recovery',
@@ -111,15 +111,15 @@ function resultOf(measured: Measured): ChaosResult {
       ],
       [
         'processes ended',
-        `${arena.exits.length} by themselves, all explained: ${arena.exits.every(({ isExpected }) => isExpected) ? 'yes' : 'no'}`,
+        `${harness.exits.length} by themselves, all explained: ${harness.exits.every(({ isExpected }) => isExpected) ? 'yes' : 'no'}`,
       ],
       ['lost', `${measured.lost} lost`],
     ],
   };
 }
 
-function unexplained(arena: Arena): readonly string[] {
-  return arena.exits
+function listUnexpectedExits(harness: ChaosHarness): readonly string[] {
+  return harness.exits
     .filter(({ isExpected }) => !isExpected)
-    .map(({ node, how }) => `${node} exited unexpectedly (${how})`);
+    .map(({ node, exitStatus: how }) => `${node} exited unexpectedly (${how})`);
 }

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { atEnd } from '../../support/at-end.ts';
+import { registerExitCleanup } from '../../support/at-end.ts';
 
 /** A dedicated file system for a node's data, which can be filled without affecting the host. */
 export interface SmallDisk {
@@ -14,7 +14,7 @@ export interface SmallDisk {
 
 /** Size of the tmpfs: twice a node's low-space warning threshold. Only written data uses memory. */
 const diskBytes = 2 * 1024 * 1024 * 1024;
-const fillingName = 'filling';
+const fillerName = 'filling';
 
 /** Mounts a tmpfs. Returns undefined if mounting is not permitted. */
 export function mountSmallDisk(folder: string): SmallDisk | undefined {
@@ -22,8 +22,8 @@ export function mountSmallDisk(folder: string): SmallDisk | undefined {
   const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes},mode=700`, 'lockstep-chaos', folder]);
   if (mounted.status !== 0) return undefined;
   const unmount = (): void => void spawnSync('umount', ['--lazy', folder]);
-  const forget = atEnd(unmount);
-  const filling = join(folder, fillingName);
+  const unregister = registerExitCleanup(unmount);
+  const fillerFile = join(folder, fillerName);
   const freeBytes = (): number => {
     const { bavail, bsize } = statfsSync(folder);
     return bavail * bsize;
@@ -32,12 +32,12 @@ export function mountSmallDisk(folder: string): SmallDisk | undefined {
     freeBytes,
     fill: (leaveBytes) => {
       const bytes = Math.max(1, freeBytes() - leaveBytes);
-      const filled = spawnSync('fallocate', ['--length', String(bytes), filling], { encoding: 'utf8' });
+      const filled = spawnSync('fallocate', ['--length', String(bytes), fillerFile], { encoding: 'utf8' });
       if (filled.status !== 0) throw new Error(`fallocate: ${filled.error?.message ?? filled.stderr}`);
     },
-    free: () => rmSync(filling, { force: true }),
+    free: () => rmSync(fillerFile, { force: true }),
     unmount: () => {
-      forget();
+      unregister();
       unmount();
     },
   };

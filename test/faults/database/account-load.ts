@@ -1,9 +1,9 @@
 import type { Client, Outcome } from '@lockstep/client/client';
-import { type LoggedInClient, loggedIn, type Login } from '@lockstep/client/logged-in';
+import { type AuthenticatedClient, createAuthenticatedClient, type LoginConfig } from '@lockstep/client/logged-in';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { pause, pick } from '../../support/wait.ts';
-import { clientAt, doors } from '../../support/pki-cluster.ts';
-import type { OutsideDatabase } from './outside-database.ts';
+import { pause, pickRandom } from '../../support/wait.ts';
+import { openFailoverClient, transports } from '../../support/pki-cluster.ts';
+import type { ExternalDatabase } from './outside-database.ts';
 
 /** A database account issued to a service, with the last known state of its lease. */
 export interface Account {
@@ -17,19 +17,19 @@ export interface Account {
 }
 
 export interface AccountLoadOptions {
-  readonly login: Login;
-  readonly databases: readonly OutsideDatabase[];
+  readonly login: LoginConfig;
+  readonly databases: readonly ExternalDatabase[];
   readonly random: () => number;
   /** Pause between a service's account requests. */
-  readonly restMs: number;
+  readonly thinkTimeMs: number;
   /** TTL of an account that is not renewed. */
-  readonly briefSeconds: number;
+  readonly shortTtlSeconds: number;
 }
 
 /** Request deadline, long enough to outlast an election. */
 const deadlineMs = 20_000;
 /** Maximum number of renewed accounts. Above it, each renewal is followed by a revocation. */
-const keptMax = 100;
+const retainedMax = 100;
 const renewedShare = 0.5;
 
 /**
@@ -42,8 +42,8 @@ export class AccountLoad {
   readonly counts = { issued: 0, renewed: 0, revoked: 0, unserved: 0 };
   readonly #options: AccountLoadOptions;
   readonly #clients: readonly Client[];
-  readonly #working: readonly Promise<void>[];
-  readonly #kept: Account[] = [];
+  readonly #workers: readonly Promise<void>[];
+  readonly #retained: Account[] = [];
   #isStopped = false;
 
   constructor(cluster: DevCluster, options: AccountLoadOptions) {
@@ -51,58 +51,58 @@ export class AccountLoad {
     // Each client starts at a different node and fails over to the others.
     this.#clients = cluster.nodes.flatMap((_, first) => {
       const nodes = [...cluster.nodes.slice(first), ...cluster.nodes.slice(0, first)];
-      return doors.map((door) => clientAt(cluster, nodes, door, { deadlineMs, token: '' }));
+      return transports.map((transport) => openFailoverClient(cluster, nodes, transport, { deadlineMs, token: '' }));
     });
-    this.#working = this.#clients.map((client) => this.#work(loggedIn(client, options.login)));
+    this.#workers = this.#clients.map((client) => this.#work(createAuthenticatedClient(client, options.login)));
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await Promise.all(this.#working);
+    await Promise.all(this.#workers);
     for (const client of this.#clients) client.close();
   }
 
-  async #work(service: LoggedInClient): Promise<void> {
+  async #work(service: AuthenticatedClient): Promise<void> {
     while (!this.#isStopped) {
-      await this.#once(service);
-      await pause(this.#options.restMs);
+      await this.#runOnce(service);
+      await pause(this.#options.thinkTimeMs);
     }
     service.close();
   }
 
-  async #once(service: LoggedInClient): Promise<void> {
-    const { random, databases, briefSeconds } = this.#options;
-    const database = pick(databases, random);
-    const askedMs = performance.now();
+  async #runOnce(service: AuthenticatedClient): Promise<void> {
+    const { random, databases, shortTtlSeconds } = this.#options;
+    const database = pickRandom(databases, random);
+    const requestedMs = performance.now();
     const outcome = await service.request('read', database.path);
-    const account = accountOf(outcome, database.name);
+    const account = parseAccount(outcome, database.name);
     if (account === undefined) {
       this.counts.unserved++;
       return;
     }
     this.counts.issued++;
     this.accounts.push(account);
-    const refusal = await database.refusalOf(account);
+    const loginError = await database.getLoginError(account);
     // The TTL starts after the request was sent, so the lease cannot expire within this window.
-    if (refusal !== undefined && performance.now() - askedMs < briefSeconds * 1_000)
-      this.violations.push(`${account.username} was issued but cannot log in: ${refusal}`);
+    if (loginError !== undefined && performance.now() - requestedMs < shortTtlSeconds * 1_000)
+      this.violations.push(`${account.username} was issued but cannot log in: ${loginError}`);
     if (random() >= renewedShare) return;
     await this.#renew(service, account);
-    if (this.#kept.length > keptMax || random() < renewedShare) await this.#giveBack(service);
+    if (this.#retained.length > retainedMax || random() < renewedShare) await this.#revokeRandom(service);
   }
 
-  async #renew(service: LoggedInClient, account: Account): Promise<void> {
+  async #renew(service: AuthenticatedClient, account: Account): Promise<void> {
     const outcome = await service.request('write', 'sys/leases/renew', { lease_id: account.leaseId, increment: 3_600 });
     account.state = outcome.kind === 'applied' ? 'renewed' : 'unsure';
     if (outcome.kind !== 'applied') return;
     this.counts.renewed++;
-    this.#kept.push(account);
+    this.#retained.push(account);
   }
 
-  async #giveBack(service: LoggedInClient): Promise<void> {
-    if (this.#kept.length === 0) return;
-    const account = pick(this.#kept, this.#options.random);
-    this.#kept.splice(this.#kept.indexOf(account), 1);
+  async #revokeRandom(service: AuthenticatedClient): Promise<void> {
+    if (this.#retained.length === 0) return;
+    const account = pickRandom(this.#retained, this.#options.random);
+    this.#retained.splice(this.#retained.indexOf(account), 1);
     account.state = 'unsure';
     const sync = this.#options.random() < 0.5;
     const outcome = await service.request('write', 'sys/leases/revoke', { lease_id: account.leaseId, sync });
@@ -112,7 +112,7 @@ export class AccountLoad {
   }
 }
 
-function accountOf(outcome: Outcome, database: string): Account | undefined {
+function parseAccount(outcome: Outcome, database: string): Account | undefined {
   if (outcome.kind !== 'applied' || outcome.lease === undefined) return undefined;
   const { username, password } = outcome.data;
   return {

@@ -1,18 +1,21 @@
-import type { Login } from '@lockstep/client/logged-in';
+import type { LoginConfig } from '@lockstep/client/logged-in';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { Database } from '@lockstep/database-plugin/database';
-import { type RealDatabase, realDatabases } from '@lockstep/engine-database/test-servers/real-databases.fixture';
+import {
+  type DatabaseTestServer,
+  databaseTestServers,
+} from '@lockstep/engine-database/test-servers/real-databases.fixture';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import type { OutsideDatabase } from './outside-database.ts';
+import type { ExternalDatabase } from './outside-database.ts';
 
 /** A real database server that the chaos test can kill and pause. */
-export interface ChaosDatabase extends OutsideDatabase {
-  readonly server: RealDatabase;
+export interface ChaosDatabase extends ExternalDatabase {
+  readonly server: DatabaseTestServer;
   readonly stop: () => Promise<void>;
 }
 
-const loginWithinMs = 10_000;
+const loginTimeoutMs = 10_000;
 const policy = `
 path "database/creds/*" { capabilities = ["read"] }
 path "sys/leases/renew" { capabilities = ["update"] }
@@ -22,23 +25,23 @@ path "sys/leases/revoke" { capabilities = ["update"] }
 /** Starts PostgreSQL, and also MariaDB and Redis if they are installed. */
 export async function startDatabases(report: (line: string) => void): Promise<readonly ChaosDatabase[]> {
   const started: ChaosDatabase[] = [];
-  for (const [name, start] of Object.entries(realDatabases)) {
+  for (const [name, start] of Object.entries(databaseTestServers)) {
     const server = await start();
     if (server === undefined) report(`${name} is not installed; skipping it`);
-    else started.push(databaseOf(name, server));
+    else started.push(createChaosDatabase(name, server));
   }
   return started;
 }
 
-function databaseOf(name: string, server: RealDatabase): ChaosDatabase {
+function createChaosDatabase(name: string, server: DatabaseTestServer): ChaosDatabase {
   const { password, ...fields } = server.connection(server.port);
-  const direct = server.kind.open({ fields: JSON.parse(JSON.stringify(fields)), password: secretOf(password) });
+  const direct = server.kind.open({ fields: JSON.parse(JSON.stringify(fields)), password: toSecret(password) });
   return {
     name,
     path: `database/creds/${name}`,
     server,
-    accounts: server.accounts,
-    refusalOf: (account) => refusalOf(direct, account),
+    accounts: server.listAccounts,
+    getLoginError: (account) => getLoginError(direct, account),
     stop: async () => {
       await direct.close();
       await server.stop();
@@ -46,20 +49,20 @@ function databaseOf(name: string, server: RealDatabase): ChaosDatabase {
   };
 }
 
-async function refusalOf(
+async function getLoginError(
   database: Database,
   { username, password }: { readonly username: string; readonly password: string },
 ): Promise<string | undefined> {
-  const signal = AbortSignal.timeout(loginWithinMs);
+  const signal = AbortSignal.timeout(loginTimeoutMs);
   try {
-    return (await database.canLogIn({ username, password: secretOf(password) }, signal)) ? undefined : 'login rejected';
+    return (await database.canLogIn({ username, password: toSecret(password) }, signal)) ? undefined : 'login rejected';
   } catch (error) {
     if (signal.aborted || (error instanceof LockstepError && error.code === 'unavailable')) return undefined;
     return error instanceof Error ? error.message : String(error);
   }
 }
 
-function secretOf(text: unknown): Secret {
+function toSecret(text: unknown): Secret {
   return Secret.fromText(String(text));
 }
 
@@ -69,23 +72,23 @@ function secretOf(text: unknown): Secret {
 export async function enableDatabases(
   cluster: DevCluster,
   databases: readonly ChaosDatabase[],
-  briefSeconds: number,
-): Promise<Login> {
+  shortTtlSeconds: number,
+): Promise<LoginConfig> {
   const node = await cluster.waitForLeader();
-  const must = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> => {
-    const answer = await cluster.call(node, 'POST', path, body);
-    if (answer.status >= 300) throw new Error(`${path} failed with ${answer.status}: ${answer.text}`);
+  const post = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> => {
+    const response = await cluster.call(node, 'POST', path, body);
+    if (response.status >= 300) throw new Error(`${path} failed with ${response.status}: ${response.text}`);
   };
-  await must('sys/mounts/database', { type: 'database' });
+  await post('sys/mounts/database', { type: 'database' });
   for (const { name, server } of databases) {
-    await must(`database/config/${name}`, { ...server.connection(server.port), allowed_roles: name });
+    await post(`database/config/${name}`, { ...server.connection(server.port), allowed_roles: name });
     const role = { db_name: name, creation_statements: [server.creationStatement] };
-    await must(`database/roles/${name}`, { ...role, default_ttl: `${briefSeconds}s`, max_ttl: '24h' });
+    await post(`database/roles/${name}`, { ...role, default_ttl: `${shortTtlSeconds}s`, max_ttl: '24h' });
   }
-  await must('sys/policies/acl/app', { policy });
-  await must('sys/auth/approle', { type: 'approle' });
+  await post('sys/policies/acl/app', { policy });
+  await post('sys/auth/approle', { type: 'approle' });
   const role = { role_id: 'app', secret_id: 'known-on-this-machine-alone' };
-  await must('auth/approle/role/app', { token_policies: 'app', token_ttl: '24h', role_id: role.role_id });
-  await must('auth/approle/role/app/custom-secret-id', { secret_id: role.secret_id });
+  await post('auth/approle/role/app', { token_policies: 'app', token_ttl: '24h', role_id: role.role_id });
+  await post('auth/approle/role/app/custom-secret-id', { secret_id: role.secret_id });
   return { path: 'auth/approle/login', data: () => role };
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Account } from './account-load.ts';
-import { differences } from './check-accounts.ts';
+import { findAccountMismatches } from './check-accounts.ts';
 
 const account = (state: Account['state']): Account => ({
   database: 'x',
@@ -16,9 +16,21 @@ test.each<[string, Account['state'], readonly string[], readonly string[], reado
   ['accepts a missing account after a renewal with unknown outcome', 'unsure', [], [], []],
   ['reports an account that outlives its lease', 'brief', [], ['v-a'], ['v-a is in the database without a lease']],
   ['reports an unknown account', 'revoked', [], ['v-b'], ['v-b is in the database without a lease']],
-  ['reports an account that was dropped too early', 'renewed', ['a'], [], ['v-a has a lease and is not in the database']],
+  [
+    'reports an account that was dropped too early',
+    'renewed',
+    ['a'],
+    [],
+    ['v-a has a lease and is not in the database'],
+  ],
   ['reports a lost lease', 'renewed', [], [], ['v-a was renewed for an hour, and its lease is gone']],
-  ['reports a lease that outlives its TTL', 'brief', ['a'], ['v-a'], ['v-a was never renewed, and its lease is still there']],
+  [
+    'reports a lease that outlives its TTL',
+    'brief',
+    ['a'],
+    ['v-a'],
+    ['v-a was never renewed, and its lease is still there'],
+  ],
   [
     'reports a lease that outlives its revocation',
     'revoked',
@@ -26,8 +38,14 @@ test.each<[string, Account['state'], readonly string[], readonly string[], reado
     ['v-a'],
     ['v-a was revoked, and its lease is still there'],
   ],
-  ['reports an unexpired lease that no client received', 'revoked', ['b'], [], ['b was never received by a client and has not expired']],
+  [
+    'reports an unexpired lease that no client received',
+    'revoked',
+    ['b'],
+    [],
+    ['b was never received by a client and has not expired'],
+  ],
 ])('%s', (_, state, leases, inDatabase, expected) => {
   const found = { leases: new Set(leases), inDatabase: new Set(inDatabase) };
-  expect(differences([account(state)], found)).toEqual(expected);
+  expect(findAccountMismatches([account(state)], found)).toEqual(expected);
 });

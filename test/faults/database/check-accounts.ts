@@ -1,15 +1,15 @@
 import type { Client } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { comesTrue } from '../../support/wait.ts';
-import { clientAt } from '../../support/pki-cluster.ts';
+import { pollUntil } from '../../support/wait.ts';
+import { openFailoverClient } from '../../support/pki-cluster.ts';
 import type { Account } from './account-load.ts';
-import type { OutsideDatabase } from './outside-database.ts';
+import type { ExternalDatabase } from './outside-database.ts';
 
 /** Time allowed for pending revocations to finish after the load stops, including retries after the last kill. */
-const settledWithinMs = 90_000;
-const leasesInPage = 1_000;
+const settleTimeoutMs = 90_000;
+const leasePageSize = 1_000;
 
-export interface CheckedAccounts {
+export interface AccountCheckResult {
   readonly violations: readonly string[];
   /** Number of accounts with a live lease. Each one that cannot log in is reported as a violation. */
   readonly alive: number;
@@ -19,13 +19,13 @@ export interface CheckedAccounts {
 
 /** Compares the database accounts with the cluster's leases, and logs in with each account that has a live lease. */
 export async function checkAccounts(
-  of: { readonly cluster: DevCluster; readonly databases: readonly OutsideDatabase[] },
+  options: { readonly cluster: DevCluster; readonly databases: readonly ExternalDatabase[] },
   accounts: readonly Account[],
-): Promise<CheckedAccounts> {
-  const client = clientAt(of.cluster, of.cluster.nodes, 'http', { deadlineMs: 30_000 });
+): Promise<AccountCheckResult> {
+  const client = openFailoverClient(options.cluster, options.cluster.nodes, 'http', { deadlineMs: 30_000 });
   try {
-    const checked: CheckedAccounts[] = [];
-    for (const database of of.databases) {
+    const checked: AccountCheckResult[] = [];
+    for (const database of options.databases) {
       const own = accounts.filter((account) => account.database === database.name);
       checked.push(await checkDatabase({ client, database }, own));
     }
@@ -40,62 +40,64 @@ export async function checkAccounts(
 }
 
 async function checkDatabase(
-  of: { readonly client: Client; readonly database: OutsideDatabase },
+  options: { readonly client: Client; readonly database: ExternalDatabase },
   accounts: readonly Account[],
-): Promise<CheckedAccounts> {
-  const { client, database } = of;
+): Promise<AccountCheckResult> {
+  const { client, database } = options;
   let violations: readonly string[] = [];
   let leases: ReadonlySet<string> = new Set();
-  await comesTrue(settledWithinMs, async () => {
+  await pollUntil(settleTimeoutMs, async () => {
     const inDatabase = new Set(await database.accounts());
-    leases = new Set(await leasesOf(client, database.path));
-    violations = differences(accounts, { leases, inDatabase });
+    leases = new Set(await listLeases(client, database.path));
+    violations = findAccountMismatches(accounts, { leases, inDatabase });
     return violations.length === 0;
   });
   const alive = accounts.filter(({ leaseId }) => leases.has(leaseId));
   const refused: string[] = [];
   for (const account of alive) {
-    const refusal = await database.refusalOf(account);
-    if (refusal !== undefined && (await isAlive(client, account)))
-      refused.push(`${account.username} has a live lease but cannot log in: ${refusal}`);
+    const loginError = await database.getLoginError(account);
+    if (loginError !== undefined && (await hasLiveLease(client, account)))
+      refused.push(`${account.username} has a live lease but cannot log in: ${loginError}`);
   }
   const found = [...violations, ...refused].map((violation) => `${database.name}: ${violation}`);
   return { violations: found, alive: alive.length, ended: accounts.length - alive.length };
 }
 
 /** Rechecks a lease after a failed login, since it may have expired after the leases were listed. */
-async function isAlive(client: Client, { leaseId }: Account): Promise<boolean> {
+async function hasLiveLease(client: Client, { leaseId }: Account): Promise<boolean> {
   const found = await client.request('write', 'sys/leases/lookup', { lease_id: leaseId });
   return found.kind === 'applied' ? Number(found.data['ttl']) > 0 : found.kind === 'unknown';
 }
 
-async function leasesOf(client: Client, path: string): Promise<readonly string[]> {
+async function listLeases(client: Client, path: string): Promise<readonly string[]> {
   const ids: string[] = [];
   for (let after = ''; ; ) {
-    const page = await client.request('list', `sys/leases/lookup/${path}`, { after, limit: leasesInPage });
+    const page = await client.request('list', `sys/leases/lookup/${path}`, { after, limit: leasePageSize });
     if (page.kind === 'refused' && page.code === 'not-found') return ids;
     if (page.kind !== 'applied') throw new Error(`the leases can't be listed: ${page.message}`);
     const keys = Array.isArray(page.data['keys']) ? page.data['keys'].map(String) : [];
     ids.push(...keys.map((key) => `${path}/${key}`));
-    if (keys.length < leasesInPage) return ids;
+    if (keys.length < leasePageSize) return ids;
     after = keys.at(-1) ?? '';
   }
 }
 
 /** Returns one message for each inconsistency between issued accounts, leases and database users. */
-export function differences(
+export function findAccountMismatches(
   accounts: readonly Account[],
   found: { readonly leases: ReadonlySet<string>; readonly inDatabase: ReadonlySet<string> },
 ): readonly string[] {
   const { leases, inDatabase } = found;
-  const given = new Map(accounts.map((account) => [account.leaseId, account]));
+  const issued = new Map(accounts.map((account) => [account.leaseId, account]));
   const alive = new Set(accounts.filter(({ leaseId }) => leases.has(leaseId)).map(({ username }) => username));
   return [
     ...[...inDatabase].filter((name) => !alive.has(name)).map((name) => `${name} is in the database without a lease`),
     ...[...alive]
       .filter((name) => !inDatabase.has(name))
       .map((name) => `${name} has a lease and is not in the database`),
-    ...[...leases].filter((id) => !given.has(id)).map((id) => `${id} was never received by a client and has not expired`),
+    ...[...leases]
+      .filter((id) => !issued.has(id))
+      .map((id) => `${id} was never received by a client and has not expired`),
     ...accounts.flatMap(({ username, leaseId, state }) => {
       if (state === 'renewed' && !leases.has(leaseId))
         return [`${username} was renewed for an hour, and its lease is gone`];

@@ -1,9 +1,9 @@
-import type { Login } from '@lockstep/client/logged-in';
+import type { LoginConfig } from '@lockstep/client/logged-in';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { type DevPostgresql, enableDatabase } from '@lockstep/dev-cluster/dev-postgresql';
 import pg from 'pg';
 
-export const table = 'orders';
+export const testTableName = 'orders';
 
 const policy = `
 path "database/creds/app" { capabilities = ["read"] }
@@ -18,25 +18,25 @@ path "sys/leases/revoke" { capabilities = ["update"] }
 export async function enableAccounts(
   cluster: DevCluster,
   postgresql: DevPostgresql,
-  briefSeconds: number,
-): Promise<Login> {
+  shortTtlSeconds: number,
+): Promise<LoginConfig> {
   const { username: user, password } = postgresql.login;
   const client = new pg.Client({ host: '127.0.0.1', port: postgresql.port, database: 'postgres', user, password });
   await client.connect();
-  await client.query(`CREATE TABLE ${table} AS SELECT 1 AS number`);
+  await client.query(`CREATE TABLE ${testTableName} AS SELECT 1 AS number`);
   await client.end();
   await enableDatabase(cluster, postgresql);
   const node = await cluster.waitForLeader();
-  const must = async (path: string, body: { readonly [name: string]: unknown }): Promise<string> => {
-    const answer = await cluster.call(node, 'POST', path, body);
-    if (answer.status >= 300) throw new Error(`${path} failed with ${answer.status}: ${answer.text}`);
-    return answer.text;
+  const post = async (path: string, body: { readonly [name: string]: unknown }): Promise<string> => {
+    const response = await cluster.call(node, 'POST', path, body);
+    if (response.status >= 300) throw new Error(`${path} failed with ${response.status}: ${response.text}`);
+    return response.text;
   };
-  await must('database/roles/app', { default_ttl: `${briefSeconds}s` });
-  await must('sys/policies/acl/app', { policy });
-  await must('sys/auth/approle', { type: 'approle' });
+  await post('database/roles/app', { default_ttl: `${shortTtlSeconds}s` });
+  await post('sys/policies/acl/app', { policy });
+  await post('sys/auth/approle', { type: 'approle' });
   const role = { role_id: 'app', secret_id: 'known-on-this-machine-alone' };
-  await must('auth/approle/role/app', { token_policies: 'app', token_ttl: '24h', role_id: role.role_id });
-  await must('auth/approle/role/app/custom-secret-id', { secret_id: role.secret_id });
+  await post('auth/approle/role/app', { token_policies: 'app', token_ttl: '24h', role_id: role.role_id });
+  await post('auth/approle/role/app/custom-secret-id', { secret_id: role.secret_id });
   return { path: 'auth/approle/login', data: () => role };
 }

@@ -1,10 +1,10 @@
 import pg from 'pg';
-import { table } from './enable-accounts.ts';
+import { testTableName } from './enable-accounts.ts';
 
-const connectWithinMs = 10_000;
+const connectTimeoutMs = 10_000;
 
 /** Logs in to PostgreSQL and reads the test table. Returns the error message, or undefined on success. */
-export async function refusalOf(
+export async function getLoginError(
   login: { readonly username: string; readonly password: string },
   port: number,
 ): Promise<string | undefined> {
@@ -14,13 +14,13 @@ export async function refusalOf(
     database: 'postgres',
     user: login.username,
     password: login.password,
-    connectionTimeoutMillis: connectWithinMs,
+    connectionTimeoutMillis: connectTimeoutMs,
   });
   // Dropping an account terminates its connections.
   client.on('error', () => undefined);
   try {
     await client.connect();
-    await client.query(`SELECT number FROM ${table}`);
+    await client.query(`SELECT number FROM ${testTableName}`);
     return undefined;
   } catch (error) {
     return error instanceof Error ? error.message : String(error);

@@ -1,27 +1,27 @@
 import type { DevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import pg from 'pg';
-import { refusalOf } from './log-in.ts';
+import { getLoginError } from './log-in.ts';
 
 /** Direct access to a database, bypassing the cluster. */
-export interface OutsideDatabase {
+export interface ExternalDatabase {
   readonly name: string;
   /** API path that issues credentials: `database/creds/…`. */
   readonly path: string;
   /** Lists the usernames that the cluster generated. */
   readonly accounts: () => Promise<readonly string[]>;
   /** Returns the reason an account cannot log in, or undefined if it can or the server is unreachable. */
-  readonly refusalOf: (account: {
+  readonly getLoginError: (account: {
     readonly username: string;
     readonly password: string;
   }) => Promise<string | undefined>;
 }
 
 /** Wraps the PostgreSQL server used by the demo and `npm start`. */
-export function devDatabase({ port, login }: DevPostgresql): OutsideDatabase {
+export function wrapDevPostgresql({ port, login }: DevPostgresql): ExternalDatabase {
   return {
     name: 'PostgreSQL',
     path: 'database/creds/app',
-    refusalOf: (account) => refusalOf(account, port),
+    getLoginError: (account) => getLoginError(account, port),
     accounts: async () => {
       const { username: user, password } = login;
       const admin = new pg.Client({ host: '127.0.0.1', port, database: 'postgres', user, password });

@@ -1,8 +1,8 @@
 // npm run test:system -- flood: a crowd without a token does all that strangers can do, and costs nobody else their place.
 import { parseArgs } from 'node:util';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
-import { Choices, UsageError } from '../../support/choices.ts';
-import { runStrangers } from './run-strangers.ts';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { BenchmarkArgs, UsageError } from '../../support/choices.ts';
+import { runFlood } from './run-strangers.ts';
 
 const usage = `usage: npm run test:system -- flood [--strangers 1000] [--seconds 60]
 
@@ -22,10 +22,10 @@ try {
     process.stdout.write(usage);
     process.exit(0);
   }
-  const choices = new Choices(values);
-  const strangers = choices.count('strangers', 1_000, 10_000);
-  const seconds = choices.count('seconds', 60, 86_400);
-  const failures = await runStrangers({ strangers, seconds, basePort: anyBasePort() }, report);
+  const args = new BenchmarkArgs(values);
+  const attackers = args.count('strangers', 1_000, 10_000);
+  const seconds = args.count('seconds', 60, 86_400);
+  const failures = await runFlood({ attackers, seconds, basePort: nextBasePort() }, report);
   for (const failure of failures) console.log(`FAILED: ${failure}`);
   if (failures.length === 0) console.log('peers and authenticated clients were served throughout the flood');
   process.exit(failures.length === 0 ? 0 : 1);

@@ -1,31 +1,28 @@
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
-import { Crowd } from './crowd-process.ts';
-import { lookAt, mostMegabytes } from './node-watch.ts';
-import { askForSecrets } from './served.ts';
-import { failuresOf, type Siege, tableOf } from './siege.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { FloodProcess } from './crowd-process.ts';
+import { sampleNode, watchPeakMegabytes } from './node-watch.ts';
+import { runAuthenticatedClients } from './served.ts';
+import { findFloodFailures, type FloodResult, formatFloodTable } from './siege.ts';
 
-export interface StrangersOptions {
-  readonly strangers: number;
+export interface FloodOptions {
+  readonly attackers: number;
   readonly seconds: number;
   readonly basePort: number;
 }
 
 /** Floods every port of a cluster with unauthenticated clients. Returns the failed checks. */
-export async function runStrangers(
-  options: StrangersOptions,
-  report: (line: string) => void,
-): Promise<readonly string[]> {
-  const folder = temporaryFolder('lockstep-flood-');
-  const choice = { directory: folder.path, nodes: 3, basePort: options.basePort, plainHttp: false };
-  const cluster = await DevCluster.start(choice, { report });
+export async function runFlood(options: FloodOptions, report: (line: string) => void): Promise<readonly string[]> {
+  const folder = createTemporaryFolder('lockstep-flood-');
+  const clusterOptions = { directory: folder.path, nodes: 3, basePort: options.basePort, plainHttp: false };
+  const cluster = await DevCluster.start(clusterOptions, { report });
   const failures: string[] = [];
   for (const node of cluster.nodes)
     node.process.onUnexpectedExit((code, signal) => failures.push(`${node.name} ended (${signal ?? `exit ${code}`})`));
   try {
-    const seen = await besiege(cluster, options, report);
-    report(`impact of the flood:\n\n${tableOf(seen)}`);
-    failures.push(...failuresOf(seen));
+    const result = await measureFlood(cluster, options, report);
+    report(`impact of the flood:\n\n${formatFloodTable(result)}`);
+    failures.push(...findFloodFailures(result));
   } catch (error) {
     failures.push(error instanceof Error ? error.message : String(error));
   } finally {
@@ -37,30 +34,30 @@ export async function runStrangers(
 }
 
 /** Runs authenticated clients from the start of the flood until all attackers have been active for `seconds`. */
-async function besiege(
+async function measureFlood(
   cluster: DevCluster,
-  { strangers, seconds }: StrangersOptions,
+  { attackers, seconds }: FloodOptions,
   report: (line: string) => void,
-): Promise<Siege> {
-  const before = await Promise.all(cluster.nodes.map((node) => lookAt(cluster, node)));
-  const crowd = new Crowd({ strangers, nodes: cluster.nodes });
-  const over = new AbortController();
-  const watched = Promise.all(cluster.nodes.map((node) => mostMegabytes(node, over.signal)));
-  const serving = askForSecrets(cluster, over.signal);
+): Promise<FloodResult> {
+  const before = await Promise.all(cluster.nodes.map((node) => sampleNode(cluster, node)));
+  const flood = new FloodProcess({ attackers, nodes: cluster.nodes });
+  const controller = new AbortController();
+  const watched = Promise.all(cluster.nodes.map((node) => watchPeakMegabytes(node, controller.signal)));
+  const serving = runAuthenticatedClients(cluster, controller.signal);
   try {
-    await crowd.hasCome();
-    report(`${strangers} attackers started; flooding for ${seconds} s`);
+    await flood.waitUntilStarted();
+    report(`${attackers} attackers started; flooding for ${seconds} s`);
     await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
-    report(crowd.told());
+    report(flood.formatStats());
   } finally {
-    over.abort();
+    controller.abort();
     await serving;
-    crowd.leave();
+    flood.stop();
   }
-  const [most, served] = [await watched, await serving];
-  const after = await Promise.all(cluster.nodes.map((node) => lookAt(cluster, node)));
+  const [peaks, served] = [await watched, await serving];
+  const after = await Promise.all(cluster.nodes.map((node) => sampleNode(cluster, node)));
   const nodes = cluster.nodes.flatMap((node, at) => {
-    const [first, last, megabytes] = [before[at], after[at], most[at]];
+    const [first, last, megabytes] = [before[at], after[at], peaks[at]];
     return first && last && megabytes !== undefined ? [{ node, first, last, peakMegabytes: megabytes }] : [];
   });
   return { nodes, served };

@@ -2,10 +2,10 @@ import { adminCall, HttpClient } from '@lockstep/dev-cluster/admin-call';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 /** Request statistics of one authenticated client. */
-export interface Served {
+export interface ClientStats {
   readonly node: DevNode;
-  readonly mode: ClientHabit;
-  answered: number;
+  readonly mode: ConnectionMode;
+  succeeded: number;
   refused: number;
   longestMs: number;
   /** The first few failure messages. */
@@ -16,50 +16,53 @@ export interface Served {
  * Whether a client reuses its connection or reconnects for each request. Reconnecting is the harder case during a
  * flood.
  */
-export type ClientHabit = 'keeps its connection' | 'comes anew each time';
-const clientHabits: readonly ClientHabit[] = ['keeps its connection', 'comes anew each time'];
+export type ConnectionMode = 'keeps its connection' | 'comes anew each time';
+const connectionModes: readonly ConnectionMode[] = ['keeps its connection', 'comes anew each time'];
 
-const askEveryMs = 100;
+const requestIntervalMs = 100;
 /** Source address of authenticated clients, distinct from the attackers' address. */
-const from = process.platform === 'linux' ? { localAddress: '127.0.0.2' } : {};
+const source = process.platform === 'linux' ? { localAddress: '127.0.0.2' } : {};
 
 /** Writes and reads back secrets on every node, in both connection modes, until `signal` aborts. */
-export async function askForSecrets(cluster: DevCluster, over: AbortSignal): Promise<readonly Served[]> {
+export async function runAuthenticatedClients(
+  cluster: DevCluster,
+  signal: AbortSignal,
+): Promise<readonly ClientStats[]> {
   return await Promise.all(
-    clientHabits.flatMap((mode) => cluster.nodes.map((node) => goOnAsking(cluster, { node, mode }, over))),
+    connectionModes.flatMap((mode) => cluster.nodes.map((node) => runClient(cluster, { node, mode }, signal))),
   );
 }
 
-async function goOnAsking(
+async function runClient(
   cluster: DevCluster,
-  who: Pick<Served, 'node' | 'mode'>,
-  over: AbortSignal,
-): Promise<Served> {
-  const served: Served = { ...who, answered: 0, refused: 0, longestMs: 0, reasons: [] };
-  const agent = who.mode === 'keeps its connection' ? { agent: new HttpClient() } : {};
-  for (let turn = 0; !over.aborted; turn += 1) {
+  client: Pick<ClientStats, 'node' | 'mode'>,
+  signal: AbortSignal,
+): Promise<ClientStats> {
+  const stats: ClientStats = { ...client, succeeded: 0, refused: 0, longestMs: 0, reasons: [] };
+  const agent = client.mode === 'keeps its connection' ? { agent: new HttpClient() } : {};
+  for (let turn = 0; !signal.aborted; turn += 1) {
     const startedMs = performance.now();
-    const why = await whyNotServed(cluster, who, { turn, ...agent });
-    served.longestMs = Math.max(served.longestMs, performance.now() - startedMs);
-    if (why === undefined) served.answered += 1;
+    const failure = await tryWriteAndRead(cluster, client, { turn, ...agent });
+    stats.longestMs = Math.max(stats.longestMs, performance.now() - startedMs);
+    if (failure === undefined) stats.succeeded += 1;
     else {
-      served.refused += 1;
-      if (served.reasons.length < 3) served.reasons.push(why);
+      stats.refused += 1;
+      if (stats.reasons.length < 3) stats.reasons.push(failure);
     }
-    await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+    await new Promise((resolve) => setTimeout(resolve, requestIntervalMs));
   }
   agent.agent?.destroy();
-  return served;
+  return stats;
 }
 
-async function whyNotServed(
+async function tryWriteAndRead(
   cluster: DevCluster,
-  { node, mode }: Pick<Served, 'node' | 'mode'>,
+  { node, mode }: Pick<ClientStats, 'node' | 'mode'>,
   { turn, ...agent }: { readonly turn: number; readonly agent?: HttpClient },
 ): Promise<string | undefined> {
   const { files, rootToken: token } = cluster;
-  const path = `secret/data/${node.name}-${clientHabits.indexOf(mode)}`;
-  const call = { ...from, ...agent, address: node.http, caFile: files.caFile, path, token };
+  const path = `secret/data/${node.name}-${connectionModes.indexOf(mode)}`;
+  const call = { ...source, ...agent, address: node.http, caFile: files.caFile, path, token };
   try {
     const written = await adminCall({ ...call, method: 'POST', body: { data: { turn } } });
     if (written.status !== 200) return `write returned ${written.status}: ${written.text}`;

@@ -1,16 +1,16 @@
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import type { Look } from './node-watch.ts';
-import type { Served } from './served.ts';
+import type { NodeSample } from './node-watch.ts';
+import type { ClientStats } from './served.ts';
 
 /** Measurements of nodes and authenticated clients during a flood. */
-export interface Siege {
+export interface FloodResult {
   readonly nodes: readonly {
     readonly node: DevNode;
-    readonly first: Look;
-    readonly last: Look;
+    readonly first: NodeSample;
+    readonly last: NodeSample;
     readonly peakMegabytes: number;
   }[];
-  readonly served: readonly Served[];
+  readonly served: readonly ClientStats[];
 }
 
 /**
@@ -21,7 +21,7 @@ const growthMegabytesMax = 512;
 /** Maximum fraction of authenticated requests that may fail while the machine is saturated. */
 const refusedShareMax = 0.01;
 
-export function failuresOf({ nodes, served }: Siege): readonly string[] {
+export function findFloodFailures({ nodes, served }: FloodResult): readonly string[] {
   const failures: string[] = [];
   for (const { node, first, last, peakMegabytes } of nodes) {
     if (last.term !== first.term)
@@ -31,13 +31,13 @@ export function failuresOf({ nodes, served }: Siege): readonly string[] {
         `${node.name} grew from ${first.megabytes} to ${peakMegabytes} MB, by more than ${growthMegabytesMax}`,
       );
   }
-  for (const { node, mode, answered, refused, reasons } of served)
+  for (const { node, mode, succeeded: answered, refused, reasons } of served)
     if (answered === 0 || refused / (answered + refused) > refusedShareMax)
       failures.push(`${node.name} did not serve a client that ${mode}: ${reasons.join('; ')}`);
   return failures;
 }
 
-export function tableOf({ nodes, served }: Siege): string {
+export function formatFloodTable({ nodes, served }: FloodResult): string {
   const nodeRows = nodes.map(({ node, first, last, peakMegabytes }) => [
     node.name,
     `${first.term} to ${last.term}`,
@@ -45,7 +45,7 @@ export function tableOf({ nodes, served }: Siege): string {
     `${((last.auditBytes - first.auditBytes) / 1e6).toFixed(1)} MB`,
     `${(last.cpuSeconds - first.cpuSeconds).toFixed(1)} s`,
   ]);
-  const servedRows = served.map(({ node, mode, answered, refused, longestMs }) => [
+  const servedRows = served.map(({ node, mode, succeeded: answered, refused, longestMs }) => [
     node.name,
     `${answered}`,
     `${refused}`,

@@ -3,37 +3,37 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls, createSecureContext } from 'node:tls';
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
-export type Place = Pick<DevNode, 'http' | 'grpc' | 'peer'>;
+export type NodeAddresses = Pick<DevNode, 'http' | 'grpc' | 'peer'>;
 
 /** Abuses one unauthenticated connection, and resolves when it closes. */
-export type Habit = (node: Place) => Promise<void>;
+export type Attack = (node: NodeAddresses) => Promise<void>;
 
 /** Attacks that each attacker runs concurrently. */
-export const habits: readonly Habit[] = [
-  unfinishedMessages,
-  unfinishedBody,
-  (node) => silence(node.peer),
-  (node) => silence(new URL(node.http).host),
-  idleTls,
-  idleTls,
-  noise,
+export const floodAttacks: readonly Attack[] = [
+  sendPartialMessages,
+  sendPartialBody,
+  (node) => holdIdleTcp(node.peer),
+  (node) => holdIdleTcp(new URL(node.http).host),
+  holdIdleTls,
+  holdIdleTls,
+  sendInvalidRequests,
 ];
 
 /**
  * Source address of attackers. It must differ from addresses that have presented a valid token, such as 127.0.0.1,
  * because nodes admit those. Only Linux routes all of 127.0.0.0/8 to loopback.
  */
-const from = process.platform === 'linux' ? { localAddress: '127.0.0.3' } : {};
+const source = process.platform === 'linux' ? { localAddress: '127.0.0.3' } : {};
 
 const unfinishedBytes = 60 * 1024;
 const noiseEveryMs = 1_000;
 
-const beginning = Buffer.alloc(unfinishedBytes);
-beginning.writeUInt32BE(1024 * 1024, 1);
+const messagePrefix = Buffer.alloc(unfinishedBytes);
+messagePrefix.writeUInt32BE(1024 * 1024, 1);
 
 /** Announces 1 MiB gRPC messages but sends only the start of each. */
-async function unfinishedMessages(node: Place): Promise<void> {
-  const socket = secured(node.grpc, 'h2');
+async function sendPartialMessages(node: NodeAddresses): Promise<void> {
+  const socket = openTls(node.grpc, 'h2');
   const session = connectHttp2(`https://${node.grpc}`, { createConnection: () => socket });
   session.on('error', () => session.destroy());
   const headers = {
@@ -46,41 +46,41 @@ async function unfinishedMessages(node: Place): Promise<void> {
     session
       .request(headers)
       .on('error', () => undefined)
-      .write(beginning);
+      .write(messagePrefix);
   // Wait on the socket, because a session that closes before it connects emits no event.
   await untilClosed(socket);
   session.destroy();
 }
 
-async function unfinishedBody(node: Place): Promise<void> {
-  const socket = secured(new URL(node.http).host);
+async function sendPartialBody(node: NodeAddresses): Promise<void> {
+  const socket = openTls(new URL(node.http).host);
   socket.write('POST /v1/auth/approle/login HTTP/1.1\r\nHost: a\r\nContent-Length: 65000\r\n\r\n');
   socket.write(Buffer.alloc(unfinishedBytes, 0x20));
   await untilClosed(socket.resume());
 }
 
-async function silence(address: string): Promise<void> {
+async function holdIdleTcp(address: string): Promise<void> {
   const [host = '', port = ''] = address.split(':');
-  const socket = connect({ ...from, host, port: Number(port) });
+  const socket = connect({ ...source, host, port: Number(port) });
   socket.on('error', () => undefined);
   await untilClosed(socket.resume());
 }
 
-async function idleTls(node: Place): Promise<void> {
-  await untilClosed(secured(new URL(node.http).host).resume());
+async function holdIdleTls(node: NodeAddresses): Promise<void> {
+  await untilClosed(openTls(new URL(node.http).host).resume());
 }
 
 /** Repeatedly sends requests with a long path and a long invalid token. */
-async function noise(node: Place): Promise<void> {
-  const socket = secured(new URL(node.http).host);
-  const ask = (): void => {
+async function sendInvalidRequests(node: NodeAddresses): Promise<void> {
+  const socket = openTls(new URL(node.http).host);
+  const send = (): void => {
     const path = `secret/data/${'long/'.repeat(60)}${'x'.repeat(500)}`;
     socket.write(`GET /v1/${path} HTTP/1.1\r\nHost: a\r\nX-Vault-Token: hvs.${'y'.repeat(400)}\r\n\r\n`);
   };
-  const asking = setInterval(ask, noiseEveryMs);
-  ask();
+  const timer = setInterval(send, noiseEveryMs);
+  send();
   await untilClosed(socket.resume());
-  clearInterval(asking);
+  clearInterval(timer);
 }
 
 /**
@@ -88,10 +88,10 @@ async function noise(node: Place): Promise<void> {
  */
 const secureContext = createSecureContext({ ecdhCurve: 'X25519' });
 
-function secured(address: string, protocol: 'h2' | 'http/1.1' = 'http/1.1'): Socket {
+function openTls(address: string, protocol: 'h2' | 'http/1.1' = 'http/1.1'): Socket {
   const [host = '', port = ''] = address.split(':');
   const options = {
-    ...from,
+    ...source,
     host,
     port: Number(port),
     secureContext,

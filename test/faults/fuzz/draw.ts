@@ -1,61 +1,61 @@
-import { seededRandom } from '../../support/random.ts';
+import { createSeededRandom } from '../../support/random.ts';
 
 /** Deterministic source of random values for one fuzz exchange. */
-export class Draw {
+export class FuzzGenerator {
   readonly #random: () => number;
 
   constructor(seed: number, turn: number) {
     // Mix the seed, because adjacent xorshift seeds produce similar initial values.
-    this.#random = seededRandom(Math.imul(seed ^ 0x9e3779b9, 0x85ebca6b) ^ Math.imul(turn + 1, 0xc2b2ae35));
+    this.#random = createSeededRandom(Math.imul(seed ^ 0x9e3779b9, 0x85ebca6b) ^ Math.imul(turn + 1, 0xc2b2ae35));
     for (let skipped = 0; skipped < 8; skipped += 1) this.#random();
   }
 
   /** Returns an integer in [0, `end`). */
-  below(end: number): number {
+  integerBelow(end: number): number {
     return Math.floor(this.#random() * end);
   }
 
-  chance(share: number): boolean {
-    return this.#random() < share;
+  chance(probability: number): boolean {
+    return this.#random() < probability;
   }
 
-  one<T>(of: readonly T[]): T {
-    const found = of[this.below(of.length)];
+  pick<T>(items: readonly T[]): T {
+    const found = items[this.integerBelow(items.length)];
     if (found === undefined) throw new Error('cannot pick from an empty list');
     return found;
   }
 
-  some<T>(most: number, make: () => T): readonly T[] {
-    return Array.from({ length: this.below(most + 1) }, make);
+  arrayUpTo<T>(max: number, make: () => T): readonly T[] {
+    return Array.from({ length: this.integerBelow(max + 1) }, make);
   }
 
-  bytes(most: number): Buffer {
-    return Buffer.from(this.some(most, () => this.below(256)));
+  bytes(max: number): Buffer {
+    return Buffer.from(this.arrayUpTo(max, () => this.integerBelow(256)));
   }
 
   /** Applies up to three mutations, each of which deletes, duplicates or overwrites a short byte range. */
-  mutated(bytes: Buffer): Buffer {
+  mutate(bytes: Buffer): Buffer {
     let changed = bytes;
-    for (let left = this.below(4); left > 0 && changed.length > 0; left -= 1) {
-      const at = this.below(changed.length);
-      const end = Math.min(changed.length, at + 1 + this.below(12));
+    for (let left = this.integerBelow(4); left > 0 && changed.length > 0; left -= 1) {
+      const at = this.integerBelow(changed.length);
+      const end = Math.min(changed.length, at + 1 + this.integerBelow(12));
       const [before, piece, after] = [changed.subarray(0, at), changed.subarray(at, end), changed.subarray(end)];
-      const instead = this.one([
+      const replacement = this.pick([
         () => Buffer.alloc(0),
         () => Buffer.concat([piece, piece]),
         () => this.bytes(piece.length),
-        () => Buffer.alloc(piece.length, this.one([0, 0x20, 0x2f, 0x7f, 0x80, 0xff])),
+        () => Buffer.alloc(piece.length, this.pick([0, 0x20, 0x2f, 0x7f, 0x80, 0xff])),
       ]);
-      changed = Buffer.concat([before, instead(), after]);
+      changed = Buffer.concat([before, replacement(), after]);
     }
     return changed;
   }
 
   /** Splits the bytes at random packet boundaries. */
-  packets(bytes: Buffer): readonly Buffer[] {
+  splitIntoPackets(bytes: Buffer): readonly Buffer[] {
     const cuts = this.chance(0.6)
       ? []
-      : [...this.some(3, () => this.below(bytes.length + 1))].toSorted((a, b) => a - b);
+      : [...this.arrayUpTo(3, () => this.integerBelow(bytes.length + 1))].toSorted((a, b) => a - b);
     return [...cuts, bytes.length].map((end, at) => bytes.subarray(cuts[at - 1] ?? 0, end));
   }
 }

@@ -1,8 +1,8 @@
-export type Port = 'http' | 'grpc' | 'peer';
+export type FuzzPort = 'http' | 'grpc' | 'peer';
 
 /** The data that the fuzzer sends on one connection, and how it closes the connection. */
-export interface Exchange {
-  readonly port: Port;
+export interface FuzzExchange {
+  readonly port: FuzzPort;
   /**
    * `none` sends plaintext to a TLS port, `nameless` uses TLS without a client certificate, and `member` simulates a
    * stolen node key.
@@ -13,6 +13,6 @@ export interface Exchange {
 }
 
 /** Serializes an exchange as JSON for inspection and replay. */
-export function toldOf({ port, tls, packets, ending }: Exchange): string {
+export function formatExchange({ port, tls, packets, ending }: FuzzExchange): string {
   return JSON.stringify({ port, tls, ending, packets: packets.map((packet) => packet.toString('latin1')) });
 }

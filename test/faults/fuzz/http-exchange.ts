@@ -1,11 +1,32 @@
-import type { Draw } from './draw.ts';
-import type { Exchange } from './exchange.ts';
-import { anyRequest } from './routes.ts';
-import { jsonOf } from './values.ts';
+import type { FuzzGenerator } from './draw.ts';
+import type { FuzzExchange } from './exchange.ts';
+import { generateRequest } from './routes.ts';
+import { encodeFuzzedJson } from './values.ts';
 
 const methods = ['GET', 'POST', 'PUT', 'LIST', 'DELETE', 'PATCH', 'HEAD', 'CONNECT', 'OPTIONS', 'LINK', 'SCAN', 'PRI'];
-const methodOf = { read: 'GET', write: 'POST', patch: 'PATCH', list: 'LIST', scan: 'SCAN', delete: 'DELETE' } as const;
-const pieces = ['%ff', '%2e%2e', '//', '%00', '%2F', '?list=true', '?help=1', '#', '\\', 'é', '?a=%zz', ';x', '%'];
+const methodByOperation = {
+  read: 'GET',
+  write: 'POST',
+  patch: 'PATCH',
+  list: 'LIST',
+  scan: 'SCAN',
+  delete: 'DELETE',
+} as const;
+const pathSuffixes = [
+  '%ff',
+  '%2e%2e',
+  '//',
+  '%00',
+  '%2F',
+  '?list=true',
+  '?help=1',
+  '#',
+  '\\',
+  'é',
+  '?a=%zz',
+  ';x',
+  '%',
+];
 const headers = [
   'Expect: 100-continue',
   'Expect: nothing',
@@ -31,30 +52,33 @@ const headers = [
 ];
 
 /** Generates up to four slightly malformed HTTP/1 requests for one connection. */
-export function httpExchange(draw: Draw, token: string): Exchange {
-  const requests = [request(draw, token), ...draw.some(3, () => request(draw, token))];
+export function generateHttpExchange(generator: FuzzGenerator, token: string): FuzzExchange {
+  const requests = [
+    generateHttpRequest(generator, token),
+    ...generator.arrayUpTo(3, () => generateHttpRequest(generator, token)),
+  ];
   const bytes = Buffer.concat(requests);
   return {
     port: 'http',
-    tls: draw.chance(0.03) ? 'none' : 'nameless',
-    packets: draw.packets(draw.chance(0.3) ? draw.mutated(bytes) : bytes),
-    ending: draw.one(['finish', 'reset', 'reset after an answer', 'reset after an answer']),
+    tls: generator.chance(0.03) ? 'none' : 'nameless',
+    packets: generator.splitIntoPackets(generator.chance(0.3) ? generator.mutate(bytes) : bytes),
+    ending: generator.pick(['finish', 'reset', 'reset after an answer', 'reset after an answer']),
   };
 }
 
-function request(draw: Draw, token: string): Buffer {
-  const { operation, path, data } = anyRequest(draw);
-  const method = draw.chance(0.9) ? methodOf[operation] : draw.one(methods);
-  const piece = draw.chance(0.1) ? draw.one(pieces) : '';
-  const target = method === 'CONNECT' ? 'a:443' : `/v1/${encodeURI(path)}${piece}`;
-  const body = ['GET', 'LIST', 'SCAN'].includes(method) ? Buffer.alloc(0) : jsonOf(draw, data);
+function generateHttpRequest(generator: FuzzGenerator, token: string): Buffer {
+  const { operation, path, data } = generateRequest(generator);
+  const method = generator.chance(0.9) ? methodByOperation[operation] : generator.pick(methods);
+  const suffix = generator.chance(0.1) ? generator.pick(pathSuffixes) : '';
+  const target = method === 'CONNECT' ? 'a:443' : `/v1/${encodeURI(path)}${suffix}`;
+  const body = ['GET', 'LIST', 'SCAN'].includes(method) ? Buffer.alloc(0) : encodeFuzzedJson(generator, data);
   const lines = [
-    `${method} ${target} HTTP/1.${draw.chance(0.05) ? 0 : 1}`,
+    `${method} ${target} HTTP/1.${generator.chance(0.05) ? 0 : 1}`,
     'Host: a',
-    ...(draw.chance(0.8) ? [`X-Vault-Token: ${token}`] : []),
-    ...(draw.chance(0.9) ? [`Content-Length: ${body.length}`] : []),
+    ...(generator.chance(0.8) ? [`X-Vault-Token: ${token}`] : []),
+    ...(generator.chance(0.9) ? [`Content-Length: ${body.length}`] : []),
     ...(method === 'PATCH' ? ['Content-Type: application/merge-patch+json'] : []),
-    ...draw.some(2, () => (draw.chance(0.2) ? draw.one(headers) : 'Accept: */*')),
+    ...generator.arrayUpTo(2, () => (generator.chance(0.2) ? generator.pick(headers) : 'Accept: */*')),
   ];
   return Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), body]);
 }

@@ -18,7 +18,7 @@ function pem(label: string, bytes: Buffer): string {
  * Builds a PKCS #8 DSA private key (RFC 5958). OpenSSL computes g^x mod p when parsing it. `bytes` must be at least
  * 256.
  */
-export function dsaPrivateKey(bytes: number): string {
+export function buildDsaPrivateKey(bytes: number): string {
   const integer = (fill: number): Buffer => der(2, Buffer.alloc(bytes, fill));
   const parameters = der(0x30, integer(0x7f), integer(0x7d), integer(0x35));
   const algorithm = der(0x30, der(6, Buffer.from('2a8648ce380401', 'hex')), parameters);
@@ -27,7 +27,7 @@ export function dsaPrivateKey(bytes: number): string {
 }
 
 /** Builds a PEM RSA key pair whose private parameters are sized independently of the modulus. */
-export function rsaKeyPair(modulusBytes: number, factorBytes: number): { privateKey: string; publicKey: string } {
+export function buildRsaKeyPair(modulusBytes: number, factorBytes: number): { privateKey: string; publicKey: string } {
   const integer = (bytes: number, fill: number): Buffer => der(2, Buffer.alloc(1), Buffer.alloc(bytes, fill));
   const publicPart = [integer(modulusBytes, 0xfd), der(2, bigEndian(65_537, 3))];
   const privatePart = [0x91, 0xfb, 0xf7, 0x93, 0x95, 0x97].map((fill) => integer(factorBytes, fill));
@@ -42,7 +42,7 @@ export function rsaKeyPair(modulusBytes: number, factorBytes: number): { private
  * Builds a base64 OpenPGP DSA public key whose invalid self-signature is detected only by full verification (RFC 4880,
  * section 5.2.4).
  */
-export function pgpDsaKey(bytes: number): string {
+export function buildPgpDsaKey(bytes: number): string {
   const join = (...parts: readonly (Buffer | readonly number[])[]): Buffer =>
     Buffer.concat(parts.map((part) => Buffer.from(part)));
   const packet = (tag: number, body: Buffer): Buffer => join([0xc0 | tag, 0xff], bigEndian(body.length, 4), body);

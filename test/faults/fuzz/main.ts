@@ -1,8 +1,8 @@
 // npm run test:system -- fuzz: no request may crash a node or block its event loop.
 import { parseArgs } from 'node:util';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
-import { Choices, UsageError } from '../../support/choices.ts';
-import { runExpensive } from './run-expensive.ts';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { BenchmarkArgs, UsageError } from '../../support/choices.ts';
+import { runExpensiveRequests } from './run-expensive.ts';
 import { type FuzzOutcome, runFuzz } from './run-fuzz.ts';
 
 const usage = `usage: npm run test:system -- fuzz [--seconds 20] [--nodes 3] [--seed N] [--turn N] [--expensive]
@@ -33,18 +33,18 @@ try {
     process.stdout.write(usage);
     process.exit(0);
   }
-  const choices = new Choices(values);
-  const seconds = choices.count('seconds', 20, 86_400);
-  const nodes = choices.count('nodes', 3, 7);
-  const seed = choices.count('seed', (Date.now() % 2 ** 31) + 1, Number.MAX_SAFE_INTEGER);
-  const turn = choices.has('turn') ? choices.count('turn', 1, Number.MAX_SAFE_INTEGER) : undefined;
+  const args = new BenchmarkArgs(values);
+  const seconds = args.count('seconds', 20, 86_400);
+  const nodes = args.count('nodes', 3, 7);
+  const seed = args.count('seed', (Date.now() % 2 ** 31) + 1, Number.MAX_SAFE_INTEGER);
+  const turn = args.has('turn') ? args.count('turn', 1, Number.MAX_SAFE_INTEGER) : undefined;
   const turns = { from: turn ?? 1, to: turn ?? Number.MAX_SAFE_INTEGER };
   report(`seed ${seed}`);
   const outcomes: FuzzOutcome[] = [];
   if (values.expensive !== true)
-    outcomes.push(await runFuzz({ nodes, seconds, seed, turns, basePort: anyBasePort() }, report));
+    outcomes.push(await runFuzz({ nodes, seconds, seed, turns, basePort: nextBasePort() }, report));
   if (turn === undefined)
-    outcomes.push(await runExpensive({ seconds: seconds / 3, seed, basePort: anyBasePort() }, report));
+    outcomes.push(await runExpensiveRequests({ seconds: seconds / 3, seed, basePort: nextBasePort() }, report));
   const sent = outcomes.reduce((sum, outcome) => sum + outcome.sent, 0);
   const failures = outcomes.flatMap((outcome) => outcome.failures);
   for (const failure of failures) console.log(`FAILED: ${failure}`);

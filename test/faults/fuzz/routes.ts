@@ -1,11 +1,11 @@
 import type { Operation } from '@lockstep/contract/engine';
 import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import * as engines from '@lockstep/server/engines';
-import type { Draw } from './draw.ts';
-import { anyObject, anyValue, paths, texts } from './values.ts';
+import type { FuzzGenerator } from './draw.ts';
+import { generateObject, generateValue, fuzzPaths, fuzzStrings } from './values.ts';
 
 /** A generated request, before it is encoded for HTTP or gRPC. */
-export interface Asked {
+export interface FuzzRequest {
   readonly operation: Operation;
   readonly path: string;
   readonly data: { readonly [name: string]: unknown };
@@ -15,38 +15,38 @@ export interface Asked {
  * Engines that connect to a configured address. Their config routes are excluded, so that fuzzing causes no outbound
  * traffic.
  */
-const reachingOut = new Set(['database', 'jwt', 'oidc', 'kubernetes', 'ldap']);
+const outboundEngines = new Set(['database', 'jwt', 'oidc', 'kubernetes', 'ldap']);
 
 const mounted = Object.values(engines).map(({ class: kind, kind: type, routes }) => ({
   path: kind === 'auth' ? `auth/${type}` : type,
   type,
-  routes: routes.filter(({ path }) => !reachingOut.has(type) || !path.startsWith('config')),
+  routes: routes.filter(({ path }) => !outboundEngines.has(type) || !path.startsWith('config')),
 }));
 
 /** Setup requests that mount every engine. */
-export const mounts: readonly Asked[] = [...new Map(mounted.map((mount) => [mount.path, mount])).values()].map(
-  ({ path, type }) => ({
-    operation: 'write',
-    path: path.startsWith('auth/') ? `sys/${path}` : `sys/mounts/${path}`,
-    data: { type, ...(type === 'kv' ? { options: { version: '1' } } : {}) },
-  }),
-);
+export const mountRequests: readonly FuzzRequest[] = [
+  ...new Map(mounted.map((mount) => [mount.path, mount])).values(),
+].map(({ path, type }) => ({
+  operation: 'write',
+  path: path.startsWith('auth/') ? `sys/${path}` : `sys/mounts/${path}`,
+  data: { type, ...(type === 'kv' ? { options: { version: '1' } } : {}) },
+}));
 
 /** Generates a request for a random engine route with mostly valid fields, or for a known path with arbitrary data. */
-export function anyRequest(draw: Draw): Asked {
-  if (draw.chance(0.3))
+export function generateRequest(generator: FuzzGenerator): FuzzRequest {
+  if (generator.chance(0.3))
     return {
-      operation: draw.one(['read', 'write', 'write', 'list', 'scan', 'delete']),
-      path: draw.one(paths),
-      data: anyObject(draw),
+      operation: generator.pick(['read', 'write', 'write', 'list', 'scan', 'delete']),
+      path: generator.pick(fuzzPaths),
+      data: generateObject(generator),
     };
-  const mount = draw.one(mounted);
-  const route = draw.one(mount.routes);
-  const path = route.path.replace(/:\w+\*?/g, () => draw.one(names));
-  const own = Object.entries(route.fields).filter(
-    ([name, { isRequired }]) => name !== 'type' && (isRequired || draw.chance(0.3)),
+  const mount = generator.pick(mounted);
+  const route = generator.pick(mount.routes);
+  const path = route.path.replace(/:\w+\*?/g, () => generator.pick(names));
+  const fields = Object.entries(route.fields).filter(
+    ([name, { isRequired }]) => name !== 'type' && (isRequired || generator.chance(0.3)),
   );
-  const data = Object.fromEntries(own.map(([name, { type }]) => [name, valueOf(draw, type)]));
+  const data = Object.fromEntries(fields.map(([name, { type }]) => [name, generateFieldValue(generator, type)]));
   return { operation: route.operation, path: `${mount.path}/${path}`, data };
 }
 
@@ -81,17 +81,17 @@ const repeatedUnits = [
 ];
 
 /** Generates a write to a random engine route, with one field close to its maximum accepted size. */
-export function largeRequest(draw: Draw): Asked {
-  const { mount, route, name, spec } = draw.one(writableFields);
+export function generateLargeRequest(generator: FuzzGenerator): FuzzRequest {
+  const { mount, route, name, spec } = generator.pick(writableFields);
   const required = Object.entries(route.fields).filter(([, { isRequired }]) => isRequired);
-  const data = Object.fromEntries(required.map(([other, { type }]) => [other, valueOf(draw, type)]));
+  const data = Object.fromEntries(required.map(([other, { type }]) => [other, generateFieldValue(generator, type)]));
   const path = `${mount.path}/${route.path.replace(/:\w+\*?/g, 'a')}`;
-  return { operation: 'write', path, data: { ...data, [name]: largestValue(draw, spec) } };
+  return { operation: 'write', path, data: { ...data, [name]: generateLargestValue(generator, spec) } };
 }
 
-function largestValue(draw: Draw, spec: FieldSpec<unknown>): unknown {
-  const unit = draw.one(repeatedUnits);
-  const count = draw.one([1, 64, 128, 1000]);
+function generateLargestValue(generator: FuzzGenerator, spec: FieldSpec<unknown>): unknown {
+  const unit = generator.pick(repeatedUnits);
+  const count = generator.pick([1, 64, 128, 1000]);
   for (let length = 512 * 1024; length >= 64; length /= 2) {
     const text = (size: number, at: number): string => `1${unit.repeat(Math.max(0, size - 5) / unit.length)}${at}s`;
     const list = Array.from({ length: count }, (_, at) => text(length / count, at));
@@ -110,25 +110,25 @@ function largestValue(draw: Draw, spec: FieldSpec<unknown>): unknown {
 /** A small set of names, so that requests often refer to objects created by earlier ones. */
 const names = ['a', 'a', 'web', 'web', 'b/c', 'default'];
 
-function valueOf(draw: Draw, type: FieldType): unknown {
-  if (draw.chance(0.15)) return anyValue(draw);
+function generateFieldValue(generator: FuzzGenerator, type: FieldType): unknown {
+  if (generator.chance(0.15)) return generateValue(generator);
   switch (type) {
     case 'string':
-      return draw.chance(0.6) ? draw.one(names) : draw.one(texts);
+      return generator.chance(0.6) ? generator.pick(names) : generator.pick(fuzzStrings);
     case 'integer':
-      return draw.one([0, 1, 2, 256, 2048, -1, 10 ** 9]);
+      return generator.pick([0, 1, 2, 256, 2048, -1, 10 ** 9]);
     case 'boolean':
-      return draw.chance(0.5);
+      return generator.chance(0.5);
     case 'duration':
-      return draw.one(['1h', '0', 60, '-1s', '9999999h']);
+      return generator.pick(['1h', '0', 60, '-1s', '9999999h']);
     case 'list':
-      return draw.some(3, () => draw.one(texts));
+      return generator.arrayUpTo(3, () => generator.pick(fuzzStrings));
     case 'map':
-      return { a: draw.one(texts) };
+      return { a: generator.pick(fuzzStrings) };
     case 'object':
-      return anyObject(draw);
+      return generateObject(generator);
     case 'bytes':
     case 'body':
-      return draw.bytes(64).toString('base64');
+      return generator.bytes(64).toString('base64');
   }
 }

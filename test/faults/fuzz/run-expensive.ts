@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminAnswer, adminCall, HttpClient } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, adminCall, HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
-import { Draw } from './draw.ts';
-import { largeRequest, mounts } from './routes.ts';
-import { faultsOf, type FuzzOptions, type FuzzOutcome } from './run-fuzz.ts';
-import { type Body, type Client, scenarios } from './scenarios.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { FuzzGenerator } from './draw.ts';
+import { generateLargeRequest, mountRequests } from './routes.ts';
+import { readInternalErrors, type FuzzOptions, type FuzzOutcome } from './run-fuzz.ts';
+import { type JsonBody, type ScenarioClient, expensiveScenarios } from './scenarios.ts';
 
 /** The most CPU time that one request may use on the main thread without yielding. */
 const stallCpuMsMax = 250;
@@ -15,32 +15,32 @@ const stallCpuMsMax = 250;
  * Sends valid but expensive requests to one node: every scenario, then generated requests for `seconds`. Requests are
  * sequential, so that each stall is attributed to one of them.
  */
-export async function runExpensive(
+export async function runExpensiveRequests(
   { seconds, seed, basePort }: Pick<FuzzOptions, 'seconds' | 'seed' | 'basePort'>,
   report: (line: string) => void,
 ): Promise<FuzzOutcome> {
-  const folder = temporaryFolder('lockstep-fuzz-');
+  const folder = createTemporaryFolder('lockstep-fuzz-');
   const nodeArguments = ['--import', new URL('./stall-probe.ts', import.meta.url).href];
-  const choice = { directory: folder.path, nodes: 1, basePort, plainHttp: true };
-  const cluster = await DevCluster.start(choice, { report, nodeArguments });
+  const clusterOptions = { directory: folder.path, nodes: 1, basePort, plainHttp: true };
+  const cluster = await DevCluster.start(clusterOptions, { report, nodeArguments });
   try {
     const node = await cluster.waitForLeader();
-    for (const { path, data } of mounts) await cluster.call(node, 'POST', path, data);
+    for (const { path, data } of mountRequests) await cluster.call(node, 'POST', path, data);
     const client = new MeasuringClient(node, cluster.rootToken);
     const generated = async (): Promise<void> => {
       const untilMs = performance.now() + seconds * 1000;
       for (let turn = 1; performance.now() < untilMs; turn++) {
-        const { path, data } = largeRequest(new Draw(seed, turn));
+        const { path, data } = generateLargeRequest(new FuzzGenerator(seed, turn));
         await client.send('POST', path, data);
       }
     };
-    const all: typeof scenarios = { ...scenarios, 'largest field values': generated };
+    const all: typeof expensiveScenarios = { ...expensiveScenarios, 'largest field values': generated };
     for (const [name, scenario] of Object.entries(all)) {
       client.longest = { stallMs: 0, path: '' };
       await scenario(client).catch((error: unknown) => client.failures.push(`${name}: ${String(error)}`));
       report(`${name}: longest stall ${client.longest.stallMs} ms ${client.longest.path}`);
     }
-    const failures = [...client.failures, ...faultsOf(node)];
+    const failures = [...client.failures, ...readInternalErrors(node)];
     return { sent: client.sent, failures: node.process.isRunning ? failures : [...failures, 'the node exited'] };
   } finally {
     await cluster.stop();
@@ -48,7 +48,7 @@ export async function runExpensive(
   }
 }
 
-class MeasuringClient implements Client {
+class MeasuringClient implements ScenarioClient {
   readonly failures: string[] = [];
   sent = 0;
   longest = { stallMs: 0, path: '' };
@@ -64,7 +64,7 @@ class MeasuringClient implements Client {
     this.#readLongestStallMs();
   }
 
-  async send(method: string, path: string, body?: Body, token = this.#rootToken): Promise<AdminAnswer> {
+  async send(method: string, path: string, body?: JsonBody, token = this.#rootToken): Promise<AdminResponse> {
     const target = { address: this.#node.http, caFile: '', agent: this.#agent, withinMs: 60_000 };
     const headers = method === 'PATCH' ? { 'Content-Type': 'application/merge-patch+json' } : {};
     const response = await adminCall({ ...target, method, path, token, headers, ...(body && { body }) });
@@ -81,7 +81,7 @@ class MeasuringClient implements Client {
     return response;
   }
 
-  async write(path: string, body: Body, token?: string): Promise<Body> {
+  async write(path: string, body: JsonBody, token?: string): Promise<JsonBody> {
     const response = await this.send('POST', path, body, token);
     if (response.status >= 300) throw new Error(`${path} returned ${response.status}: ${response.text.slice(0, 300)}`);
     return [response.body['auth'], response.body['data']].find(isObject) ?? {};

@@ -1,13 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
-import { Draw } from './draw.ts';
-import { type Exchange, toldOf } from './exchange.ts';
-import { http2Exchange } from './http2-exchange.ts';
-import { httpExchange } from './http-exchange.ts';
-import { mounts } from './routes.ts';
-import { memberContext, sendExchange } from './send-exchange.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { FuzzGenerator } from './draw.ts';
+import { type FuzzExchange, formatExchange } from './exchange.ts';
+import { generateHttp2Exchange } from './http2-exchange.ts';
+import { generateHttpExchange } from './http-exchange.ts';
+import { mountRequests } from './routes.ts';
+import { loadPeerTlsContext, sendExchange } from './send-exchange.ts';
 
 export interface FuzzOptions {
   readonly nodes: number;
@@ -24,28 +24,28 @@ export interface FuzzOutcome {
 }
 
 /** Concurrent connections: enough to keep a node busy, but few enough to identify the one that crashed it. */
-const atOnce = 16;
+const concurrency = 16;
 /** Log events that indicate a bug, even if the client only sees "internal error". */
 const faultEvents = new Set(['fatal', 'door-fault', 'request-fault']);
 
 /** Sends malformed traffic to every port of a cluster. Reports a failure if a node exits or logs an internal error. */
 export async function runFuzz(options: FuzzOptions, report: (line: string) => void): Promise<FuzzOutcome> {
-  const folder = temporaryFolder('lockstep-fuzz-');
-  const choice = { directory: folder.path, nodes: options.nodes, basePort: options.basePort, plainHttp: false };
-  const cluster = await DevCluster.start(choice, { report });
+  const folder = createTemporaryFolder('lockstep-fuzz-');
+  const clusterOptions = { directory: folder.path, nodes: options.nodes, basePort: options.basePort, plainHttp: false };
+  const cluster = await DevCluster.start(clusterOptions, { report });
   const failures: string[] = [];
   for (const node of cluster.nodes)
     node.process.onUnexpectedExit((code, signal) => failures.push(`${node.name} ended (${signal ?? `exit ${code}`})`));
   try {
-    for (const { path, data } of mounts) await cluster.call(await cluster.waitForLeader(), 'POST', path, data);
+    for (const { path, data } of mountRequests) await cluster.call(await cluster.waitForLeader(), 'POST', path, data);
     const recent = new Map<number, string>();
     const sent = await sendAll(cluster, options, { failures, recent });
     for (const node of cluster.nodes) if (node.process.isRunning) await cluster.waitUntilReady(node);
-    failures.push(...cluster.nodes.flatMap(faultsOf));
+    failures.push(...cluster.nodes.flatMap(readInternalErrors));
     if (failures.length > 0) {
       folder.keep();
       const file = join(folder.path, 'last-exchanges');
-      writeFileSync(file, [...recent].map(([turn, told]) => `${turn} ${told}\n`).join(''));
+      writeFileSync(file, [...recent].map(([turn, text]) => `${turn} ${text}\n`).join(''));
       report(`the last exchanges are in ${file}`);
     }
     return { sent, failures };
@@ -64,34 +64,34 @@ async function sendAll(
   let next = turns.from;
   const [first] = cluster.nodes;
   if (first === undefined) throw new Error('expected at least one node');
-  const member = memberContext(first);
+  const member = loadPeerTlsContext(first);
   const others = cluster.nodes.filter((node) => node !== first);
   const sendSome = async (): Promise<void> => {
     while (next <= turns.to && performance.now() < until && failures.length === 0) {
       const turn = next++;
-      const draw = new Draw(seed, turn);
-      const exchange = exchangeOf(draw, cluster.rootToken);
-      recent.set(turn, toldOf(exchange));
-      recent.delete(turn - 4 * atOnce);
+      const generator = new FuzzGenerator(seed, turn);
+      const exchange = generateExchange(generator, cluster.rootToken);
+      recent.set(turn, formatExchange(exchange));
+      recent.delete(turn - 4 * concurrency);
       // Peer traffic uses the first node's key, so send it to the other nodes.
       await sendExchange(
-        draw.one(exchange.port === 'peer' && others.length > 0 ? others : cluster.nodes),
+        generator.pick(exchange.port === 'peer' && others.length > 0 ? others : cluster.nodes),
         exchange,
         member,
       );
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, sendSome));
+  await Promise.all(Array.from({ length: concurrency }, sendSome));
   return next - turns.from;
 }
 
-function exchangeOf(draw: Draw, token: string): Exchange {
-  const port = draw.one(['http', 'http', 'grpc', 'grpc', 'peer'] as const);
-  return port === 'http' ? httpExchange(draw, token) : http2Exchange(draw, port, token);
+function generateExchange(generator: FuzzGenerator, token: string): FuzzExchange {
+  const port = generator.pick(['http', 'http', 'grpc', 'grpc', 'peer'] as const);
+  return port === 'http' ? generateHttpExchange(generator, token) : generateHttp2Exchange(generator, port, token);
 }
 
 /** Returns up to ten distinct internal errors from a node's log. */
-export function faultsOf(node: DevNode): readonly string[] {
+export function readInternalErrors(node: DevNode): readonly string[] {
   const seen = new Map<string, string>();
   for (const line of readFileSync(node.logFile, 'utf8').split('\n')) {
     const event = /"event":"([a-z-]+)"/.exec(line)?.[1];

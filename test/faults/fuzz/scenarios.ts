@@ -1,19 +1,19 @@
 // Requests that are within every size limit but expensive, usually because two client-controlled sizes multiply.
 import { generateKeyPairSync, sign } from 'node:crypto';
-import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
-import { dsaPrivateKey, pgpDsaKey, rsaKeyPair } from './large-keys.ts';
+import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
+import { buildDsaPrivateKey, buildPgpDsaKey, buildRsaKeyPair } from './large-keys.ts';
 
-export type Body = { readonly [name: string]: unknown };
+export type JsonBody = { readonly [name: string]: unknown };
 
 /** Requests use the root token by default. */
-export interface Client {
+export interface ScenarioClient {
   /** Sends a request that the node may refuse. */
-  send(method: string, path: string, body?: Body, token?: string): Promise<AdminAnswer>;
+  send(method: string, path: string, body?: JsonBody, token?: string): Promise<AdminResponse>;
   /** Sends a request that must succeed, and returns the response's `auth` or `data`. */
-  write(path: string, body: Body, token?: string): Promise<Body>;
+  write(path: string, body: JsonBody, token?: string): Promise<JsonBody>;
 }
 
-export const scenarios: { readonly [name: string]: (client: Client) => Promise<void> } = {
+export const expensiveScenarios: { readonly [name: string]: (client: ScenarioClient) => Promise<void> } = {
   'wildcard rules': wildcardRules,
   'large policies': largePolicies,
   'parameter constraints': parameterConstraints,
@@ -33,19 +33,19 @@ export const scenarios: { readonly [name: string]: (client: Client) => Promise<v
 };
 
 const times = <T>(count: number, make: (index: number) => T): T[] => Array.from({ length: count }, (_, at) => make(at));
-const mapOf = (count: number, value: unknown): Body => Object.fromEntries(times(count, (at) => [`k${at}`, value]));
+const mapOf = (count: number, value: unknown): JsonBody => Object.fromEntries(times(count, (at) => [`k${at}`, value]));
 const ecRoot = { common_name: 'root', key_type: 'ec', ttl: '100h' };
 
-async function writePolicies(client: Client, texts: readonly string[]): Promise<readonly string[]> {
+async function writePolicies(client: ScenarioClient, texts: readonly string[]): Promise<readonly string[]> {
   for (const [at, policy] of texts.entries()) await client.write(`sys/policies/acl/p${at}`, { policy });
   return texts.map((_, at) => `p${at}`);
 }
 
-async function createToken(client: Client, policies: readonly string[]): Promise<string> {
+async function createToken(client: ScenarioClient, policies: readonly string[]): Promise<string> {
   return String((await client.write('auth/token/create', { policies }))['client_token']);
 }
 
-async function wildcardRules(client: Client): Promise<void> {
+async function wildcardRules(client: ScenarioClient): Promise<void> {
   const rule = (bits: number): string =>
     `path "+/${times(99, (at) => ((bits >> (at % 10)) & 1 ? '+' : 'a')).join('/')}" { capabilities = ["read"] }`;
   const texts = times(8, (policy) => times(80, (at) => rule(80 * policy + at)).join('\n'));
@@ -55,7 +55,7 @@ async function wildcardRules(client: Client): Promise<void> {
   await client.send('POST', 'sys/capabilities-self', { paths }, token);
 }
 
-async function largePolicies(client: Client): Promise<void> {
+async function largePolicies(client: ScenarioClient): Promise<void> {
   const shapes: readonly ((policy: number) => string)[] = [
     (policy) => times(1200, (at) => `path "Team/${policy}/${at}/*" { capabilities = ["read"] }`).join('\n'),
     (policy) => times(15, (at) => `path "${policy}-${at}${'/a'.repeat(2000)}" { policy = "read" }`).join('\n'),
@@ -77,7 +77,7 @@ async function largePolicies(client: Client): Promise<void> {
   }
 }
 
-async function parameterConstraints(client: Client): Promise<void> {
+async function parameterConstraints(client: ScenarioClient): Promise<void> {
   const rule = (body: string): string => `path "kv/*" { policy = "write" ${body} }`;
   const names = await writePolicies(client, [
     rule(`denied_parameters = { a = ${JSON.stringify(times(5000, (at) => `*ab${at}*`))} }`),
@@ -89,13 +89,13 @@ async function parameterConstraints(client: Client): Promise<void> {
     await client.send('POST', 'kv/a', { a }, token);
 }
 
-async function tokenRoleGlobs(client: Client): Promise<void> {
+async function tokenRoleGlobs(client: ScenarioClient): Promise<void> {
   const globs = times(1000, (at) => `${'*a'.repeat(50)}*b${at}*`);
   await client.write('auth/token/roles/globs', { disallowed_policies_glob: globs });
   await client.send('POST', 'auth/token/create/globs', { policies: times(63, (at) => `${'a'.repeat(100)}${at}`) });
 }
 
-async function cidrLists(client: Client): Promise<void> {
+async function cidrLists(client: ScenarioClient): Promise<void> {
   const networks = times(1000, (at) => `127.${at >> 8}.${at % 256}.0/24`);
   await client.write('auth/approle/role/networks', { secret_id_bound_cidrs: networks });
   await client.send('POST', 'auth/approle/role/networks/secret-id', {
@@ -103,8 +103,8 @@ async function cidrLists(client: Client): Promise<void> {
   });
 }
 
-async function groupGraph(client: Client): Promise<void> {
-  const create = async (body: Body): Promise<unknown> => (await client.write('identity/group', body))['id'];
+async function groupGraph(client: ScenarioClient): Promise<void> {
+  const create = async (body: JsonBody): Promise<unknown> => (await client.write('identity/group', body))['id'];
   const groups: unknown[] = [];
   while (groups.length < 80) groups.push(await create({ member_group_ids: groups }));
   const leaf = await create({});
@@ -112,7 +112,7 @@ async function groupGraph(client: Client): Promise<void> {
   await client.send('LIST', 'identity/group/id');
 }
 
-async function identityTemplates(client: Client): Promise<void> {
+async function identityTemplates(client: ScenarioClient): Promise<void> {
   const value = '{{identity.entity.metadata.k0}}';
   const rules = (policy: number): string =>
     times(220, (at) => `path "x/${policy}/${at}/${value.repeat(7)}" { policy = "deny" }`).join('\n');
@@ -137,7 +137,7 @@ async function identityTemplates(client: Client): Promise<void> {
   await client.send('GET', 'kv/A', undefined, token);
 }
 
-async function jwtClaims(client: Client): Promise<void> {
+async function jwtClaims(client: ScenarioClient): Promise<void> {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
   const pem = publicKey.export({ format: 'pem', type: 'spki' });
   await client.write('auth/jwt/config', { jwt_validation_pubkeys: [pem], jwt_supported_algs: ['EdDSA'] });
@@ -152,7 +152,7 @@ async function jwtClaims(client: Client): Promise<void> {
   if (!/work budget|does not match/.test(text)) throw new Error(`the claims were not matched: ${text}`);
 }
 
-async function certificateNames(client: Client): Promise<void> {
+async function certificateNames(client: ScenarioClient): Promise<void> {
   const globs = [...times(999, (at) => `${'*a'.repeat(12)}*b${at}*`), '*'];
   const role = { key_type: 'ec', ttl: '1h', allow_glob_domains: true, allowed_domains: globs, allowed_user_ids: globs };
   await client.write('pki/roles/globs', role);
@@ -164,7 +164,7 @@ async function certificateNames(client: Client): Promise<void> {
 }
 
 /** Issuers with one subject and one key are all candidate parents of each intermediate. */
-async function issuerChains(client: Client): Promise<void> {
+async function issuerChains(client: ScenarioClient): Promise<void> {
   for (const mount of ['source', 'bundle']) await client.write(`sys/mounts/${mount}`, { type: 'pki' });
   const certificates = [await client.write('source/root/generate/internal', { ...ecRoot, key_bits: 521 })];
   const { csr } = await client.write('source/intermediate/generate/internal', { common_name: 'child', key_type: 'ec' });
@@ -181,7 +181,7 @@ async function issuerChains(client: Client): Promise<void> {
   await client.send('POST', 'source/issuers/import/bundle', { pem_bundle: keys.join('') });
 }
 
-async function sshOptions(client: Client): Promise<void> {
+async function sshOptions(client: ScenarioClient): Promise<void> {
   const { public_key } = await client.write('ssh/config/ca', { key_type: 'ed25519' });
   const list = times(4000, (at) => at.toString(36)).join();
   const options = { allowed_critical_options: list, default_critical_options: mapOf(64, 'a') };
@@ -196,7 +196,7 @@ async function sshOptions(client: Client): Promise<void> {
   });
 }
 
-async function documentsAndBatches(client: Client): Promise<void> {
+async function documentsAndBatches(client: ScenarioClient): Promise<void> {
   const data = times(58, String).reduce((inner) => ({ a: inner, b: 1 }), mapOf(9000, 'a'.repeat(90)));
   await client.write('secret/data/large', { data });
   await client.send('PATCH', 'secret/data/large', { data });
@@ -214,7 +214,7 @@ async function documentsAndBatches(client: Client): Promise<void> {
   });
 }
 
-async function revocationLists(client: Client): Promise<void> {
+async function revocationLists(client: ScenarioClient): Promise<void> {
   const revoked_certs = times(6000, (at) => ({
     serial_number: String(100_000 + at),
     revocation_time: '2020-01-01T00:00:00Z',
@@ -225,30 +225,30 @@ async function revocationLists(client: Client): Promise<void> {
   await client.write('auth/cert/crls/large', { crl });
 }
 
-async function manyMounts(client: Client): Promise<void> {
+async function manyMounts(client: ScenarioClient): Promise<void> {
   for (let count = 1; count <= 60; count++) {
     await client.write(`sys/mounts/many-${count}`, { type: 'pki' });
     if (count % 15 === 0) await client.send('GET', 'sys/internal/specs/openapi');
   }
 }
 
-async function largeKeys(client: Client): Promise<void> {
+async function largeKeys(client: ScenarioClient): Promise<void> {
   const { serial_number } = await client.write('pki/issue/globs', { common_name: 'a' });
   await client.write('sys/mounts/keys', { type: 'ssh' });
-  const rsa = [rsaKeyPair(1024, 512), rsaKeyPair(256, 1500), rsaKeyPair(2048, 1024)];
-  for (const key of [dsaPrivateKey(1500), ...rsa.map(({ privateKey }) => privateKey)]) {
+  const rsa = [buildRsaKeyPair(1024, 512), buildRsaKeyPair(256, 1500), buildRsaKeyPair(2048, 1024)];
+  for (const key of [buildDsaPrivateKey(1500), ...rsa.map(({ privateKey }) => privateKey)]) {
     await client.send('POST', 'pki/revoke-with-key', { serial_number, private_key: key });
     await client.send('POST', 'pki/keys/import', { pem_bundle: key });
     await client.send('POST', 'keys/issuers/import', { private_key: key, public_key: 'a' });
   }
-  for (const key of [dsaPrivateKey(1500), ...rsa.map(({ publicKey }) => publicKey)]) {
+  for (const key of [buildDsaPrivateKey(1500), ...rsa.map(({ publicKey }) => publicKey)]) {
     await client.send('POST', 'auth/jwt/config', { jwt_validation_pubkeys: [key] });
     await client.send('POST', 'transit/keys/large/import', { type: 'rsa-4096', public_key: key });
   }
-  await client.send('POST', 'sys/generate-root/attempt', { pgp_key: pgpDsaKey(1024) });
+  await client.send('POST', 'sys/generate-root/attempt', { pgp_key: buildPgpDsaKey(1024) });
 }
 
-async function celPrograms(client: Client): Promise<void> {
+async function celPrograms(client: ScenarioClient): Promise<void> {
   const doubled = times(28, (at) => ({ name: `v${at + 1}`, expression: `v${at} + v${at}` }));
   for (const [initial, expression] of [
     ["'a'", "size(v28.split('')) > 0"],

@@ -3,40 +3,44 @@ import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import type { Exchange, Port } from './exchange.ts';
+import type { FuzzExchange, FuzzPort } from './exchange.ts';
 
 /** Loads a node's peer key and certificate, simulating an attacker who stole its files. */
-export function memberContext({ configFile }: DevNode): SecureContext {
+export function loadPeerTlsContext({ configFile }: DevNode): SecureContext {
   const read = (name: string): Buffer => readFileSync(join(dirname(configFile), name));
   return createSecureContext({ cert: read('peer.pem'), key: read('peer.key') });
 }
 
 /** Time to wait for a response. Short, because most malformed input gets none. */
-const answerWithinMs = 100;
+const responseTimeoutMs = 100;
 /** Timeout for a whole exchange, allowing for a busy machine. */
-const overWithinMs = 5_000;
+const exchangeTimeoutMs = 5_000;
 
 /** Sends an exchange to a node. Resolves when the connection closes, regardless of the outcome. */
-export function sendExchange(node: Pick<DevNode, Port>, exchange: Exchange, member: SecureContext): Promise<void> {
+export function sendExchange(
+  node: Pick<DevNode, FuzzPort>,
+  exchange: FuzzExchange,
+  member: SecureContext,
+): Promise<void> {
   const [host = '', port = ''] = new URL(
     exchange.port === 'http' ? node.http : `https://${node[exchange.port]}`,
   ).host.split(':');
   return new Promise((resolve) => {
     const network = connect({ host, port: Number(port), noDelay: true });
-    const socket = exchange.tls === 'none' ? network : secured(network, exchange, member);
-    const over = (): void => {
-      clearTimeout(late);
+    const socket = exchange.tls === 'none' ? network : startTls(network, exchange, member);
+    const finish = (): void => {
+      clearTimeout(timeout);
       network.destroy();
       resolve();
     };
-    const late = setTimeout(over, overWithinMs);
+    const timeout = setTimeout(finish, exchangeTimeoutMs);
     // Node.js may emit these events on only one of the TCP and TLS sockets.
-    for (const one of new Set([network, socket])) one.on('error', over).once('close', over);
-    void converse({ network, socket }, exchange);
+    for (const one of new Set([network, socket])) one.on('error', finish).once('close', finish);
+    void writePackets({ network, socket }, exchange);
   });
 }
 
-function secured(socket: Socket, { port, tls }: Exchange, secureContext: SecureContext): Socket {
+function startTls(socket: Socket, { port, tls }: FuzzExchange, secureContext: SecureContext): Socket {
   return connectTls({
     socket,
     rejectUnauthorized: false,
@@ -45,15 +49,15 @@ function secured(socket: Socket, { port, tls }: Exchange, secureContext: SecureC
   });
 }
 
-async function converse(
+async function writePackets(
   { network, socket }: { readonly network: Socket; readonly socket: Socket },
-  { packets, ending }: Exchange,
+  { packets, ending }: FuzzExchange,
 ): Promise<void> {
   for (const packet of packets) await new Promise((resolve) => socket.write(packet, resolve));
   if (ending === 'finish') socket.end();
   if (ending !== 'reset')
     await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, answerWithinMs);
+      const timer = setTimeout(resolve, responseTimeoutMs);
       const done = (): void => {
         clearTimeout(timer);
         resolve();

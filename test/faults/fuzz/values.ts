@@ -1,7 +1,7 @@
-import type { Draw } from './draw.ts';
+import type { FuzzGenerator } from './draw.ts';
 
 /** API paths that can receive arbitrary data without breaking the cluster. */
-export const paths: readonly string[] = [
+export const fuzzPaths: readonly string[] = [
   'secret/data/a',
   'secret/metadata/a',
   'secret/metadata',
@@ -70,7 +70,7 @@ const fields: readonly string[] = [
   'accessor',
 ];
 
-export const texts: readonly string[] = [
+export const fuzzStrings: readonly string[] = [
   '',
   'a',
   'web',
@@ -93,21 +93,21 @@ export const texts: readonly string[] = [
   'x-*.example.com,'.repeat(50),
 ];
 
-export function anyValue(draw: Draw, depth = 0): unknown {
-  const kind = draw.below(depth > 3 ? 5 : 8);
-  if (kind < 3) return draw.one(texts);
-  if (kind === 3) return draw.one([0, 1, -1, 0.5, 2 ** 31, 2 ** 53 - 1, 1e300, -0]);
-  if (kind === 4) return draw.one([null, true, false]);
-  if (kind === 5) return draw.some(4, () => anyValue(draw, depth + 1));
-  return anyObject(draw, depth + 1);
+export function generateValue(generator: FuzzGenerator, depth = 0): unknown {
+  const kind = generator.integerBelow(depth > 3 ? 5 : 8);
+  if (kind < 3) return generator.pick(fuzzStrings);
+  if (kind === 3) return generator.pick([0, 1, -1, 0.5, 2 ** 31, 2 ** 53 - 1, 1e300, -0]);
+  if (kind === 4) return generator.pick([null, true, false]);
+  if (kind === 5) return generator.arrayUpTo(4, () => generateValue(generator, depth + 1));
+  return generateObject(generator, depth + 1);
 }
 
-export function anyObject(draw: Draw, depth = 0): { readonly [name: string]: unknown } {
-  return Object.fromEntries(draw.some(5, () => [draw.one(fields), anyValue(draw, depth)]));
+export function generateObject(generator: FuzzGenerator, depth = 0): { readonly [name: string]: unknown } {
+  return Object.fromEntries(generator.arrayUpTo(5, () => [generator.pick(fields), generateValue(generator, depth)]));
 }
 
 /** Encodes a value as JSON, and mutates the bytes with probability 0.2. */
-export function jsonOf(draw: Draw, value: unknown): Buffer {
+export function encodeFuzzedJson(generator: FuzzGenerator, value: unknown): Buffer {
   const json = Buffer.from(JSON.stringify(value));
-  return draw.chance(0.2) ? draw.mutated(json) : json;
+  return generator.chance(0.2) ? generator.mutate(json) : json;
 }

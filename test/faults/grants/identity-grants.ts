@@ -1,27 +1,31 @@
 import type { Client } from '@lockstep/client/client';
-import { enableRole, logInByRole } from './login-grants.ts';
-import { must } from './root.ts';
-import { probedBy, writePolicy } from './token-grants.ts';
-import type { Grant, GrantsByChange } from './use.ts';
+import { createAppRole, logInWithAppRole } from './login-grants.ts';
+import { requestOrThrow } from './root.ts';
+import { buildReadProbe, writePolicy } from './token-grants.ts';
+import type { Grant, GrantFactories } from './use.ts';
 
 /** Grants in which an entity can read the probe secret only through group membership. */
-export const identityGrants: GrantsByChange = {
+export const identityGrants: GrantFactories = {
   'group left': async (client, name) =>
-    await member(client, name, (group) => ['write', group, { member_entity_ids: [] }]),
-  'group tightened': async (client, name) => await member(client, name, (group) => ['write', group, { policies: [] }]),
+    await createGroupGrant(client, name, (group) => ['write', group, { member_entity_ids: [] }]),
+  'group tightened': async (client, name) =>
+    await createGroupGrant(client, name, (group) => ['write', group, { policies: [] }]),
   'entity disabled': async (client, name) =>
-    await member(client, name, (_, entity) => ['write', entity, { disabled: true }]),
+    await createGroupGrant(client, name, (_, entity) => ['write', entity, { disabled: true }]),
 };
 
-async function member(
+async function createGroupGrant(
   client: Client,
   name: string,
-  taking: (group: string, entity: string) => Parameters<typeof must>[1],
+  buildRevocation: (group: string, entity: string) => Parameters<typeof requestOrThrow>[1],
 ): Promise<Grant> {
   await writePolicy(client, name);
-  const login = await enableRole(client, name, { token_policies: 'default' });
-  const { token, entityId } = await logInByRole(client, login);
+  const login = await createAppRole(client, name, { token_policies: 'default' });
+  const { token, entityId } = await logInWithAppRole(client, login);
   const group = `identity/group/name/${name}`;
-  await must(client, ['write', group, { policies: [name], member_entity_ids: [entityId] }]);
-  return { use: probedBy(token), take: (by) => must(by, taking(group, `identity/entity/id/${entityId}`)) };
+  await requestOrThrow(client, ['write', group, { policies: [name], member_entity_ids: [entityId] }]);
+  return {
+    probe: buildReadProbe(token),
+    revoke: (admin) => requestOrThrow(admin, buildRevocation(group, `identity/entity/id/${entityId}`)),
+  };
 }

@@ -1,31 +1,34 @@
 import type { Client } from '@lockstep/client/client';
-import { must } from './root.ts';
+import { requestOrThrow } from './root.ts';
 import { probePath } from './token-grants.ts';
-import type { GrantsByChange, Use } from './use.ts';
+import type { GrantFactories, AccessProbe } from './use.ts';
 
 /** Grants for leases and wrapping tokens, which are invalidated before they expire. */
-export const leaseGrants: GrantsByChange = {
+export const leaseGrants: GrantFactories = {
   'lease revoked': async (client) => {
     const lease_id = await getLease(client);
-    return { use: lookUp(lease_id), take: (by) => must(by, ['write', 'sys/leases/revoke', { lease_id }]) };
+    return {
+      probe: buildLookupProbe(lease_id),
+      revoke: (admin) => requestOrThrow(admin, ['write', 'sys/leases/revoke', { lease_id }]),
+    };
   },
   'wrapped answer taken out': async (client) => {
-    const asked = await client.request('read', probePath, undefined, { wrapSeconds: 3_600 });
-    if (asked.kind !== 'applied' || asked.wrapped === undefined) throw new Error(`${probePath} was not wrapped`);
-    const { token } = asked.wrapped;
+    const outcome = await client.request('read', probePath, undefined, { wrapSeconds: 3_600 });
+    if (outcome.kind !== 'applied' || outcome.wrapped === undefined) throw new Error(`${probePath} was not wrapped`);
+    const { token } = outcome.wrapped;
     return {
-      use: { operation: 'write', path: 'sys/wrapping/lookup', data: { token }, refusals: ['invalid-input'] },
-      take: (by) => must(by, ['write', 'sys/wrapping/unwrap', { token }]),
+      probe: { operation: 'write', path: 'sys/wrapping/lookup', data: { token }, denialCodes: ['invalid-input'] },
+      revoke: (admin) => requestOrThrow(admin, ['write', 'sys/wrapping/unwrap', { token }]),
     };
   },
 };
 
 async function getLease(client: Client): Promise<string> {
-  const { lease } = await must(client, ['write', 'ssh/creds/otp', { ip: '127.0.0.1' }]);
+  const { lease } = await requestOrThrow(client, ['write', 'ssh/creds/otp', { ip: '127.0.0.1' }]);
   if (lease === undefined) throw new Error('ssh/creds/otp returned no lease');
   return lease.id;
 }
 
-function lookUp(lease_id: string): Use {
-  return { operation: 'write', path: 'sys/leases/lookup', data: { lease_id }, refusals: ['invalid-input'] };
+function buildLookupProbe(lease_id: string): AccessProbe {
+  return { operation: 'write', path: 'sys/leases/lookup', data: { lease_id }, denialCodes: ['invalid-input'] };
 }

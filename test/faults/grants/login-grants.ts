@@ -1,96 +1,108 @@
 import type { Client, JsonObject } from '@lockstep/client/client';
-import { PodTokens } from '../pod-tokens.ts';
-import { must } from './root.ts';
-import { probedBy, writePolicy } from './token-grants.ts';
-import type { GrantsByChange, Use } from './use.ts';
-import { textIn } from '../../support/text-in.ts';
+import { PodTokenSigner } from '../pod-tokens.ts';
+import { requestOrThrow } from './root.ts';
+import { buildReadProbe, writePolicy } from './token-grants.ts';
+import type { GrantFactories, AccessProbe } from './use.ts';
+import { requireStringField } from '../../support/text-in.ts';
 
 /** Grants for login credentials and the tokens they produce. Roles and users are named after the grant. */
-export const loginGrants: GrantsByChange = {
+export const loginGrants: GrantFactories = {
   'role bound to another network': async (client, name) => {
-    const login = await enableRole(client, name);
+    const login = await createAppRole(client, name);
     const narrower = { secret_id_bound_cidrs: '10.0.0.0/8' };
-    return { use: byRole(login), take: (by) => must(by, ['write', `auth/approle/role/${name}`, narrower]) };
+    return {
+      probe: buildAppRoleProbe(login),
+      revoke: (admin) => requestOrThrow(admin, ['write', `auth/approle/role/${name}`, narrower]),
+    };
   },
   'secret id destroyed': async (client, name) => {
-    const login = await enableRole(client, name);
+    const login = await createAppRole(client, name);
     const { secret_id } = login;
     return {
-      use: byRole(login),
-      take: (by) => must(by, ['write', `auth/approle/role/${name}/secret-id/destroy`, { secret_id }]),
+      probe: buildAppRoleProbe(login),
+      revoke: (admin) => requestOrThrow(admin, ['write', `auth/approle/role/${name}/secret-id/destroy`, { secret_id }]),
     };
   },
   'logins of a path revoked': async (client, name) => {
     await writePolicy(client, name);
-    const { path, data } = await addPerson(client, name);
-    const { auth = {} } = await must(client, ['write', path, data], '');
+    const { path, data } = await createUser(client, name);
+    const { auth = {} } = await requestOrThrow(client, ['write', path, data], '');
     return {
-      use: probedBy(textIn(auth, 'client_token')),
-      take: (by) => must(by, ['write', `sys/leases/revoke-prefix/${path}`, {}]),
+      probe: buildReadProbe(requireStringField(auth, 'client_token')),
+      revoke: (admin) => requestOrThrow(admin, ['write', `sys/leases/revoke-prefix/${path}`, {}]),
     };
   },
   'password changed': async (client, name) => {
-    const use = await addPerson(client, name);
+    const probe = await createUser(client, name);
     const other = { password: 'the second' };
-    return { use, take: (by) => must(by, ['write', `auth/userpass/users/${name}/password`, other]) };
+    return {
+      probe,
+      revoke: (admin) => requestOrThrow(admin, ['write', `auth/userpass/users/${name}/password`, other]),
+    };
   },
   'Kubernetes role deleted': async (client, name) => {
-    const role = await enablePods(client, name);
-    return { use: role.use, take: (by) => must(by, ['delete', role.path]) };
+    const role = await enableKubernetesAuth(client, name);
+    return { probe: role.probe, revoke: (admin) => requestOrThrow(admin, ['delete', role.path]) };
   },
   'Kubernetes role for another account': async (client, name) => {
-    const role = await enablePods(client, name);
+    const role = await enableKubernetesAuth(client, name);
     const other = { bound_service_account_names: 'other' };
-    return { use: role.use, take: (by) => must(by, ['write', role.path, other]) };
+    return { probe: role.probe, revoke: (admin) => requestOrThrow(admin, ['write', role.path, other]) };
   },
   'method disabled': async (client, name) => {
     await writePolicy(client, name);
-    const { use } = await enablePods(client, name);
-    const { auth = {} } = await must(client, ['write', use.path, use.data], '');
-    return { use: probedBy(textIn(auth, 'client_token')), take: (by) => must(by, ['delete', `sys/auth/${name}`]) };
+    const { probe } = await enableKubernetesAuth(client, name);
+    const { auth = {} } = await requestOrThrow(client, ['write', probe.path, probe.data], '');
+    return {
+      probe: buildReadProbe(requireStringField(auth, 'client_token')),
+      revoke: (admin) => requestOrThrow(admin, ['delete', `sys/auth/${name}`]),
+    };
   },
 };
 
-const refusals = ['invalid-input', 'denied'];
+const denialCodes = ['invalid-input', 'denied'];
 
 /** Credentials for an AppRole login. */
-export interface RoleLogin extends JsonObject {
+export interface AppRoleCredentials extends JsonObject {
   readonly role_id: string;
   readonly secret_id: string;
 }
 
-export async function enableRole(client: Client, name: string, role: JsonObject = {}): Promise<RoleLogin> {
-  await must(client, ['write', `auth/approle/role/${name}`, { role_id: name, ...role }]);
-  const { data } = await must(client, ['write', `auth/approle/role/${name}/secret-id`, {}]);
-  return { role_id: name, secret_id: textIn(data, 'secret_id') };
+export async function createAppRole(client: Client, name: string, role: JsonObject = {}): Promise<AppRoleCredentials> {
+  await requestOrThrow(client, ['write', `auth/approle/role/${name}`, { role_id: name, ...role }]);
+  const { data } = await requestOrThrow(client, ['write', `auth/approle/role/${name}/secret-id`, {}]);
+  return { role_id: name, secret_id: requireStringField(data, 'secret_id') };
 }
 
-export async function logInByRole(
+export async function logInWithAppRole(
   client: Client,
-  login: RoleLogin,
+  login: AppRoleCredentials,
 ): Promise<{ readonly token: string; readonly entityId: string }> {
-  const { auth = {} } = await must(client, ['write', 'auth/approle/login', login], '');
-  return { token: textIn(auth, 'client_token'), entityId: textIn(auth, 'entity_id') };
+  const { auth = {} } = await requestOrThrow(client, ['write', 'auth/approle/login', login], '');
+  return { token: requireStringField(auth, 'client_token'), entityId: requireStringField(auth, 'entity_id') };
 }
 
-async function addPerson(client: Client, name: string): Promise<Use> {
+async function createUser(client: Client, name: string): Promise<AccessProbe> {
   const password = 'the first';
-  await must(client, ['write', `auth/userpass/users/${name}`, { password, token_policies: name }]);
-  return { operation: 'write', path: `auth/userpass/login/${name}`, data: { password }, token: '', refusals };
+  await requestOrThrow(client, ['write', `auth/userpass/users/${name}`, { password, token_policies: name }]);
+  return { operation: 'write', path: `auth/userpass/login/${name}`, data: { password }, token: '', denialCodes };
 }
 
-function byRole(login: RoleLogin): Use {
-  return { operation: 'write', path: 'auth/approle/login', data: login, token: '', refusals };
+function buildAppRoleProbe(login: AppRoleCredentials): AccessProbe {
+  return { operation: 'write', path: 'auth/approle/login', data: login, token: '', denialCodes };
 }
 
 /** Mounts a Kubernetes auth method at `name` that trusts a newly generated signing key. */
-async function enablePods(client: Client, name: string): Promise<{ readonly path: string; readonly use: Use }> {
-  const pods = new PodTokens();
+async function enableKubernetesAuth(
+  client: Client,
+  name: string,
+): Promise<{ readonly path: string; readonly probe: AccessProbe }> {
+  const pods = new PodTokenSigner();
   const path = `auth/${name}/role/web`;
-  await must(client, ['write', `sys/auth/${name}`, { type: 'kubernetes' }]);
-  await must(client, ['write', `auth/${name}/config`, { ...pods.config, verify_locally: true }]);
+  await requestOrThrow(client, ['write', `sys/auth/${name}`, { type: 'kubernetes' }]);
+  await requestOrThrow(client, ['write', `auth/${name}/config`, { ...pods.config, verify_locally: true }]);
   const bound = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop' };
-  await must(client, ['write', path, { ...bound, audience: pods.audience, token_policies: name }]);
-  const data = { role: 'web', jwt: pods.tokenOf('web') };
-  return { path, use: { operation: 'write', path: `auth/${name}/login`, data, token: '', refusals } };
+  await requestOrThrow(client, ['write', path, { ...bound, audience: pods.audience, token_policies: name }]);
+  const data = { role: 'web', jwt: pods.signToken('web') };
+  return { path, probe: { operation: 'write', path: `auth/${name}/login`, data, token: '', denialCodes } };
 }

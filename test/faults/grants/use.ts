@@ -1,21 +1,21 @@
 import type { Client, JsonObject, Operation } from '@lockstep/client/client';
 
 /** A request that tests whether a token, password or lease is still valid. */
-export interface Use {
+export interface AccessProbe {
   readonly operation: Operation;
   readonly path: string;
   readonly data?: JsonObject;
   /** Token to send: `''` for an unauthenticated request. Defaults to the root token. */
   readonly token?: string;
   /** Error codes that show the access was revoked. */
-  readonly refusals: readonly string[];
+  readonly denialCodes: readonly string[];
 }
 
 /** Result of an access probe. `unserved` is inconclusive. */
-export type Answer = 'served' | 'denied' | 'unserved';
+export type ProbeResult = 'served' | 'denied' | 'unserved';
 
-export async function tryUse(client: Client, use: Use, deadlineMs: number): Promise<Answer> {
-  const { operation, path, data, token, refusals } = use;
+export async function sendProbe(client: Client, probe: AccessProbe, deadlineMs: number): Promise<ProbeResult> {
+  const { operation, path, data, token, denialCodes: refusals } = probe;
   const outcome = await client.request(operation, path, data, {
     deadlineMs,
     ...(token === undefined ? {} : { token }),
@@ -27,12 +27,12 @@ export async function tryUse(client: Client, use: Use, deadlineMs: number): Prom
 
 /** Granted access, with a probe that tests it and a function that revokes it. */
 export interface Grant {
-  readonly use: Use;
+  readonly probe: AccessProbe;
   /** Revokes the access using a root client. Rejects unless the revocation is acknowledged. */
-  readonly take: (client: Client) => Promise<unknown>;
+  readonly revoke: (client: Client) => Promise<unknown>;
 }
 
 /** Grant factories by revocation method. Each creates its own resources under the given name. */
-export interface GrantsByChange {
+export interface GrantFactories {
   readonly [change: string]: (client: Client, name: string) => Promise<Grant>;
 }

@@ -1,12 +1,12 @@
 import type { Client, JsonObject } from '@lockstep/client/client';
-import { PodTokens } from '../pod-tokens.ts';
+import { PodTokenSigner } from '../pod-tokens.ts';
 
 /** TTLs of short-lived and long-lived tokens and leases, in seconds. */
-export const terms = { brief: 6, long: 3_600 } as const;
-export type Term = keyof typeof terms;
+export const ttlSecondsByClass = { brief: 6, long: 3_600 } as const;
+export type TtlClass = keyof typeof ttlSecondsByClass;
 
 /** Number of roles that issue leases. A prefix revocation covers one role. */
-export const leaseRoles = 8;
+export const leaseRoleCount = 8;
 
 const policy = `
 path "auth/token/create" { capabilities = ["update"] }
@@ -14,32 +14,32 @@ path "+/creds/+" { capabilities = ["update"] }
 `;
 
 /** Returns a service account JWT for the named service. */
-export type Prove = (service: string) => string;
+export type ServiceJwtSigner = (service: string) => string;
 
 /** Enables AppRole and JWT logins, and allows services to create tokens and lease SSH one-time passwords. */
-export async function enableLogins(client: Client): Promise<Prove> {
-  const must = async (path: string, data: JsonObject): Promise<void> => {
+export async function enableLogins(client: Client): Promise<ServiceJwtSigner> {
+  const post = async (path: string, data: JsonObject): Promise<void> => {
     const outcome = await client.request('write', path, data);
     if (outcome.kind !== 'applied') throw new Error(`${path}: ${outcome.kind}: ${outcome.message}`);
   };
-  const pods = new PodTokens();
-  await must('sys/policies/acl/service', { policy });
-  await must('sys/auth/approle', { type: 'approle' });
-  await must('sys/auth/jwt', { type: 'jwt' });
-  await must('auth/jwt/config', { jwt_validation_pubkeys: pods.publicKey });
-  for (const [term, seconds] of Object.entries(terms)) {
-    const given = { token_policies: 'service', token_ttl: `${seconds}s` };
-    await must(`auth/approle/role/${term}`, { ...given, role_id: term });
-    await must(`auth/jwt/role/${term}`, {
-      ...given,
+  const pods = new PodTokenSigner();
+  await post('sys/policies/acl/service', { policy });
+  await post('sys/auth/approle', { type: 'approle' });
+  await post('sys/auth/jwt', { type: 'jwt' });
+  await post('auth/jwt/config', { jwt_validation_pubkeys: pods.publicKey });
+  for (const [ttlClass, seconds] of Object.entries(ttlSecondsByClass)) {
+    const tokenSettings = { token_policies: 'service', token_ttl: `${seconds}s` };
+    await post(`auth/approle/role/${ttlClass}`, { ...tokenSettings, role_id: ttlClass });
+    await post(`auth/jwt/role/${ttlClass}`, {
+      ...tokenSettings,
       role_type: 'jwt',
       user_claim: 'sub',
       bound_audiences: pods.audience,
       claim_mappings: { '/kubernetes.io/serviceaccount/name': 'service' },
     });
-    await must(`sys/mounts/${term}`, { type: 'ssh', config: { default_lease_ttl: `${seconds}s` } });
-    for (let role = 0; role < leaseRoles; role++)
-      await must(`${term}/roles/${role}`, { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' });
+    await post(`sys/mounts/${ttlClass}`, { type: 'ssh', config: { default_lease_ttl: `${seconds}s` } });
+    for (let role = 0; role < leaseRoleCount; role++)
+      await post(`${ttlClass}/roles/${role}`, { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' });
   }
-  return (service) => pods.tokenOf(service);
+  return (service) => pods.signToken(service);
 }

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
-import { Lifetime, lostForMs, type Span, type Verdict } from './lifetime.ts';
+import { ExpectedLifetime, lateApplyMsMax, type RequestSpan, type LifetimeVerdict } from './lifetime.ts';
 
-const span = (askedMs: number, answeredMs = askedMs + 100): Span => ({ askedMs, answeredMs });
-const issued = (ttlSeconds = 10, parent?: Lifetime): Lifetime => new Lifetime(span(0), ttlSeconds, parent);
+const span = (requestedMs: number, respondedMs = requestedMs + 100): RequestSpan => ({ requestedMs, respondedMs });
+const issued = (ttlSeconds = 10, parent?: ExpectedLifetime): ExpectedLifetime =>
+  new ExpectedLifetime(span(0), ttlSeconds, parent);
 /** An event applied to a 10-second lifetime, a later observation, and the expected verdict. */
-type Case = readonly [string, (life: Lifetime) => void, atMs: number, isAlive: boolean, Verdict];
+type Case = readonly [string, (life: ExpectedLifetime) => void, atMs: number, isAlive: boolean, LifetimeVerdict];
 
 test.each<Case>([
   ['accepts a live token before expiry', () => undefined, 8_000, true, 'right'],
@@ -12,40 +13,82 @@ test.each<Case>([
   ['tolerates clock skew near expiry', () => undefined, 9_500, false, 'right'],
   ['reports a live token after expiry', () => undefined, 12_000, true, 'lives too long'],
   ['extends the lifetime on renewal', (life) => life.renewed(span(5_000), 10), 13_000, false, 'died early'],
-  ['reports a live token after its renewed expiry', (life) => life.renewed(span(5_000), 10), 17_000, true, 'lives too long'],
-  ['accepts a missing token after an unconfirmed renewal', (life) => life.maybeRenewed(span(5_000), 10), 13_000, false, 'right'],
-  ['accepts a live token after an unconfirmed renewal', (life) => life.maybeRenewed(span(5_000), 10), 13_000, true, 'right'],
-  ['does not shorten the lifetime on an unconfirmed renewal', (life) => life.maybeRenewed(span(5_000), 10), 8_000, false, 'died early'],
+  [
+    'reports a live token after its renewed expiry',
+    (life) => life.renewed(span(5_000), 10),
+    17_000,
+    true,
+    'lives too long',
+  ],
+  [
+    'accepts a missing token after an unconfirmed renewal',
+    (life) => life.maybeRenewed(span(5_000), 10),
+    13_000,
+    false,
+    'right',
+  ],
+  [
+    'accepts a live token after an unconfirmed renewal',
+    (life) => life.maybeRenewed(span(5_000), 10),
+    13_000,
+    true,
+    'right',
+  ],
+  [
+    'does not shorten the lifetime on an unconfirmed renewal',
+    (life) => life.maybeRenewed(span(5_000), 10),
+    8_000,
+    false,
+    'died early',
+  ],
   [
     'allows an unconfirmed renewal to apply after a later renewal',
     (life) => {
       life.maybeRenewed(span(5_000), 10);
       life.renewed(span(6_000), 1);
     },
-    lostForMs + 12_000,
+    lateApplyMsMax + 12_000,
     true,
     'right',
   ],
-  ['reports a live token immediately after revocation', (life) => life.revoked(span(5_000)), 5_101, true, 'lives too long'],
+  [
+    'reports a live token immediately after revocation',
+    (life) => life.revoked(span(5_000)),
+    5_101,
+    true,
+    'lives too long',
+  ],
   ['reports a missing token before revocation', (life) => life.revoked(span(5_000)), 3_000, false, 'died early'],
-  ['accepts a missing token after an unconfirmed revocation', (life) => life.maybeRevoked(span(5_000)), 6_000, false, 'right'],
-  ['accepts a live token after an unconfirmed revocation', (life) => life.maybeRevoked(span(5_000)), 6_000, true, 'right'],
+  [
+    'accepts a missing token after an unconfirmed revocation',
+    (life) => life.maybeRevoked(span(5_000)),
+    6_000,
+    false,
+    'right',
+  ],
+  [
+    'accepts a live token after an unconfirmed revocation',
+    (life) => life.maybeRevoked(span(5_000)),
+    6_000,
+    true,
+    'right',
+  ],
 ])('%s', (_, change, atMs, isAlive, expected) => {
   const life = issued();
   change(life);
-  expect(life.judge({ askedMs: atMs, answeredMs: atMs }, isAlive)).toBe(expected);
+  expect(life.judge({ requestedMs: atMs, respondedMs: atMs }, isAlive)).toBe(expected);
 });
 
 test('ends a child with its parent unless the child was orphaned', () => {
   const parent = issued();
   const [child, released, unsure] = [issued(100, parent), issued(100, parent), issued(100, parent)];
-  released.released();
-  unsure.maybeReleased();
+  released.orphaned();
+  unsure.maybeOrphaned();
   parent.revoked(span(5_000));
-  const judged = (life: Lifetime, isAlive: boolean): Verdict => life.judge(span(6_000), isAlive);
-  expect([judged(child, true), judged(child, false)]).toEqual(['lives too long', 'right']);
-  expect([judged(released, true), judged(released, false)]).toEqual(['right', 'died early']);
-  expect([judged(unsure, true), judged(unsure, false)]).toEqual(['right', 'right']);
+  const judge = (life: ExpectedLifetime, isAlive: boolean): LifetimeVerdict => life.judge(span(6_000), isAlive);
+  expect([judge(child, true), judge(child, false)]).toEqual(['lives too long', 'right']);
+  expect([judge(released, true), judge(released, false)]).toEqual(['right', 'died early']);
+  expect([judge(unsure, true), judge(unsure, false)]).toEqual(['right', 'right']);
 });
 
 test('accepts only a reported expiry that matches the granted TTL', () => {

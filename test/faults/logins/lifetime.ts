@@ -1,18 +1,18 @@
 /** Wall-clock interval from request to response, in milliseconds. An acknowledged operation took effect within it. */
-export interface Span {
-  readonly askedMs: number;
-  readonly answeredMs: number;
+export interface RequestSpan {
+  readonly requestedMs: number;
+  readonly respondedMs: number;
 }
 
-export type Verdict = 'right' | 'died early' | 'lives too long';
+export type LifetimeVerdict = 'right' | 'died early' | 'lives too long';
 
 /**
  * Tolerance for log time. All nodes share this machine's clock, but the leader estimates their median from past
  * reports, and a lagging estimate delays expiry.
  */
-const clockMs = 1_000;
+const clockToleranceMs = 1_000;
 /** Maximum time after which an abandoned request can still be applied. Matches the node's request timeout. */
-export const lostForMs = 30_000;
+export const lateApplyMsMax = 30_000;
 
 const never = Number.POSITIVE_INFINITY;
 
@@ -20,78 +20,86 @@ const never = Number.POSITIVE_INFINITY;
  * Bounds on when a token or lease ends, as known to its holder: it must be valid before the earliest end and invalid
  * after the latest. Lost responses widen the interval.
  */
-export class Lifetime {
-  #expires: { readonly leastMs: number; readonly mostMs: number };
+export class ExpectedLifetime {
+  #expires: { readonly earliestEndMs: number; readonly latestEndMs: number };
   /** Latest expiry from a renewal with an unknown outcome, which may be applied after later renewals. */
   #maybeExpiresMs = 0;
-  #taken = { fromMs: never, byMs: never };
-  #parent: Lifetime | undefined;
+  #revoked = { fromMs: never, byMs: never };
+  #parent: ExpectedLifetime | undefined;
   #isParentSure = true;
 
   /** If `parent` is given, this lifetime ends no later than the parent's. */
-  constructor(span: Span, ttlSeconds: number, parent?: Lifetime) {
-    this.#expires = expiry(span, ttlSeconds);
+  constructor(span: RequestSpan, ttlSeconds: number, parent?: ExpectedLifetime) {
+    this.#expires = computeExpiry(span, ttlSeconds);
     this.#parent = parent;
   }
 
   /** Time until which the token or lease must be valid. */
-  get leastMs(): number {
-    return Math.min(this.#expires.leastMs, this.#taken.fromMs, this.#parent?.leastMs ?? never);
+  get earliestEndMs(): number {
+    return Math.min(this.#expires.earliestEndMs, this.#revoked.fromMs, this.#parent?.earliestEndMs ?? never);
   }
 
   /** Time from which the token or lease must be invalid. */
-  get mostMs(): number {
-    const withParent = this.#isParentSure ? (this.#parent?.mostMs ?? never) : never;
-    return Math.min(Math.max(this.#expires.mostMs, this.#maybeExpiresMs), this.#taken.byMs, withParent);
+  get latestEndMs(): number {
+    const withParent = this.#isParentSure ? (this.#parent?.latestEndMs ?? never) : never;
+    return Math.min(Math.max(this.#expires.latestEndMs, this.#maybeExpiresMs), this.#revoked.byMs, withParent);
   }
 
-  renewed(span: Span, ttlSeconds: number): void {
-    this.#expires = expiry(span, ttlSeconds);
+  renewed(span: RequestSpan, ttlSeconds: number): void {
+    this.#expires = computeExpiry(span, ttlSeconds);
   }
 
   /** Records a renewal for up to `ttlSeconds` whose outcome is unknown. */
-  maybeRenewed({ answeredMs }: Span, ttlSeconds: number): void {
-    this.#maybeExpiresMs = Math.max(this.#maybeExpiresMs, answeredMs + lostForMs + ttlSeconds * 1_000);
+  maybeRenewed({ respondedMs: answeredMs }: RequestSpan, ttlSeconds: number): void {
+    this.#maybeExpiresMs = Math.max(this.#maybeExpiresMs, answeredMs + lateApplyMsMax + ttlSeconds * 1_000);
   }
 
-  revoked({ askedMs, answeredMs }: Span): void {
-    this.#taken = { fromMs: Math.min(this.#taken.fromMs, askedMs), byMs: Math.min(this.#taken.byMs, answeredMs) };
+  revoked({ requestedMs, respondedMs: answeredMs }: RequestSpan): void {
+    this.#revoked = {
+      fromMs: Math.min(this.#revoked.fromMs, requestedMs),
+      byMs: Math.min(this.#revoked.byMs, answeredMs),
+    };
   }
 
-  maybeRevoked({ askedMs }: Span): void {
-    this.#taken = { ...this.#taken, fromMs: Math.min(this.#taken.fromMs, askedMs) };
+  maybeRevoked({ requestedMs }: RequestSpan): void {
+    this.#revoked = { ...this.#revoked, fromMs: Math.min(this.#revoked.fromMs, requestedMs) };
   }
 
   /** Records that the parent was revoked without its children. */
-  released(): void {
+  orphaned(): void {
     this.#parent = undefined;
   }
 
-  maybeReleased(): void {
+  maybeOrphaned(): void {
     this.#isParentSure = false;
   }
 
   /** Returns whether an expiry time reported by the cluster is within the expected bounds. */
   mayExpireAt(expiresMs: number): boolean {
-    const { leastMs, mostMs } = this.#expires;
-    return expiresMs >= leastMs - clockMs && expiresMs <= Math.max(mostMs, this.#maybeExpiresMs) + clockMs;
+    const { earliestEndMs: leastMs, latestEndMs: mostMs } = this.#expires;
+    return (
+      expiresMs >= leastMs - clockToleranceMs && expiresMs <= Math.max(mostMs, this.#maybeExpiresMs) + clockToleranceMs
+    );
   }
 
   /** Compares an observed state with the expected lifetime. */
-  judge({ askedMs, answeredMs }: Span, isAlive: boolean): Verdict {
-    if (!isAlive) return answeredMs < this.leastMs - clockMs ? 'died early' : 'right';
+  judge({ requestedMs, respondedMs: answeredMs }: RequestSpan, isAlive: boolean): LifetimeVerdict {
+    if (!isAlive) return answeredMs < this.earliestEndMs - clockToleranceMs ? 'died early' : 'right';
     // Revocation is immediate, so no clock tolerance applies.
-    const slack = this.#isTakenAt(askedMs) ? 0 : clockMs;
-    return askedMs > this.mostMs + slack ? 'lives too long' : 'right';
+    const slack = this.#isRevokedAt(requestedMs) ? 0 : clockToleranceMs;
+    return requestedMs > this.latestEndMs + slack ? 'lives too long' : 'right';
   }
 
-  #isTakenAt(atMs: number): boolean {
+  #isRevokedAt(atMs: number): boolean {
     return (
-      this.#taken.byMs < atMs || (this.#isParentSure && this.#parent !== undefined && this.#parent.#isTakenAt(atMs))
+      this.#revoked.byMs < atMs || (this.#isParentSure && this.#parent !== undefined && this.#parent.#isRevokedAt(atMs))
     );
   }
 }
 
-function expiry({ askedMs, answeredMs }: Span, ttlSeconds: number): { leastMs: number; mostMs: number } {
-  return { leastMs: askedMs + ttlSeconds * 1_000, mostMs: answeredMs + ttlSeconds * 1_000 };
+function computeExpiry(
+  { requestedMs, respondedMs: answeredMs }: RequestSpan,
+  ttlSeconds: number,
+): { earliestEndMs: number; latestEndMs: number } {
+  return { earliestEndMs: requestedMs + ttlSeconds * 1_000, latestEndMs: answeredMs + ttlSeconds * 1_000 };
 }

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { runLoginChaos } from './run-login-chaos.ts';
 
 const usage = `usage: npm run test:system -- chaos services [--services N] [--per-second N] [--seed N] [--keep]
@@ -11,7 +11,7 @@ const usage = `usage: npm run test:system -- chaos services [--services N] [--pe
 `;
 
 /** `npm run test:system -- chaos services`: answers the exit code. */
-export async function loginChaosCommand(args: readonly string[]): Promise<number> {
+export async function runLoginChaosCommand(args: readonly string[]): Promise<number> {
   const options = readOptions(args);
   if (typeof options === 'string') {
     process.stderr.write(`chaos: ${options}\n\n${usage}`);
@@ -21,7 +21,7 @@ export async function loginChaosCommand(args: readonly string[]): Promise<number
   const report = (line: string): void =>
     console.log(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${line}`);
   report(`seed ${options.seed}`);
-  const { rows, violations } = await runLoginChaos({ ...options, basePort: anyBasePort() }, report);
+  const { rows, violations } = await runLoginChaos({ ...options, basePort: nextBasePort() }, report);
   console.log('');
   for (const [name, value] of rows) console.log(`  ${name.padEnd(20)}${value}`);
   console.log('');

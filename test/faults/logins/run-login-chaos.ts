@@ -1,8 +1,8 @@
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { killAtRandom } from '../chaos/kill-at-random.ts';
-import { clientAt } from '../../support/pki-cluster.ts';
-import { seededRandom } from '../../support/random.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { openFailoverClient } from '../../support/pki-cluster.ts';
+import { createSeededRandom } from '../../support/random.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { checkLogins } from './check-logins.ts';
 import { enableLogins } from './enable-logins.ts';
 import { LoginLoad } from './login-load.ts';
@@ -30,21 +30,21 @@ export async function runLoginChaos(
   options: LoginChaosOptions,
   report: (line: string) => void,
 ): Promise<LoginChaosResult> {
-  const folder = temporaryFolder('lockstep-chaos-');
+  const folder = createTemporaryFolder('lockstep-chaos-');
   if (options.keep) report(`the cluster's folder is ${folder.path}`);
   const { basePort, services, beginPerSecond, seed } = options;
-  const random = seededRandom(seed);
+  const random = createSeededRandom(seed);
   try {
-    const choice = { directory: folder.path, nodes: 3, basePort, plainHttp: false };
-    const cluster = await DevCluster.start(choice, { report });
+    const clusterOptions = { directory: folder.path, nodes: 3, basePort, plainHttp: false };
+    const cluster = await DevCluster.start(clusterOptions, { report });
     try {
-      const operator = clientAt(cluster, cluster.nodes, 'grpc');
-      const prove = await enableLogins(operator).finally(() => operator.close());
-      const load = new LoginLoad(cluster, { services, beginPerSecond, prove, random });
+      const operator = openFailoverClient(cluster, cluster.nodes, 'grpc');
+      const signJwt = await enableLogins(operator).finally(() => operator.close());
+      const load = new LoginLoad(cluster, { services, beginPerSecond, signJwt, random });
       const { ledger } = load;
       const progress = (): string => `${ledger.counts.logins} logins`;
       const [{ kills, leaders }] = await Promise.all([
-        killAtRandom(cluster, { isOver: () => load.isOver, random, progress, report }),
+        killAtRandom(cluster, { isDone: () => load.isDone, random, progress, report }),
         load.run(),
       ]).finally(() => load.close());
       const checked = await checkLogins(cluster, ledger, report);
@@ -57,7 +57,7 @@ export async function runLoginChaos(
           ['services', `${services}; ${logins} logged in`],
           ['tokens', `${ledger.tokens.length}; ${renewals} renewals; ${checked.tokensAlive} live`],
           ['leases', `${ledger.leases.length}; ${checked.leasesAlive} live`],
-          ['revoked', `${revocations} individually, ${ledger.takenPaths.length} prefixes`],
+          ['revoked', `${revocations} individually, ${ledger.prefixRevocations.length} prefixes`],
           ['answers', `${lost} lost, ${unserved} refused (no leader, or rejected)`],
         ],
       };

@@ -1,35 +1,38 @@
-import { lostForMs, type Span } from './lifetime.ts';
+import { lateApplyMsMax, type RequestSpan } from './lifetime.ts';
 
 /** A request whose response was lost. It may have created a token or lease that no client holds. */
-export interface Lost {
+export interface LostRequest {
   readonly path: string;
-  readonly span: Span;
+  readonly span: RequestSpan;
 }
 
 /** A token or lease that exists in the cluster but that no client holds. */
-export interface Made {
+export interface UnownedCredential {
   readonly name: string;
   readonly path: string;
-  readonly madeMs: number;
+  readonly createdMs: number;
 }
 
 /** Tolerance for creation times, which are whole seconds of log time. */
-const clockMs = 2_000;
+const clockToleranceMs = 2_000;
 
 /**
  * Returns the credentials that no lost request explains. Each request explains at most one, and the candidate that ends
  * first is matched first.
  */
-export function unclaimed(made: readonly Made[], lost: readonly Lost[]): readonly Made[] {
-  const left = [...lost].sort((a, b) => a.span.answeredMs - b.span.answeredMs);
-  return [...made]
-    .sort((a, b) => a.madeMs - b.madeMs)
-    .filter(({ path, madeMs }) => {
+export function findUnexplainedCredentials(
+  credentials: readonly UnownedCredential[],
+  lost: readonly LostRequest[],
+): readonly UnownedCredential[] {
+  const left = [...lost].sort((a, b) => a.span.respondedMs - b.span.respondedMs);
+  return [...credentials]
+    .sort((a, b) => a.createdMs - b.createdMs)
+    .filter(({ path, createdMs: madeMs }) => {
       const at = left.findIndex(
         (one) =>
           one.path === path &&
-          madeMs >= one.span.askedMs - clockMs &&
-          madeMs <= one.span.answeredMs + lostForMs + clockMs,
+          madeMs >= one.span.requestedMs - clockToleranceMs &&
+          madeMs <= one.span.respondedMs + lateApplyMsMax + clockToleranceMs,
       );
       if (at >= 0) left.splice(at, 1);
       return at < 0;

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 const source = fileURLToPath(new URL('./unsynced.c', import.meta.url));
 
 /** Returns the reason the fsync shim cannot be built on this machine, or undefined if it can. */
-export function whyNoShim(): string | undefined {
+export function getShimUnavailableReason(): string | undefined {
   if (process.platform !== 'linux') return 'the shim is for Linux';
   return spawnSync('cc', ['--version']).status === 0 ? undefined : 'there is no C compiler (cc) to build the shim with';
 }

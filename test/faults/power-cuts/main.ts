@@ -1,8 +1,8 @@
 // npm run test:system -- power-cuts: every byte that was not synced is dropped, on the whole cluster at once; nothing acknowledged may be lost.
 import { parseArgs } from 'node:util';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { writeReport } from '../write-report.ts';
-import { whyNoShim } from './compile-shim.ts';
+import { getShimUnavailableReason } from './compile-shim.ts';
 import { runPowerCuts } from './run-power-cuts.ts';
 
 const usage = `usage: npm run test:system -- power-cuts [--cuts N] [--seed N] [--nodes 3] [--sabotage no-fsync|late-fsync] [--keep]
@@ -42,14 +42,14 @@ function readArguments(): { readonly [name: string]: string | boolean | undefine
   }
 }
 
-function count(name: string, text: string, range: { readonly min: number; readonly max: number }): number {
+function parseCount(name: string, text: string, range: { readonly min: number; readonly max: number }): number {
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value < range.min || value > range.max)
     fail(`--${name} must be a whole number from ${range.min} to ${range.max}`);
   return value;
 }
 
-function sabotageOf(name: string | boolean | undefined): 'no-fsync' | 'late-fsync' | undefined {
+function parseSabotage(name: string | boolean | undefined): 'no-fsync' | 'late-fsync' | undefined {
   if (name === undefined || name === 'no-fsync' || name === 'late-fsync') return name;
   return fail(`unknown sabotage ${name}`);
 }
@@ -59,11 +59,14 @@ if (values['help'] === true) {
   process.stdout.write(usage);
   process.exit(0);
 }
-const cuts = count('cuts', String(values['cuts'] ?? 100), { min: 1, max: 100_000 });
-const nodes = count('nodes', String(values['nodes'] ?? 3), { min: 1, max: 7 });
-const seed = count('seed', String(values['seed'] ?? Date.now() % 2 ** 31), { min: 0, max: Number.MAX_SAFE_INTEGER });
-const sabotage = sabotageOf(values['sabotage']);
-const reason = whyNoShim();
+const cuts = parseCount('cuts', String(values['cuts'] ?? 100), { min: 1, max: 100_000 });
+const nodes = parseCount('nodes', String(values['nodes'] ?? 3), { min: 1, max: 7 });
+const seed = parseCount('seed', String(values['seed'] ?? Date.now() % 2 ** 31), {
+  min: 0,
+  max: Number.MAX_SAFE_INTEGER,
+});
+const sabotage = parseSabotage(values['sabotage']);
+const reason = getShimUnavailableReason();
 if (reason !== undefined) fail(reason);
 
 const startedMs = performance.now();
@@ -71,7 +74,7 @@ const report = (line: string): void =>
   console.log(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${line}`);
 report(`seed ${seed}`);
 const keep = values['keep'] === true;
-const options = { cuts, seed, nodes, basePort: anyBasePort(), sabotage, keep };
+const options = { cuts, seed, nodes, basePort: nextBasePort(), sabotage, keep };
 const { rows, violations } = await runPowerCuts(options, report);
 const width = Math.max(...rows.map(([name]) => name.length));
 console.log(`\n${rows.map(([name, value]) => `  ${name.padEnd(width)}  ${value}`).join('\n')}\n`);

@@ -12,12 +12,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { compileShim, whyNoShim } from './compile-shim.ts';
-import { type Cut, cutPower, type Powered, powerOn } from './power-cut.ts';
+import { compileShim, getShimUnavailableReason } from './compile-shim.ts';
+import { type PowerCutModel, cutPower, type DiskBaseline, powerOn } from './power-cut.ts';
 
 // Each test runs a process that kills itself with SIGKILL, then uses the shim's records to simulate a power cut.
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'power-cut-')));
-const reason = whyNoShim();
+const reason = getShimUnavailableReason();
 let shim: string;
 let home: string;
 let homes = 0;
@@ -33,14 +33,14 @@ beforeEach((context) => {
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-const strict: Cut = { names: 'strict', tailKept: () => 0 };
-const journaled: Cut = { names: 'journaled', tailKept: () => 0 };
+const strict: PowerCutModel = { names: 'strict', survivingTailFraction: () => 0 };
+const journaled: PowerCutModel = { names: 'journaled', survivingTailFraction: () => 0 };
 
 /**
  * Runs a script in `data` with the shim preloaded, then kills it. The script can use `fs`, `sync(path)` and
  * `write(path, text)`.
  */
-function run(script: string): Powered {
+function run(script: string): DiskBaseline {
   const before = powerOn(home);
   const program = `
     const fs = require('node:fs');
@@ -58,7 +58,7 @@ function run(script: string): Powered {
   return before;
 }
 
-function left(): { readonly [name: string]: string } {
+function readDataFiles(): { readonly [name: string]: string } {
   const names = readdirSync(join(home, 'data'), { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
   return Object.fromEntries(
     names.map((one) => [
@@ -70,21 +70,21 @@ function left(): { readonly [name: string]: string } {
 
 test('keeps synced bytes and discards later ones', () => {
   const before = run(`write(at('a'), 'synced'); sync(at('a')); write(at('a'), ' and not');`);
-  expect(left()).toEqual({ a: 'synced and not' });
+  expect(readDataFiles()).toEqual({ a: 'synced and not' });
   expect(cutPower(home, before, strict)).toMatchObject({ bytesLost: 8, namesLost: 0 });
-  expect(left()).toEqual({ a: 'synced' });
+  expect(readDataFiles()).toEqual({ a: 'synced' });
 });
 
 test('can keep part of the unsynced tail', () => {
   const before = run(`write(at('a'), 'synced'); sync(at('a')); write(at('a'), ' and not');`);
-  cutPower(home, before, { names: 'strict', tailKept: () => 0.5 });
-  expect(left()).toEqual({ a: 'synced and' });
+  cutPower(home, before, { names: 'strict', survivingTailFraction: () => 0.5 });
+  expect(readDataFiles()).toEqual({ a: 'synced and' });
 });
 
 test('removes an unsynced file, and empties one if only its directory was synced', () => {
   const before = run(`write(at('a'), 'name'); sync(at('.')); write(at('b'), 'nothing');`);
   cutPower(home, before, strict);
-  expect(left()).toEqual({ a: '' });
+  expect(readDataFiles()).toEqual({ a: '' });
 });
 
 test('restores a large file to its last sync', () => {
@@ -92,31 +92,31 @@ test('restores a large file to its last sync', () => {
     for (let n = 0; n < 20; n++) { write(at('a'), String(n % 10).repeat(10_000)); sync(at('a')); }
     write(at('a'), 'x'.repeat(10_000));`);
   cutPower(home, before, strict);
-  expect(left()['a']).toBe(Array.from({ length: 20 }, (_, n) => String(n % 10).repeat(10_000)).join(''));
+  expect(readDataFiles()['a']).toBe(Array.from({ length: 20 }, (_, n) => String(n % 10).repeat(10_000)).join(''));
 });
 
 test('undoes an unsynced rename in the strict model', () => {
   writeFileSync(join(home, 'data', 'current'), 'old');
   const script = `write(at('new'), 'new'); sync(at('new')); fs.renameSync(at('new'), at('current'));`;
   cutPower(home, run(script), strict);
-  expect(left()).toEqual({ current: 'old', new: 'new' });
+  expect(readDataFiles()).toEqual({ current: 'old', new: 'new' });
 });
 
 test('keeps a rename after its directory is synced', () => {
   writeFileSync(join(home, 'data', 'current'), 'old');
   const script = `write(at('new'), 'new'); sync(at('new')); fs.renameSync(at('new'), at('current')); sync(at('.'));`;
   cutPower(home, run(script), strict);
-  expect(left()).toEqual({ current: 'new' });
+  expect(readDataFiles()).toEqual({ current: 'new' });
 });
 
 test('restores an unlinked file unless its directory was synced', () => {
   writeFileSync(join(home, 'data', 'a'), 'kept');
   const before = run(`fs.unlinkSync(at('a'));`);
-  expect(left()).toEqual({});
+  expect(readDataFiles()).toEqual({});
   expect(cutPower(home, before, strict)).toMatchObject({ namesBack: 1 });
-  expect(left()).toEqual({ a: 'kept' });
+  expect(readDataFiles()).toEqual({ a: 'kept' });
   cutPower(home, run(`fs.unlinkSync(at('a')); sync(at('.'));`), strict);
-  expect(left()).toEqual({});
+  expect(readDataFiles()).toEqual({});
 });
 
 test('keeps only directory changes made before the last sync in the journaled model', () => {
@@ -124,15 +124,15 @@ test('keeps only directory changes made before the last sync in the journaled mo
   const before = run(`
     fs.renameSync(at('a'), at('b')); write(at('c'), 'c'); sync(at('c')); fs.renameSync(at('b'), at('d'));`);
   cutPower(home, before, journaled);
-  expect(left()).toEqual({ b: '', c: 'c' });
+  expect(readDataFiles()).toEqual({ b: '', c: 'c' });
 });
 
 test('removes a directory and its contents unless its own entry is durable', () => {
   const before = run(`fs.mkdirSync(at('new')); write(at('new/a'), 'a'); sync(at('new/a')); sync(at('new'));`);
   cutPower(home, before, strict);
-  expect(left()).toEqual({});
+  expect(readDataFiles()).toEqual({});
   cutPower(home, run(`fs.mkdirSync(at('new')); write(at('new/a'), 'a'); sync(at('new/a')); sync(at('.'));`), strict);
-  expect(left()).toEqual({ 'new/a': 'a' });
+  expect(readDataFiles()).toEqual({ 'new/a': 'a' });
 });
 
 test('discards unsynced appends to an existing file', () => {
@@ -149,5 +149,5 @@ test('keeps writes to a file opened with O_DSYNC', () => {
     fs.writeSync(file, Buffer.from('first'), 0, 5, 0);
     fs.writeSync(file, Buffer.from('second'), 0, 6, 0);`);
   cutPower(home, before, strict);
-  expect(left()).toEqual({ marker: 'second' });
+  expect(readDataFiles()).toEqual({ marker: 'second' });
 });

@@ -12,23 +12,23 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type NameModel, namesLeft } from './remains.ts';
-import { type Name, type Names, readSyncJournal } from './sync-journal.ts';
+import { type DirectoryDurabilityModel, findSurvivingEntries } from './remains.ts';
+import { type DirectoryEntry, type DirectoryTree, readSyncJournal } from './sync-journal.ts';
 
 /** A node's files at power-on, all of which are considered durable. */
-export interface Powered {
-  readonly names: Names;
+export interface DiskBaseline {
+  readonly names: DirectoryTree;
   /** Size of each file, by inode. */
   readonly sizes: ReadonlyMap<string, number>;
 }
 
-export interface Cut {
-  readonly names: NameModel;
+export interface PowerCutModel {
+  readonly names: DirectoryDurabilityModel;
   /** Returns the fraction of a file's unsynced bytes that survives, from 0 to 1. Called once per file. */
-  readonly tailKept: () => number;
+  readonly survivingTailFraction: () => number;
 }
 
-export interface CutCounts {
+export interface PowerCutCounts {
   readonly syncs: number;
   /** Number of directory entries that the cut removed. `namesBack` counts those it restored. */
   readonly namesLost: number;
@@ -40,29 +40,29 @@ const shadows = 'cut/shadow';
 const trash = 'cut/trash';
 
 /** Starts tracking a stopped node's files. `home` is the directory of its configuration. */
-export function powerOn(home: string): Powered {
+export function powerOn(home: string): DiskBaseline {
   rmSync(join(home, 'cut'), { recursive: true, force: true });
   mkdirSync(join(home, shadows), { recursive: true });
   mkdirSync(join(home, trash), { recursive: true });
-  const names = namesNow(home);
+  const names = scanEntries(home);
   const files = [...names.values()].filter(({ isDirectory }) => !isDirectory);
   return { names, sizes: new Map(files.map(({ path, inode }) => [inode, statSync(join(home, path)).size])) };
 }
 
 /** Rewrites a killed node's files to simulate a power cut, discarding unsynced changes. */
-export function cutPower(home: string, before: Powered, cut: Cut): CutCounts {
+export function cutPower(home: string, before: DiskBaseline, cut: PowerCutModel): PowerCutCounts {
   const journalFile = join(home, 'cut/journal');
   const synced = existsSync(journalFile) ? readSyncJournal(readFileSync(journalFile, 'latin1')) : [];
-  const now = namesNow(home);
-  const left = namesLeft(before.names, synced, cut.names);
+  const now = scanEntries(home);
+  const surviving = findSurvivingEntries(before.names, synced, cut.names);
   const rebuilt = join(home, 'cut/rebuilt');
   mkdirSync(join(rebuilt, 'data'), { recursive: true, mode: 0o700 });
   let bytesLost = 0;
   const current = new Map([...now.values()].map((name) => [name.inode, join(home, name.path)]));
-  for (const name of [...left.values()].toSorted((a, b) => (a.path < b.path ? -1 : 1))) {
+  for (const name of [...surviving.values()].toSorted((a, b) => (a.path < b.path ? -1 : 1))) {
     const target = join(rebuilt, name.path);
     if (name.isDirectory) mkdirSync(target, { recursive: true, mode: 0o700 });
-    else bytesLost += writeRemains(home, { name, target, cut, before, current: current.get(name.inode) });
+    else bytesLost += rebuildFile(home, { name, target, cut, before, current: current.get(name.inode) });
   }
   for (const top of ['data', 'audit.log']) {
     rmSync(join(home, top), { recursive: true, force: true });
@@ -70,23 +70,23 @@ export function cutPower(home: string, before: Powered, cut: Cut): CutCounts {
   }
   return {
     syncs: synced.length,
-    namesLost: [...now.keys()].filter((path) => !left.has(path)).length,
-    namesBack: [...left.keys()].filter((path) => !now.has(path)).length,
+    namesLost: [...now.keys()].filter((path) => !surviving.has(path)).length,
+    namesBack: [...surviving.keys()].filter((path) => !now.has(path)).length,
     bytesLost,
   };
 }
 
-interface Remains {
-  readonly name: Name;
+interface RebuildOptions {
+  readonly name: DirectoryEntry;
   readonly target: string;
-  readonly cut: Cut;
-  readonly before: Powered;
+  readonly cut: PowerCutModel;
+  readonly before: DiskBaseline;
   /** Current path of the file, or undefined if it was unlinked. */
   readonly current: string | undefined;
 }
 
 /** Writes a file's surviving content to `target` and returns the number of bytes lost. */
-function writeRemains(home: string, { name, target, cut, before, current }: Remains): number {
+function rebuildFile(home: string, { name, target, cut, before, current }: RebuildOptions): number {
   const { inode } = name;
   const content = current ?? join(home, trash, inode);
   const size = existsSync(content) ? statSync(content).size : 0;
@@ -105,14 +105,14 @@ function writeRemains(home: string, { name, target, cut, before, current }: Rema
   // Use the same file mode as the node.
   chmodSync(target, 0o600);
   if (size <= durable) return 0;
-  const kept = Math.floor((size - durable) * cut.tailKept());
+  const kept = Math.floor((size - durable) * cut.survivingTailFraction());
   if (kept > 0) writeFileSync(target, readFileSync(content).subarray(durable, durable + kept), { flag: 'a' });
   return size - durable - kept;
 }
 
 /** Lists the tracked entries: the data directory's contents and the audit log. */
-function namesNow(home: string): Names {
-  const names = new Map<string, Name>();
+function scanEntries(home: string): DirectoryTree {
+  const names = new Map<string, DirectoryEntry>();
   const note = (path: string): void => {
     const stat = statSync(join(home, path), { bigint: true });
     names.set(path, { path, inode: String(stat.ino), isDirectory: stat.isDirectory() });

@@ -2,17 +2,17 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { checkLoads, loadRows } from '../chaos/check-loads.ts';
-import { recoveredWithinMs } from '../chaos/limits.ts';
+import { checkWorkloads, formatWorkloadRows } from '../chaos/check-loads.ts';
+import { recoveryTimeoutMs } from '../chaos/limits.ts';
 import { enableGrants } from '../chaos/grant-load.ts';
-import { recoveryMs } from '../chaos/recovery.ts';
+import { measureRecoveryMs } from '../chaos/recovery.ts';
 import { pause } from '../../support/wait.ts';
-import { newLoads, Workers } from '../chaos/workers.ts';
+import { createWorkloads, WorkloadRunner } from '../chaos/workers.ts';
 import { setUpPki } from '../../support/pki-cluster.ts';
-import { seededRandom } from '../../support/random.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { createSeededRandom } from '../../support/random.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { compileShim } from './compile-shim.ts';
-import { type Cut, type CutCounts, cutPower, type Powered, powerOn } from './power-cut.ts';
+import { type PowerCutModel, type PowerCutCounts, cutPower, type DiskBaseline, powerOn } from './power-cut.ts';
 
 export interface PowerCutOptions {
   readonly cuts: number;
@@ -30,40 +30,40 @@ export interface PowerCutResult {
 }
 
 /** Range of the random time under load before each cut. */
-const powerForMs = { least: 800, span: 2_200 };
+const uptimeMs = { least: 800, span: 2_200 };
 /** Minimal pause between operations, so that many writes are in flight at each cut. */
-const restMs = 3;
+const thinkTimeMs = 3;
 
 /** Repeatedly cuts power to the whole cluster under load, then verifies every acknowledged result. */
 export async function runPowerCuts(options: PowerCutOptions, report: (line: string) => void): Promise<PowerCutResult> {
-  const folder = temporaryFolder('lockstep-power-');
+  const folder = createTemporaryFolder('lockstep-power-');
   if (options.keep) report(`the cluster's folder is ${folder.path}`);
   const { nodes, basePort, seed, sabotage } = options;
-  const random = seededRandom(seed);
-  const choice = { directory: join(folder.path, 'cluster'), nodes, basePort, plainHttp: false };
-  const files = await openClusterFiles(choice);
-  const supply = new Supply(files.nodes.map(({ configFile }) => dirname(configFile)));
+  const random = createSeededRandom(seed);
+  const clusterOptions = { directory: join(folder.path, 'cluster'), nodes, basePort, plainHttp: false };
+  const files = await openClusterFiles(clusterOptions);
+  const supply = new PowerSupply(files.nodes.map(({ configFile }) => dirname(configFile)));
   process.env['LD_PRELOAD'] = compileShim(folder.path);
   const builds = {
     'no-fsync': new URL('./no-fsync.mjs', import.meta.url),
     'late-fsync': new URL('./late-fsync.mjs', import.meta.url),
   };
   const nodeArguments = sabotage === undefined ? [] : ['--import', builds[sabotage].href];
-  const cluster = await DevCluster.start(choice, { report, nodeArguments });
+  const cluster = await DevCluster.start(clusterOptions, { report, nodeArguments });
   try {
     await setUpPki(cluster);
     await enableGrants(cluster);
-    const loads = newLoads(random);
-    const workers = new Workers(cluster, loads, { random, restMs });
-    const cutter = { cluster, supply, random, report };
-    const violation = await cutAgainAndAgain(cutter, options.cuts);
+    const loads = createWorkloads(random);
+    const workers = new WorkloadRunner(cluster, loads, { random, thinkTimeMs });
+    const context = { cluster, supply, random, report };
+    const violation = await cutRepeatedly(context, options.cuts);
     await workers.stop();
-    if (violation !== undefined) return { violations: [violation], rows: rowsOf(supply) };
+    if (violation !== undefined) return { violations: [violation], rows: formatRows(supply) };
     report('reading everything back from every node');
-    const checked = await checkLoads(cluster, loads);
+    const checked = await checkWorkloads(cluster, loads);
     return {
       violations: checked.violations,
-      rows: [...rowsOf(supply), ...loadRows(loads, checked), ['lost', `${checked.lost} lost`]],
+      rows: [...formatRows(supply), ...formatWorkloadRows(loads, checked), ['lost', `${checked.lost} lost`]],
     };
   } finally {
     await cluster.stop();
@@ -72,31 +72,31 @@ export async function runPowerCuts(options: PowerCutOptions, report: (line: stri
   }
 }
 
-interface Cutter {
+interface CutContext {
   readonly cluster: DevCluster;
-  readonly supply: Supply;
+  readonly supply: PowerSupply;
   readonly random: () => number;
   readonly report: (line: string) => void;
 }
 
 /** Runs the cuts. Returns the reason the cluster failed to recover, or undefined if it always recovered. */
-async function cutAgainAndAgain(
-  { cluster, supply, random, report }: Cutter,
+async function cutRepeatedly(
+  { cluster, supply, random, report }: CutContext,
   cuts: number,
 ): Promise<string | undefined> {
   for (let cut = 1; cut <= cuts; cut++) {
-    await pause(powerForMs.least + random() * powerForMs.span);
+    await pause(uptimeMs.least + random() * uptimeMs.span);
     // Send all signals synchronously, so that the nodes die together.
     await Promise.all(cluster.nodes.map((node) => node.process.kill()));
     const names = random() < 0.5 ? 'strict' : 'journaled';
     const isTorn = random() < 0.5;
-    const counts = supply.cut({ names, tailKept: () => (isTorn ? random() : 0) });
+    const counts = supply.cut({ names, survivingTailFraction: () => (isTorn ? random() : 0) });
     for (const node of cluster.nodes) node.process.start({ nodeArguments: cluster.nodeArguments });
-    const refused = await firstRefusal(cluster);
+    const refused = await findStartupFailure(cluster);
     if (refused !== undefined) return `after cut ${cut} (${names}): ${refused}`;
-    const ms = await recoveryMs(cluster);
+    const ms = await measureRecoveryMs(cluster);
     if (ms === undefined)
-      return `after cut ${cut} (${names}) no write through every node within ${recoveredWithinMs} ms`;
+      return `after cut ${cut} (${names}) no write through every node within ${recoveryTimeoutMs} ms`;
     report(
       `cut ${cut} of ${cuts} (${names}${isTorn ? ', torn' : ''}): ${counts.syncs} syncs, ${counts.bytesLost} bytes lost, ` +
         `${counts.namesLost} names lost, ${counts.namesBack} back; recovered after ${Math.round(ms)} ms`,
@@ -105,24 +105,24 @@ async function cutAgainAndAgain(
   return undefined;
 }
 
-async function firstRefusal(cluster: DevCluster): Promise<string | undefined> {
+async function findStartupFailure(cluster: DevCluster): Promise<string | undefined> {
   const refusals = await Promise.all(
     cluster.nodes.map((node) =>
       cluster.waitUntilReady(node).then(
         () => undefined,
-        () => `${node.name} did not come back: ${lastWords(node)}`,
+        () => `${node.name} did not come back: ${readLastLogLine(node)}`,
       ),
     ),
   );
   return refusals.find((one) => one !== undefined);
 }
 
-function lastWords(node: DevNode): string {
+function readLastLogLine(node: DevNode): string {
   return readFileSync(node.logFile, 'utf8').trimEnd().split('\n').at(-1) ?? '';
 }
 
 /** Simulates power cuts for all nodes, and tracks their disk contents at the last power-on. */
-class Supply {
+class PowerSupply {
   readonly total: { cuts: number; syncs: number; bytesLost: number; namesLost: number; namesBack: number } = {
     cuts: 0,
     syncs: 0,
@@ -131,21 +131,21 @@ class Supply {
     namesBack: 0,
   };
   readonly #homes: readonly string[];
-  #powered: readonly Powered[];
+  #baselines: readonly DiskBaseline[];
 
   constructor(homes: readonly string[]) {
     this.#homes = homes;
-    this.#powered = homes.map(powerOn);
+    this.#baselines = homes.map(powerOn);
   }
 
-  cut(cut: Cut): CutCounts {
+  cut(cut: PowerCutModel): PowerCutCounts {
     const all = this.#homes.map((home, at) => {
-      const before = this.#powered[at];
+      const before = this.#baselines[at];
       if (before === undefined) throw new Error(`${home} has no disk baseline`);
       return cutPower(home, before, cut);
     });
-    this.#powered = this.#homes.map(powerOn);
-    const sum = (name: keyof CutCounts): number => all.reduce((total, counts) => total + counts[name], 0);
+    this.#baselines = this.#homes.map(powerOn);
+    const sum = (name: keyof PowerCutCounts): number => all.reduce((total, counts) => total + counts[name], 0);
     const counts = {
       syncs: sum('syncs'),
       bytesLost: sum('bytesLost'),
@@ -158,7 +158,7 @@ class Supply {
   }
 }
 
-function rowsOf({ total }: Supply): readonly (readonly [string, string])[] {
+function formatRows({ total }: PowerSupply): readonly (readonly [string, string])[] {
   return [
     ['power cuts', String(total.cuts)],
     ['syncs seen', String(total.syncs)],

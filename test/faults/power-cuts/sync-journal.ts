@@ -1,40 +1,41 @@
 /** A path below a node's directory, and its inode. */
-export interface Name {
+export interface DirectoryEntry {
   readonly path: string;
   readonly inode: string;
   readonly isDirectory: boolean;
 }
 
 /** Snapshot of all directory entries, by path. */
-export type Names = ReadonlyMap<string, Name>;
+export type DirectoryTree = ReadonlyMap<string, DirectoryEntry>;
 
 /** A completed sync, with the directory entries that existed when it began. */
-export type Synced =
-  | { readonly kind: 'file'; readonly path: string; readonly inode: string; readonly names: Names }
-  | { readonly kind: 'directory'; readonly path: string; readonly names: Names };
+export type SyncRecord =
+  | { readonly kind: 'file'; readonly path: string; readonly inode: string; readonly names: DirectoryTree }
+  | { readonly kind: 'directory'; readonly path: string; readonly names: DirectoryTree };
 
 /**
  * Parses the journal written by unsynced.c. A killed process may leave a partial record, and a later process may append
  * to the same file, starting with a `P` line.
  */
-export function readSyncJournal(text: string): readonly Synced[] {
+export function readSyncJournal(text: string): readonly SyncRecord[] {
   const lines = text.split('\n').values();
-  const synced: Synced[] = [];
-  let trees = new Map<string, Names>();
+  const synced: SyncRecord[] = [];
+  let trees = new Map<string, DirectoryTree>();
   for (const line of lines) {
     const [kind, first = '', second = '', ...rest] = line.split(' ');
     const names = trees.get(first);
     if (kind === 'P') trees = new Map();
     else if (kind === 'T') trees.set(first, readNames(lines, Number(second)));
-    else if (kind === 'D' && names !== undefined) synced.push({ kind: 'directory', path: pathOf(second, rest), names });
+    else if (kind === 'D' && names !== undefined)
+      synced.push({ kind: 'directory', path: joinPathFields(second, rest), names });
     else if (kind === 'S' && names !== undefined)
       synced.push({ kind: 'file', inode: second, path: rest.join(' '), names });
   }
   return synced;
 }
 
-function readNames(lines: Iterator<string>, count: number): Names {
-  const names = new Map<string, Name>();
+function readNames(lines: Iterator<string>, count: number): DirectoryTree {
+  const names = new Map<string, DirectoryEntry>();
   for (let read = 0; read < count; read++) {
     const next = lines.next();
     const [kind, inode = '', ...rest] = next.done === true ? [] : next.value.split(' ');
@@ -44,6 +45,6 @@ function readNames(lines: Iterator<string>, count: number): Names {
   return names;
 }
 
-function pathOf(first: string, rest: readonly string[]): string {
+function joinPathFields(first: string, rest: readonly string[]): string {
   return [first, ...rest].join(' ');
 }

@@ -1,28 +1,28 @@
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { type Answer, tryUse, type Use } from '../grants/use.ts';
-import { clientOf, type Door, doors } from '../../support/pki-cluster.ts';
+import { type ProbeResult, sendProbe, type AccessProbe } from '../grants/use.ts';
+import { openNodeClient, type Transport, transports } from '../../support/pki-cluster.ts';
 
-export interface Asker {
+export interface ProbeClient {
   readonly node: DevNode;
-  readonly door: Door;
-  readonly ask: (use: Use, deadlineMs?: number) => Promise<Answer>;
+  readonly transport: Transport;
+  readonly send: (probe: AccessProbe, deadlineMs?: number) => Promise<ProbeResult>;
   readonly close: () => void;
 }
 
 /** Longer than two elections, so that a paused or lagging node has time to respond. */
-const answerWithinMs = 15_000;
+const responseTimeoutMs = 15_000;
 
 /**
  * Opens one client per node and transport. Retries are disabled, so that each response comes from the intended node.
  */
-export function openAskers(cluster: DevCluster): readonly Asker[] {
+export function openProbeClients(cluster: DevCluster): readonly ProbeClient[] {
   return cluster.nodes.flatMap((node) =>
-    doors.map((door) => {
-      const client = clientOf(cluster, node, door, { attemptsMax: 1 });
+    transports.map((transport) => {
+      const client = openNodeClient(cluster, node, transport, { attemptsMax: 1 });
       return {
         node,
-        door,
-        ask: (use, deadlineMs = answerWithinMs) => tryUse(client, use, deadlineMs),
+        door: transport,
+        ask: (probe, deadlineMs = responseTimeoutMs) => sendProbe(client, probe, deadlineMs),
         close: () => client.close(),
       };
     }),

@@ -1,57 +1,61 @@
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
-import { isStopped, unreadBytes } from '../chaos/process-state.ts';
+import { isProcessStopped, countUnreadSocketBytes } from '../chaos/process-state.ts';
 
 /** Faults applied to one node while access is revoked through another. */
-export const hindrances = ['none', 'paused', 'paused leader', 'lagging', 'lagging leader'] as const;
-export type Hindrance = (typeof hindrances)[number];
+export const trialFaults = ['none', 'paused', 'paused leader', 'lagging', 'lagging leader'] as const;
+export type TrialFault = (typeof trialFaults)[number];
 
-export interface Hindered {
+export interface FaultedNode {
   readonly node: DevNode;
   /** Waits until the requests are queued in a paused node's sockets. Resolves immediately for other faults. */
-  readonly requestsAreIn: () => Promise<void>;
+  readonly waitForQueuedRequests: () => Promise<void>;
   readonly release: () => void;
 }
 
-const withinMs = 5_000;
+const timeoutMs = 5_000;
 
-export async function hinder(to: ProxiedCluster, kind: Hindrance, node: DevNode): Promise<Hindered | undefined> {
+export async function injectTrialFault(
+  proxied: ProxiedCluster,
+  kind: TrialFault,
+  node: DevNode,
+): Promise<FaultedNode | undefined> {
   switch (kind) {
     case 'none':
       return undefined;
     case 'paused':
     case 'paused leader':
-      return await pause(node);
+      return await pauseNode(node);
     case 'lagging':
     case 'lagging leader':
-      to.network.setAround(node.name, 'to', { kind: 'cut' });
-      return { node, requestsAreIn: () => Promise.resolve(), release: () => to.network.heal() };
+      proxied.network.setNodeLinks(node.name, 'to', { kind: 'cut' });
+      return { node, waitForQueuedRequests: () => Promise.resolve(), release: () => proxied.network.heal() };
     default:
       return kind satisfies never;
   }
 }
 
-async function pause(node: DevNode): Promise<Hindered> {
+async function pauseNode(node: DevNode): Promise<FaultedNode> {
   const { pid } = node.process;
   if (pid === undefined) throw new Error(`${node.name} is not running`);
   node.process.pause();
-  await until(`${node.name} to stop`, () => isStopped(pid));
+  await waitFor(`${node.name} to stop`, () => isProcessStopped(pid));
   const ports = [node.http, node.grpc].map((address) => Number(address.slice(address.lastIndexOf(':') + 1)));
-  const before = ports.map(unreadBytes);
+  const before = ports.map(countUnreadSocketBytes);
   return {
     node,
-    requestsAreIn: () =>
-      until(`the requests to reach ${node.name}`, () =>
-        ports.every((port, at) => unreadBytes(port) > (before[at] ?? 0)),
+    waitForQueuedRequests: () =>
+      waitFor(`the requests to reach ${node.name}`, () =>
+        ports.every((port, at) => countUnreadSocketBytes(port) > (before[at] ?? 0)),
       ),
     release: () => node.process.resume(),
   };
 }
 
-async function until(what: string, holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + withinMs;
-  while (!holds()) {
-    if (performance.now() > deadline) throw new Error(`waited ${withinMs} ms for ${what}`);
+async function waitFor(what: string, condition: () => boolean): Promise<void> {
+  const deadline = performance.now() + timeoutMs;
+  while (!condition()) {
+    if (performance.now() > deadline) throw new Error(`waited ${timeoutMs} ms for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
 }

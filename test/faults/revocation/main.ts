@@ -1,6 +1,6 @@
 // npm run test:system -- revocation: what was revoked or tightened holds at once, on every node, paused and lagging ones included.
 import { parseArgs } from 'node:util';
-import { hindrances } from './hindrance.ts';
+import { trialFaults } from './hindrance.ts';
 import { runRevocationTrials } from './run-trials.ts';
 
 const usage = `usage: npm run test:system -- revocation [--trials N] [--seed N] [--sabotage stale-reads]
@@ -49,20 +49,21 @@ const startedMs = performance.now();
 const report = (line: string): void =>
   console.log(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(5)} s] ${line}`);
 report(`seed ${seed}`);
-const { tallies, gotThrough, failedTrials } = await runRevocationTrials(
-  { trials, seed, basePort: 19_200, sabotage: sabotage !== undefined },
-  report,
-);
+const {
+  tallies,
+  violations: gotThrough,
+  failedTrials,
+} = await runRevocationTrials({ trials, seed, basePort: 19_200, sabotage: sabotage !== undefined }, report);
 const columns = ['trials', 'asked', 'denied', 'unserved', 'served'] as const;
 const row = (name: string, cells: readonly (string | number)[]): string =>
   `  ${name.padEnd(16)}${cells.map((cell) => String(cell).padStart(10)).join('')}`;
 console.log(`\n${row('fault', columns)}`);
-for (const hindrance of hindrances) {
-  const tally = tallies.get(hindrance);
+for (const fault of trialFaults) {
+  const tally = tallies.get(fault);
   if (tally !== undefined)
     console.log(
       row(
-        hindrance,
+        fault,
         columns.map((column) => tally[column]),
       ),
     );

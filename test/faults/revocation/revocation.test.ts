@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { runRevocationTrials } from './run-trials.ts';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // `npm run test:system -- revocation` makes a thousand of these.
 test('denies revoked access on every node, including paused and lagging ones, for every revocation method', async () => {
-  const result = await runRevocationTrials({ trials: 30, seed: 7, basePort: anyBasePort() }, () => undefined);
-  expect(result.gotThrough).toEqual([]);
-  const asked = [...result.tallies].map(([hindrance, tally]) => [hindrance, tally.trials]);
-  expect(asked).toEqual([
+  const result = await runRevocationTrials({ trials: 30, seed: 7, basePort: nextBasePort() }, () => undefined);
+  expect(result.violations).toEqual([]);
+  const trialCounts = [...result.tallies].map(([fault, tally]) => [fault, tally.trials]);
+  expect(trialCounts).toEqual([
     ['none', 10],
     ['paused', 10],
     ['paused leader', 1],

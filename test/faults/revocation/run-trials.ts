@@ -1,13 +1,13 @@
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { type ProxiedCluster, startProxiedCluster } from '../chaos/proxied-cluster.ts';
-import { changes, makeGrant, prepareGrants } from '../grants/grant.ts';
-import type { Use } from '../grants/use.ts';
-import { clientOf } from '../../support/pki-cluster.ts';
-import { seededRandom } from '../../support/random.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
-import { openAskers } from './askers.ts';
-import { type Hindrance, hindrances } from './hindrance.ts';
-import { runTrial, type TrialParts, type TrialPlan } from './trial.ts';
+import { revocationMethods, createGrant, prepareGrants } from '../grants/grant.ts';
+import type { AccessProbe } from '../grants/use.ts';
+import { openNodeClient } from '../../support/pki-cluster.ts';
+import { createSeededRandom } from '../../support/random.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { openProbeClients } from './askers.ts';
+import { type TrialFault, trialFaults } from './hindrance.ts';
+import { runTrial, type TrialContext, type TrialPlan } from './trial.ts';
 
 export interface RevocationOptions {
   readonly trials: number;
@@ -17,7 +17,7 @@ export interface RevocationOptions {
   readonly sabotage?: boolean;
 }
 
-export interface Tally {
+export interface TrialCounts {
   trials: number;
   asked: number;
   denied: number;
@@ -27,9 +27,9 @@ export interface Tally {
 }
 
 export interface RevocationResult {
-  readonly tallies: ReadonlyMap<Hindrance, Tally>;
+  readonly tallies: ReadonlyMap<TrialFault, TrialCounts>;
   /** One message for each probe that succeeded after revocation. */
-  readonly gotThrough: readonly string[];
+  readonly violations: readonly string[];
   /** Number of trials with at least one violation. */
   readonly failedTrials: number;
 }
@@ -44,16 +44,23 @@ export async function runRevocationTrials(
   options: RevocationOptions,
   report: (line: string) => void,
 ): Promise<RevocationResult> {
-  const folder = temporaryFolder('lockstep-revocation-');
-  const random = seededRandom(options.seed);
+  const folder = createTemporaryFolder('lockstep-revocation-');
+  const random = createSeededRandom(options.seed);
   const sabotage = ['--import', new URL('./sabotage.mjs', import.meta.url).href];
   const nodeArguments = options.sabotage === true ? sabotage : [];
   const { basePort } = options;
-  const to = await startProxiedCluster({ directory: folder.path, nodes: 3, basePort, random, report, nodeArguments });
+  const proxied = await startProxiedCluster({
+    directory: folder.path,
+    nodes: 3,
+    basePort,
+    random,
+    report,
+    nodeArguments,
+  });
   try {
-    return await trials(to, { options, random, report });
+    return await runTrials(proxied, { options, random, report });
   } finally {
-    await to.stop();
+    await proxied.stop();
     folder.remove();
   }
 }
@@ -64,31 +71,33 @@ interface Run {
   readonly report: (line: string) => void;
 }
 
-async function trials(to: ProxiedCluster, { options, random, report }: Run): Promise<RevocationResult> {
-  const askers = openAskers(to.cluster);
-  const clients = new Map(to.cluster.nodes.map((node) => [node.name, clientOf(to.cluster, node, 'grpc')]));
-  const tallies = new Map<Hindrance, Tally>(hindrances.map((one) => [one, emptyTally()]));
-  const gotThrough: string[] = [];
+async function runTrials(proxied: ProxiedCluster, { options, random, report }: Run): Promise<RevocationResult> {
+  const probeClients = openProbeClients(proxied.cluster);
+  const clients = new Map(
+    proxied.cluster.nodes.map((node) => [node.name, openNodeClient(proxied.cluster, node, 'grpc')]),
+  );
+  const tallies = new Map<TrialFault, TrialCounts>(trialFaults.map((one) => [one, emptyTally()]));
+  const violations: string[] = [];
   const failed = new Set<number>();
   try {
-    const parts: TrialParts = { to, askers, clients, decoy: await prepare(to) };
+    const parts: TrialContext = { proxied, probeClients, clients, decoy: await prepare(proxied) };
     for (let trial = 0; trial < options.trials; trial++) {
-      const plan = planOf(to, { trial, leader: await to.cluster.waitForLeader(), random });
-      const tally = tallies.get(plan.hindrance) ?? emptyTally();
+      const plan = planTrial(proxied, { trial, leader: await proxied.cluster.waitForLeader(), random });
+      const tally = tallies.get(plan.fault) ?? emptyTally();
       tally.trials++;
-      for (const { answer, where } of await runTrial(parts, plan)) {
+      for (const { result: response, where } of await runTrial(parts, plan)) {
         tally.asked++;
-        tally[answer]++;
-        if (answer !== 'served') continue;
+        tally[response]++;
+        if (response !== 'served') continue;
         failed.add(trial);
-        gotThrough.push(`trial ${trial + 1}: ${plan.change}, ${plan.hindrance}: ${where}`);
+        violations.push(`trial ${trial + 1}: ${plan.change}, ${plan.fault}: ${where}`);
       }
       if ((trial + 1) % reportEvery === 0)
         report(`${trial + 1} of ${options.trials} trials, ${failed.size} got through`);
     }
-    return { tallies, gotThrough, failedTrials: failed.size };
+    return { tallies, violations, failedTrials: failed.size };
   } finally {
-    for (const asker of askers) asker.close();
+    for (const probeClient of probeClients) probeClient.close();
     for (const client of clients.values()) client.close();
   }
 }
@@ -96,37 +105,37 @@ async function trials(to: ProxiedCluster, { options, random, report }: Run): Pro
 const reportEvery = 50;
 
 /** Sets up the cluster and returns a decoy probe whose token is never revoked. */
-async function prepare(to: ProxiedCluster): Promise<Use> {
-  const client = clientOf(to.cluster, await to.cluster.waitForLeader(), 'grpc');
+async function prepare(proxied: ProxiedCluster): Promise<AccessProbe> {
+  const client = openNodeClient(proxied.cluster, await proxied.cluster.waitForLeader(), 'grpc');
   try {
     await prepareGrants(client);
-    return (await makeGrant(client, 'token revoked', 'decoy')).use;
+    return (await createGrant(client, 'token revoked', 'decoy')).probe;
   } finally {
     client.close();
   }
 }
 
 /** Plans a trial. Revocation methods and faults rotate, while nodes and timing are random. */
-function planOf(
-  to: ProxiedCluster,
+function planTrial(
+  proxied: ProxiedCluster,
   { trial, leader, random }: { readonly trial: number; readonly leader: DevNode; readonly random: () => number },
 ): TrialPlan {
-  const followers = to.cluster.nodes.filter((node) => node !== leader);
-  const hindrance = hindranceOf(trial);
+  const followers = proxied.cluster.nodes.filter((node) => node !== leader);
+  const fault = selectFault(trial);
   const follower = pick(followers, random);
-  const hindered = hindrance.endsWith('leader') ? leader : follower;
-  const others = to.cluster.nodes.filter((node) => node !== hindered);
+  const faultedNode = fault.endsWith('leader') ? leader : follower;
+  const others = proxied.cluster.nodes.filter((node) => node !== faultedNode);
   return {
     name: `trial-${trial}`,
-    change: changes[trial % changes.length] ?? 'token revoked',
-    hindrance,
-    hindered,
-    through: pick(others, random),
+    change: revocationMethods[trial % revocationMethods.length] ?? 'token revoked',
+    fault,
+    faultedNode,
+    revokingNode: pick(others, random),
     releaseAfterMs: random() * releaseMsMax,
   };
 }
 
-function hindranceOf(trial: number): Hindrance {
+function selectFault(trial: number): TrialFault {
   const round = Math.floor(trial / leaderEvery);
   if (trial % leaderEvery === leaderEvery - 1) return round % 2 === 0 ? 'paused leader' : 'lagging leader';
   const simple = ['paused', 'lagging', 'none'] as const;
@@ -139,6 +148,6 @@ function pick<T>(from: readonly T[], random: () => number): T {
   return picked;
 }
 
-function emptyTally(): Tally {
+function emptyTally(): TrialCounts {
   return { trials: 0, asked: 0, denied: 0, unserved: 0, served: 0 };
 }

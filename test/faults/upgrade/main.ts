@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { runUpgrade } from './run-upgrade.ts';
 
 /** The last commit with the previous fact version. Move it when `newestFactVersion` is raised. */
@@ -36,7 +36,7 @@ function readRevision(): string {
 }
 
 const revision = readRevision();
-const folder = temporaryFolder('lockstep-upgrade-');
+const folder = createTemporaryFolder('lockstep-upgrade-');
 const report = (line: string): void => console.log(`[${(performance.now() / 1000).toFixed(1).padStart(5)} s] ${line}`);
 try {
   report(`installing ${revision}`);

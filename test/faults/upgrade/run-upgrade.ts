@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
-import { exitOutdated } from '@lockstep/server/node/exit-codes';
-import { useEngines } from './use-engines.ts';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { exitCodeOutdated } from '@lockstep/server/node/exit-codes';
+import { exerciseEngines } from './use-engines.ts';
 import { WriteLoad } from './write-load.ts';
 
 /**
@@ -13,30 +13,30 @@ import { WriteLoad } from './write-load.ts';
 const writesForReports = 150;
 const exitWithinMs = 60_000;
 
-interface Choice {
+interface UpgradeOptions {
   /** Server entry point of the previous build. */
   readonly oldProgram: string;
   readonly directory: string;
   readonly report: (line: string) => void;
 }
 
-interface Run extends Choice {
+interface Run extends UpgradeOptions {
   readonly cluster: DevCluster;
   readonly load: WriteLoad;
 }
 
 /** Runs the upgrade scenario. Throws if a guarantee in docs/operations/upgrade.md is violated. */
-export async function runUpgrade(choice: Choice): Promise<void> {
-  const { oldProgram: program, directory, report } = choice;
+export async function runUpgrade(options: UpgradeOptions): Promise<void> {
+  const { oldProgram: program, directory, report } = options;
   const cluster = await DevCluster.start(
-    { directory, nodes: 3, basePort: anyBasePort(), plainHttp: true },
+    { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true },
     { report, program },
   );
   const load = new WriteLoad(cluster);
-  const run = { ...choice, cluster, load };
+  const run = { ...options, cluster, load };
   try {
     await load.progress();
-    await upgradeAndGoBack(run);
+    await upgradeAndDowngrade(run);
     const snapshot = await save(run);
     report('upgrading again, by killing each node');
     for (const node of cluster.nodes) await replace(run, node, { by: 'kill', build: 'new' });
@@ -53,14 +53,14 @@ export async function runUpgrade(choice: Choice): Promise<void> {
   }
 }
 
-async function upgradeAndGoBack(run: Run): Promise<void> {
+async function upgradeAndDowngrade(run: Run): Promise<void> {
   const { cluster, load, report } = run;
   const [first, second, last] = cluster.nodes;
   assert(first !== undefined && second !== undefined && last !== undefined);
   for (const node of [first, second]) await replace(run, node, { by: 'stop', build: 'new' });
   report('using the engines through both builds');
-  await useEngines(cluster, { maker: first, user: last });
-  await useEngines(cluster, { maker: last, user: first });
+  await exerciseEngines(cluster, { maker: first, user: last });
+  await exerciseEngines(cluster, { maker: last, user: first });
   assert.equal(await recordsNewFacts(cluster, 'before'), false);
   await load.progress(writesForReports);
   assert.match((await cluster.call(first, 'POST', 'sys/cluster/upgrade', {})).text, /node-3 .* update it/);
@@ -119,8 +119,8 @@ async function startOutdated(run: Run, node: DevNode): Promise<void> {
   await node.process.stop();
   const exited = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
   node.process.start({ program: run.oldProgram });
-  assert.equal(await Promise.race([exited, pause(exitWithinMs, 'still running', { ref: false })]), exitOutdated);
-  run.report(`the old build exits with ${exitOutdated} on ${node.name}`);
+  assert.equal(await Promise.race([exited, pause(exitWithinMs, 'still running', { ref: false })]), exitCodeOutdated);
+  run.report(`the old build exits with ${exitCodeOutdated} on ${node.name}`);
   await replace(run, node, { by: 'stop', build: 'new' });
 }
 

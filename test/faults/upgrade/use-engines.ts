@@ -6,7 +6,7 @@ type Fields = { readonly [name: string]: unknown };
 type Post = (path: string, body?: Fields) => Promise<Fields>;
 
 /** Creates resources in each engine through one node and uses them through another, which may run a different build. */
-export async function useEngines(
+export async function exerciseEngines(
   cluster: DevCluster,
   nodes: { readonly maker: DevNode; readonly user: DevNode },
 ): Promise<void> {

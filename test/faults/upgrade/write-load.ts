@@ -11,7 +11,7 @@ const pageSize = 5_000;
 const progressWithinMs = 60_000;
 
 /** An acknowledged write, with timestamps from `performance.now()`. */
-export interface Write {
+export interface AcknowledgedWrite {
   readonly key: string;
   readonly node: DevNode;
   readonly sentMs: number;
@@ -20,7 +20,7 @@ export interface Write {
 
 /** Continuously writes new secrets through every node, without retries. */
 export class WriteLoad {
-  readonly acknowledged: Write[] = [];
+  readonly acknowledged: AcknowledgedWrite[] = [];
   /** Failed writes by HTTP status. 0 means no response: the node was down. */
   readonly failures: Map<number, number> = new Map();
   readonly #cluster: DevCluster;
@@ -45,7 +45,7 @@ export class WriteLoad {
   }
 
   /** Looks for each write in every node's list of secrets, and reads a sample. Throws if one is not as expected. */
-  async verify(writes: readonly Write[], expected: 'present' | 'absent'): Promise<void> {
+  async verify(writes: readonly AcknowledgedWrite[], expected: 'present' | 'absent'): Promise<void> {
     assert(writes.length > 0, 'there are no writes to verify');
     const sample = writes.filter((_, at) => at % Math.ceil(writes.length / valuesRead) === 0);
     for (const node of this.#cluster.nodes) {

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { loginAdvisories } from './login-advisories.fixture.ts';
 import { pkiAdvisories } from './pki-advisories.fixture.ts';
-import { placeAt } from './place.fixture.ts';
+import { createAdvisoryTarget } from './place.fixture.ts';
 import { policyAdvisories } from './policy-advisories.fixture.ts';
-import { signedTokenAdvisories } from './signed-token-advisories.fixture.ts';
+import { jwtAdvisories } from './signed-token-advisories.fixture.ts';
 import { tokenAdvisories } from './token-advisories.fixture.ts';
 import { tokenReviewAdvisories } from './token-review-advisories.fixture.ts';
 import { unmountAdvisories } from './unmount-advisories.fixture.ts';
@@ -19,9 +19,9 @@ const directory = mkdtempSync(join(tmpdir(), 'lockstep-advisories-'));
 let cluster: DevCluster;
 
 beforeAll(async () => {
-  const choice = { directory, nodes: 3, basePort: anyBasePort(), plainHttp: false };
+  const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: false };
   cluster = await DevCluster.start(choice, { report: () => undefined });
-  const { must } = placeAt(cluster, await cluster.waitForLeader());
+  const { requestOk: must } = createAdvisoryTarget(cluster, await cluster.waitForLeader());
   for (const type of ['approle', 'userpass']) await must('POST', `sys/auth/${type}`, { type });
   await must('POST', 'sys/mounts/ssh', { type: 'ssh' });
 }, 120_000);
@@ -31,12 +31,12 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-async function follower(): Promise<DevNode> {
+async function findFollower(): Promise<DevNode> {
   const leader = await cluster.waitForLeader();
   return cluster.nodes.find((node) => node !== leader) ?? expect.unreachable();
 }
 
-async function nextLeader(): Promise<DevNode> {
+async function failOverOnce(): Promise<DevNode> {
   if (cluster.nodes.every((node) => node.process.isRunning)) await (await cluster.waitForLeader()).process.kill();
   return await cluster.waitForLeader();
 }
@@ -44,25 +44,25 @@ async function nextLeader(): Promise<DevNode> {
 const advisories = [
   ...policyAdvisories,
   ...loginAdvisories,
-  ...signedTokenAdvisories,
+  ...jwtAdvisories,
   ...tokenReviewAdvisories,
   ...tokenAdvisories,
   ...unmountAdvisories,
   ...pkiAdvisories,
 ];
 /** Timeout per test. Some tests create and drop hundreds of database users on a loaded machine. */
-const patientMs = 240_000;
+const testTimeoutMs = 240_000;
 
 describe.each([
   ['the leader', () => cluster.waitForLeader()],
-  ['a follower', follower],
-  ['the new leader after a failover', nextLeader],
+  ['a follower', findFollower],
+  ['the new leader after a failover', failOverOnce],
 ])('on %s', (_, node) => {
-  test.each(advisories.map((one) => [one.name, one] as const))(
+  test.each(advisories.map((advisory) => [advisory.name, advisory] as const))(
     '%s',
-    async (_name, { outcome, expected }) => {
-      expect(await outcome(placeAt(cluster, await node()))).toEqual(expected);
+    async (_name, { run: outcome, expected }) => {
+      expect(await outcome(createAdvisoryTarget(cluster, await node()))).toEqual(expected);
     },
-    patientMs,
+    testTimeoutMs,
   );
 });

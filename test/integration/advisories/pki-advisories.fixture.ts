@@ -1,17 +1,17 @@
-import { csrPem, trialKey } from '@lockstep/x509/trial-csr.fixture';
-import type { Advisory, Place } from './place.fixture.ts';
-import { text } from './text.fixture.ts';
+import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
+import type { Advisory, AdvisoryTarget } from './place.fixture.ts';
+import { getStringField } from './text.fixture.ts';
 
 /** Mounts a PKI engine with a root CA and a role for subdomains of example.com. Returns the mount path. */
-async function authority(place: Place, role: { readonly [name: string]: unknown } = {}): Promise<string> {
-  const mount = place.fresh('pki');
-  await place.must('POST', `sys/mounts/${mount}`, { type: 'pki' });
-  await place.must('POST', `${mount}/root/generate/internal`, {
+async function mountPki(target: AdvisoryTarget, role: { readonly [name: string]: unknown } = {}): Promise<string> {
+  const mount = target.uniqueName('pki');
+  await target.requestOk('POST', `sys/mounts/${mount}`, { type: 'pki' });
+  await target.requestOk('POST', `${mount}/root/generate/internal`, {
     common_name: 'Root',
     key_type: 'ec',
     issuer_name: 'ca',
   });
-  await place.must('POST', `${mount}/roles/web`, {
+  await target.requestOk('POST', `${mount}/roles/web`, {
     allowed_domains: 'example.com',
     allow_subdomains: true,
     key_type: 'ec',
@@ -24,7 +24,7 @@ async function authority(place: Place, role: { readonly [name: string]: unknown 
 const mergePatch = { 'content-type': 'application/merge-patch+json' };
 
 /** DNS names that are malformed or only resemble allowed subdomains of example.com. */
-const strangeNames = [
+const deceptiveNames = [
   '*.a.example.com',
   'a.*.example.com',
   'evilexample.com',
@@ -41,43 +41,46 @@ const strangeNames = [
 export const pkiAdvisories: readonly Advisory[] = [
   {
     name: 'denies issuer changes to a read-only token (CVE-2023-0665)',
-    outcome: async (place) => {
-      const mount = await authority(place);
-      await place.must('POST', `sys/policies/acl/${mount}`, {
+    run: async (target) => {
+      const mount = await mountPki(target);
+      await target.requestOk('POST', `sys/policies/acl/${mount}`, {
         policy: `path "${mount}/issuer/*" { capabilities = ["read"] }`,
       });
-      const token = text(await place.must('POST', 'auth/token/create', { policies: [mount] }), 'client_token');
+      const token = getStringField(
+        await target.requestOk('POST', 'auth/token/create', { policies: [mount] }),
+        'client_token',
+      );
       const change = { token, body: { usage: 'read-only' } };
-      const tries = [
-        place.status('GET', `${mount}/issuer/ca`, { token }),
-        place.status('PATCH', `${mount}/issuer/ca`, { ...change, headers: mergePatch }),
-        place.status('POST', `${mount}/issuer/ca`, change),
-        place.status('DELETE', `${mount}/issuer/ca`, { token }),
+      const attempts = [
+        target.status('GET', `${mount}/issuer/ca`, { token }),
+        target.status('PATCH', `${mount}/issuer/ca`, { ...change, headers: mergePatch }),
+        target.status('POST', `${mount}/issuer/ca`, change),
+        target.status('DELETE', `${mount}/issuer/ca`, { token }),
       ];
-      const revoked = place.status('POST', `${mount}/issuer/ca/revoke`, { token });
-      return await Promise.all([...tries, revoked]);
+      const revoked = target.status('POST', `${mount}/issuer/ca/revoke`, { token });
+      return await Promise.all([...attempts, revoked]);
     },
     expected: [200, 403, 403, 403, 403],
   },
   {
     name: 'keeps a revoked certificate in the CRL until it expires (CVE-2021-29653)',
-    outcome: async (place) => {
-      const mount = await authority(place);
+    run: async (target) => {
+      const mount = await mountPki(target);
       const serials = await Promise.all(
-        Array.from({ length: 20 }, async (_, at) => {
-          const issued = await place.must('POST', `${mount}/issue/web`, { common_name: `h${at}.example.com` });
-          const serial = text(issued, 'serial_number');
-          await place.must('POST', `${mount}/revoke`, { serial_number: serial });
+        Array.from({ length: 20 }, async (_, index) => {
+          const issued = await target.requestOk('POST', `${mount}/issue/web`, { common_name: `h${index}.example.com` });
+          const serial = getStringField(issued, 'serial_number');
+          await target.requestOk('POST', `${mount}/revoke`, { serial_number: serial });
           return serial;
         }),
       );
-      await place.must('GET', `${mount}/crl/rotate`);
-      await place.must('POST', `${mount}/tidy`, {
+      await target.requestOk('GET', `${mount}/crl/rotate`);
+      await target.requestOk('POST', `${mount}/tidy`, {
         tidy_revoked_certs: true,
         tidy_cert_store: true,
         safety_buffer: '1s',
       });
-      const pem = text(await place.must('GET', `${mount}/cert/crl`), 'certificate');
+      const pem = getStringField(await target.requestOk('GET', `${mount}/cert/crl`), 'certificate');
       const list = Buffer.from(pem.replaceAll(/-----.*-----/g, ''), 'base64');
       return [serials.filter((serial) => !list.includes(Buffer.from(serial.replaceAll(':', ''), 'hex')))];
     },
@@ -85,12 +88,12 @@ export const pkiAdvisories: readonly Advisory[] = [
   },
   {
     name: 'rejects names crafted to bypass role restrictions (CVE-2022-25243)',
-    outcome: async (place) => {
-      const mount = await authority(place, { allow_wildcard_certificates: false });
+    run: async (target) => {
+      const mount = await mountPki(target, { allow_wildcard_certificates: false });
       const issue = (body: object): Promise<number> =>
-        place.status('POST', `${mount}/issue/web`, { body: { ...body } });
+        target.status('POST', `${mount}/issue/web`, { body: { ...body } });
       const statuses = await Promise.all(
-        strangeNames.flatMap((name) => [
+        deceptiveNames.flatMap((name) => [
           issue({ common_name: name }),
           issue({ common_name: 'a.example.com', alt_names: [name] }),
         ]),
@@ -101,12 +104,12 @@ export const pkiAdvisories: readonly Advisory[] = [
   },
   {
     name: 'rejects CSR IP addresses outside the CIDRs of the role (CVE-2026-115369)',
-    outcome: async (place) => {
-      const mount = await authority(place, { allowed_ip_sans_cidr: '10.0.0.0/8' });
-      const key = await trialKey({ type: 'ec', bits: 256 });
+    run: async (target) => {
+      const mount = await mountPki(target, { allowed_ip_sans_cidr: '10.0.0.0/8' });
+      const key = await generateTestKeyPair({ type: 'ec', bits: 256 });
       const sign = async (...ip: readonly number[]): Promise<number> => {
-        const csr = csrPem({ key, commonName: 'a.example.com', names: { ips: [Uint8Array.from(ip)] } });
-        return await place.status('POST', `${mount}/sign/web`, { body: { csr } });
+        const csr = buildCsrPem({ key, commonName: 'a.example.com', names: { ips: [Uint8Array.from(ip)] } });
+        return await target.status('POST', `${mount}/sign/web`, { body: { csr } });
       };
       const mapped = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 192, 0, 2, 1];
       return [await sign(192, 0, 2, 1), await sign(...mapped), await sign(10, 0, 0, 1)];
@@ -115,13 +118,13 @@ export const pkiAdvisories: readonly Advisory[] = [
   },
   {
     name: 'preserves role restrictions when one field is patched (CVE-2023-5077)',
-    outcome: async (place) => {
-      const mount = await authority(place, { allowed_ip_sans_cidr: '10.0.0.0/8', require_cn: false });
-      const patched = await place.status('PATCH', `${mount}/roles/web`, {
+    run: async (target) => {
+      const mount = await mountPki(target, { allowed_ip_sans_cidr: '10.0.0.0/8', require_cn: false });
+      const patched = await target.status('PATCH', `${mount}/roles/web`, {
         headers: mergePatch,
         body: { max_ttl: '2h' },
       });
-      const role = await place.must('GET', `${mount}/roles/web`);
+      const role = await target.requestOk('GET', `${mount}/roles/web`);
       return [patched, role['max_ttl'], role['allowed_domains'], role['allowed_ip_sans_cidr'], role['require_cn']];
     },
     expected: [200, 7200, ['example.com'], ['10.0.0.0/8'], false],

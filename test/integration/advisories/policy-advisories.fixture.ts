@@ -1,33 +1,36 @@
-import { text } from './text.fixture.ts';
-import type { Advisory, Place } from './place.fixture.ts';
+import { getStringField } from './text.fixture.ts';
+import type { Advisory, AdvisoryTarget } from './place.fixture.ts';
 
 /** Creates a user with the policy and logs in. Returns the token and entity ID. */
-async function person(place: Place, policy: string): Promise<{ readonly token: string; readonly entity: string }> {
-  const name = place.fresh('person');
-  await place.must('POST', `sys/policies/acl/${name}`, { policy });
-  await place.must('POST', `auth/userpass/users/${name}`, { password: 'a word', token_policies: name });
-  const auth = await place.must('POST', `auth/userpass/login/${name}`, { password: 'a word' }, '');
-  return { token: text(auth, 'client_token'), entity: text(auth, 'entity_id') };
+async function createUserAndLogIn(
+  target: AdvisoryTarget,
+  policy: string,
+): Promise<{ readonly token: string; readonly entity: string }> {
+  const name = target.uniqueName('person');
+  await target.requestOk('POST', `sys/policies/acl/${name}`, { policy });
+  await target.requestOk('POST', `auth/userpass/users/${name}`, { password: 'a word', token_policies: name });
+  const auth = await target.requestOk('POST', `auth/userpass/login/${name}`, { password: 'a word' }, '');
+  return { token: getStringField(auth, 'client_token'), entity: getStringField(auth, 'entity_id') };
 }
 
-const rootSpellings = ['root', 'Root', ' root', 'root\u0000', 'ROOT '];
+const rootVariants = ['root', 'Root', ' root', 'root\u0000', 'ROOT '];
 
 /** Advisories for ACL policies. */
 export const policyAdvisories: readonly Advisory[] = [
   {
     name: 'applies a deny rule to every case variant of its path (CVE-2026-89322, CVE-2026-93335)',
-    outcome: async (place) => {
+    run: async (target) => {
       const policy = `path "auth/userpass/users/*" { capabilities = ["create", "update", "read"] }
         path "auth/userpass/users/root-op" { capabilities = ["deny"] }
         path "secret/data/*" { capabilities = ["read"] }
         path "secret/data/example" { capabilities = ["deny"] }`;
-      const { token } = await person(place, policy);
+      const { token } = await createUserAndLogIn(target, policy);
       const body = { password: 'a word' };
       const users = ['root-op', 'Root-Op', 'ROOT-OP'].map((name) =>
-        place.status('POST', `auth/userpass/users/${name}`, { token, body }),
+        target.status('POST', `auth/userpass/users/${name}`, { token, body }),
       );
       const secrets = ['example', 'EXAMPLE', 'other'].map((name) =>
-        place.status('GET', `secret/data/${name}`, { token }),
+        target.status('GET', `secret/data/${name}`, { token }),
       );
       return await Promise.all([...users, ...secrets]);
     },
@@ -35,34 +38,34 @@ export const policyAdvisories: readonly Advisory[] = [
   },
   {
     name: 'rejects variants of the root policy name on entities and groups (CVE-2024-9180, CVE-2025-5999)',
-    outcome: async (place) => {
-      const name = place.fresh('climber');
-      const { token, entity } = await person(place, 'path "secret/data/mine" { capabilities = ["read"] }');
+    run: async (target) => {
+      const name = target.uniqueName('climber');
+      const { token, entity } = await createUserAndLogIn(target, 'path "secret/data/mine" { capabilities = ["read"] }');
       const statuses = await Promise.all(
-        rootSpellings.flatMap((root) => [
-          place.status('POST', `identity/entity/id/${entity}`, { body: { policies: [root] } }),
-          place.status('POST', 'identity/group', {
-            body: { name: `${name}${rootSpellings.indexOf(root)}`, policies: [root], member_entity_ids: [entity] },
+        rootVariants.flatMap((root) => [
+          target.status('POST', `identity/entity/id/${entity}`, { body: { policies: [root] } }),
+          target.status('POST', 'identity/group', {
+            body: { name: `${name}${rootVariants.indexOf(root)}`, policies: [root], member_entity_ids: [entity] },
           }),
         ]),
       );
       return [
         statuses.every((status) => status === 400),
-        await place.status('GET', 'sys/mounts', { token }),
-        await place.status('GET', 'auth/token/lookup-self', { token }),
+        await target.status('GET', 'sys/mounts', { token }),
+        await target.status('GET', 'auth/token/lookup-self', { token }),
       ];
     },
     expected: [true, 403, 200],
   },
   {
     name: 'prevents entity metadata from widening a templated path (CVE-2026-71543, B76)',
-    outcome: async (place) => {
+    run: async (target) => {
       const policy = 'path "secret/data/{{identity.entity.metadata.team}}" { capabilities = ["read"] }';
-      const { token, entity } = await person(place, policy);
+      const { token, entity } = await createUserAndLogIn(target, policy);
       const statuses: number[] = [];
       for (const team of ['blue', '*', '+', 'a/b', '']) {
-        await place.must('POST', `identity/entity/id/${entity}`, { metadata: { team } });
-        statuses.push(await place.status('GET', `secret/data/${team === 'a/b' ? team : 'blue'}`, { token }));
+        await target.requestOk('POST', `identity/entity/id/${entity}`, { metadata: { team } });
+        statuses.push(await target.status('GET', `secret/data/${team === 'a/b' ? team : 'blue'}`, { token }));
       }
       return statuses;
     },
@@ -70,23 +73,25 @@ export const policyAdvisories: readonly Advisory[] = [
   },
   {
     name: 'rejects templates with unknown identity fields (B76)',
-    outcome: async (place) =>
+    run: async (target) =>
       await Promise.all(
-        ['identity.entity.__proto__', 'identity.entity.password', 'identity.entity.name'].map((asked, at) => {
-          const policy = `path "secret/data/{{${asked}}}" { capabilities = ["read"] }`;
-          return place.status('POST', `sys/policies/acl/${place.fresh(`template-${at}`)}`, { body: { policy } });
+        ['identity.entity.__proto__', 'identity.entity.password', 'identity.entity.name'].map((variable, index) => {
+          const policy = `path "secret/data/{{${variable}}}" { capabilities = ["read"] }`;
+          return target.status('POST', `sys/policies/acl/${target.uniqueName(`template-${index}`)}`, {
+            body: { policy },
+          });
         }),
       ),
     expected: [400, 400, 204],
   },
   {
     name: 'ignores inherited object properties when checking allowed parameters (B77)',
-    outcome: async (place) => {
+    run: async (target) => {
       const policy = `path "cubbyhole/+" { capabilities = ["create", "update"]
         allowed_parameters = { "colour" = ["red"] } }`;
-      const { token } = await person(place, policy);
+      const { token } = await createUserAndLogIn(target, policy);
       const put = (body: { readonly [name: string]: unknown }): Promise<number> =>
-        place.status('POST', 'cubbyhole/a', { token, body });
+        target.status('POST', 'cubbyhole/a', { token, body });
       return [await put({ colour: 'red' }), await put({ colour: 'blue' }), await put({ constructor: 'red' })];
     },
     expected: [204, 403, 403],

@@ -1,10 +1,10 @@
 import type { ServerResponse } from 'node:http';
 import { isObject } from '@lockstep/contract/fields';
-import { bodyOf, certificate, listenTls, sendJson } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { answerMsMax } from '@lockstep/auth/signed-token/limits';
+import { readBody, certificate, listenTls, sendJson } from '@lockstep/auth/signed-token/tls-server.fixture';
+import { fetchTimeoutMs } from '@lockstep/auth/signed-token/limits';
 import type { Advisory } from './place.fixture.ts';
 
-type Answer = (response: ServerResponse) => void;
+type Responder = (response: ServerResponse) => void;
 
 const good = {
   authenticated: true,
@@ -12,12 +12,12 @@ const good = {
   audiences: ['lockstep'],
 };
 const review =
-  (httpStatus: number, status: object): Answer =>
+  (httpStatus: number, status: object): Responder =>
   (response) =>
     sendJson(response, httpStatus, { kind: 'TokenReview', status });
 
 /** Test cases: the API server's TokenReview response and the expected login status. */
-const reviews: { readonly [what: string]: readonly [Answer, number] } = {
+const reviews: { readonly [caseName: string]: readonly [Responder, number] } = {
   good: [review(201, good), 200],
   'valid, with status 200': [review(200, good), 200],
   'not authenticated': [review(200, { ...good, authenticated: false }), 403],
@@ -32,47 +32,51 @@ const reviews: { readonly [what: string]: readonly [Answer, number] } = {
 };
 
 /** Builds a fake JWT whose subject selects the mock API server's response. */
-function tokenFor(what: string): string {
-  const parts = [{ alg: 'RS256' }, { sub: what }].map((part) =>
+function buildToken(caseName: string): string {
+  const parts = [{ alg: 'RS256' }, { sub: caseName }].map((part) =>
     Buffer.from(JSON.stringify(part)).toString('base64url'),
   );
   return [...parts, 'c2lnbmF0dXJl'].join('.');
 }
 
-function answerTo(asked: unknown): Answer {
-  const spec = isObject(asked) ? asked['spec'] : undefined;
+function findResponder(request: unknown): Responder {
+  const spec = isObject(request) ? request['spec'] : undefined;
   const token = isObject(spec) ? spec['token'] : undefined;
-  const what = Object.keys(reviews).find((one) => tokenFor(one) === token);
-  const answer = reviews[what ?? '']?.[0];
-  if (answer === undefined) throw new Error('unknown test token');
-  return answer;
+  const caseName = Object.keys(reviews).find((one) => buildToken(one) === token);
+  const responder = reviews[caseName ?? '']?.[0];
+  if (responder === undefined) throw new Error('unknown test token');
+  return responder;
 }
 
 /** Advisories for Kubernetes login through the TokenReview API. */
 export const tokenReviewAdvisories: readonly Advisory[] = [
   {
     name: 'accepts a service account only after a complete, successful TokenReview (B70)',
-    outcome: async (place) => {
+    run: async (target) => {
       const server = await listenTls(async (request, response) =>
-        answerTo(JSON.parse(await bodyOf(request)))(response),
+        findResponder(JSON.parse(await readBody(request)))(response),
       );
       try {
-        const mount = place.fresh('pods');
-        await place.must('POST', `sys/auth/${mount}`, { type: 'kubernetes' });
+        const mount = target.uniqueName('pods');
+        await target.requestOk('POST', `sys/auth/${mount}`, { type: 'kubernetes' });
         const config = { kubernetes_host: server.url, kubernetes_ca_cert: certificate, token_reviewer_jwt: 'reviewer' };
-        await place.must('POST', `auth/${mount}/config`, config);
+        await target.requestOk('POST', `auth/${mount}/config`, config);
         const bound = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop' };
-        await place.must('POST', `auth/${mount}/role/web`, { ...bound, audience: 'lockstep' });
+        await target.requestOk('POST', `auth/${mount}/role/web`, { ...bound, audience: 'lockstep' });
         return await Promise.all(
-          Object.keys(reviews).map(async (what) => {
-            const asked = { token: '', body: { role: 'web', jwt: tokenFor(what) }, withinMs: 3 * answerMsMax };
-            return [what, await place.status('POST', `auth/${mount}/login`, asked)];
+          Object.keys(reviews).map(async (caseName) => {
+            const request = {
+              token: '',
+              body: { role: 'web', jwt: buildToken(caseName) },
+              withinMs: 3 * fetchTimeoutMs,
+            };
+            return [caseName, await target.status('POST', `auth/${mount}/login`, request)];
           }),
         );
       } finally {
         await server.close();
       }
     },
-    expected: Object.entries(reviews).map(([what, [, status]]) => [what, status]),
+    expected: Object.entries(reviews).map(([caseName, [, status]]) => [caseName, status]),
   },
 ];

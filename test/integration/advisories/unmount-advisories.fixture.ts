@@ -1,22 +1,23 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { type RealPostgresql, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import type { Advisory, Place } from './place.fixture.ts';
+import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
+import type { Advisory, AdvisoryTarget } from './place.fixture.ts';
 
-const leases = 100;
+const leaseCount = 100;
 /** Concurrent requests, kept low enough to avoid long waits for the connection pool. */
-const atOnce = 10;
+const concurrency = 10;
 /** Time allowed for an election and for dropping all database users serially on a loaded machine. */
-const goneWithinMs = 120_000;
+const revocationTimeoutMs = 120_000;
 
-async function manyTimes(ask: () => Promise<unknown>): Promise<void> {
-  for (let done = 0; done < leases; done += atOnce) await Promise.all(Array.from({ length: atOnce }, ask));
+async function repeatInBatches(send: () => Promise<unknown>): Promise<void> {
+  for (let done = 0; done < leaseCount; done += concurrency)
+    await Promise.all(Array.from({ length: concurrency }, send));
 }
 
 /** Polls until the predicate holds or the timeout expires. Returns the last value. */
-async function readUntil<T>(read: () => Promise<T>, isSo: (value: T) => boolean): Promise<T> {
-  const deadline = performance.now() + goneWithinMs;
+async function pollUntil<T>(read: () => Promise<T>, predicate: (value: T) => boolean): Promise<T> {
+  const deadline = performance.now() + revocationTimeoutMs;
   let value = await read();
-  while (!isSo(value) && performance.now() < deadline) {
+  while (!predicate(value) && performance.now() < deadline) {
     await pause(50);
     value = await read();
   }
@@ -24,42 +25,48 @@ async function readUntil<T>(read: () => Promise<T>, isSo: (value: T) => boolean)
 }
 
 /** Returns the number of leases under a path, or undefined if the request fails. */
-async function leasesBelow(place: Place, path: string): Promise<number | undefined> {
-  const answer = await place.ask('LIST', `sys/leases/lookup/${path}`).catch(() => undefined);
-  if (answer?.status === 404) return 0;
-  const { keys } = (answer?.body['data'] ?? {}) as { readonly keys?: readonly string[] };
+async function countLeases(target: AdvisoryTarget, path: string): Promise<number | undefined> {
+  const response = await target.request('LIST', `sys/leases/lookup/${path}`).catch(() => undefined);
+  if (response?.status === 404) return 0;
+  const { keys } = (response?.body['data'] ?? {}) as { readonly keys?: readonly string[] };
   return keys?.length;
 }
 
 /** Mounts a database engine and an auth method with `leaseCount` leases each. Returns the mount names. */
-async function mountBoth(place: Place, database: RealPostgresql): Promise<readonly [string, string]> {
-  const [engine, method] = [place.fresh('database'), place.fresh('people')];
-  await place.must('POST', `sys/mounts/${engine}`, { type: 'database' });
-  await place.must('POST', `${engine}/config/main`, {
+async function mountWithLeases(
+  target: AdvisoryTarget,
+  database: PostgresqlTestServer,
+): Promise<readonly [string, string]> {
+  const [engine, method] = [target.uniqueName('database'), target.uniqueName('people')];
+  await target.requestOk('POST', `sys/mounts/${engine}`, { type: 'database' });
+  await target.requestOk('POST', `${engine}/config/main`, {
     plugin_name: 'postgresql-database-plugin',
     connection_url: `${database.connectionUrl}?sslmode=disable`,
     allowed_roles: '*',
     ...database.admin,
   });
-  await place.must('POST', `${engine}/roles/app`, {
+  await target.requestOk('POST', `${engine}/roles/app`, {
     db_name: 'main',
     creation_statements: [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`],
     // Slow down revocation so that the leader can be killed partway through.
     revocation_statements: ['SELECT pg_sleep(0.2)', 'DROP ROLE IF EXISTS "{{name}}"'],
   });
-  await place.must('POST', `sys/auth/${method}`, { type: 'approle' });
+  await target.requestOk('POST', `sys/auth/${method}`, { type: 'approle' });
   const role = { role_id: method, bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' };
-  await place.must('POST', `auth/${method}/role/web`, role);
-  await manyTimes(() => place.must('GET', `${engine}/creds/app`));
-  await manyTimes(() => place.must('POST', `auth/${method}/login`, { role_id: method }, ''));
+  await target.requestOk('POST', `auth/${method}/role/web`, role);
+  await repeatInBatches(() => target.requestOk('GET', `${engine}/creds/app`));
+  await repeatInBatches(() => target.requestOk('POST', `auth/${method}/login`, { role_id: method }, ''));
   return [engine, method];
 }
 
 /** Returns a mount's status from `sys/mounts`, or undefined if the request fails. */
-async function standing(place: Place, engine: string): Promise<'open' | 'closing' | 'gone' | undefined> {
-  const answer = await place.ask('GET', 'sys/mounts').catch(() => undefined);
-  if (answer?.status !== 200) return undefined;
-  const { [`${engine}/`]: mount } = answer.body as { readonly [path: string]: { readonly closing?: boolean } };
+async function getMountStatus(
+  target: AdvisoryTarget,
+  engine: string,
+): Promise<'open' | 'closing' | 'gone' | undefined> {
+  const response = await target.request('GET', 'sys/mounts').catch(() => undefined);
+  if (response?.status !== 200) return undefined;
+  const { [`${engine}/`]: mount } = response.body as { readonly [path: string]: { readonly closing?: boolean } };
   return mount === undefined ? 'gone' : mount.closing === true ? 'closing' : 'open';
 }
 
@@ -67,42 +74,49 @@ async function standing(place: Place, engine: string): Promise<'open' | 'closing
 export const unmountAdvisories: readonly Advisory[] = [
   {
     name: 'revokes all leases before removing a mount, even if the leader is killed (CVE-2020-7220, CVE-2026-42186)',
-    outcome: async (place) => {
+    run: async (target) => {
       const database = await startPostgresql();
       try {
-        const [engine, method] = await mountBoth(place, database);
-        const accounts = async (): Promise<number> =>
+        const [engine, method] = await mountWithLeases(target, database);
+        const countUsers = async (): Promise<number> =>
           (await database.query(`SELECT 1 FROM pg_roles WHERE rolname LIKE 'v-%'`)).length;
-        const left = async (): Promise<readonly unknown[]> => [
-          await accounts(),
-          await leasesBelow(place, `${engine}/creds/app`),
-          await leasesBelow(place, `auth/${method}/login`),
+        const countRemaining = async (): Promise<readonly unknown[]> => [
+          await countUsers(),
+          await countLeases(target, `${engine}/creds/app`),
+          await countLeases(target, `auth/${method}/login`),
         ];
-        const before = await left();
-        await place.must('DELETE', `sys/auth/${method}`);
+        const before = await countRemaining();
+        await target.requestOk('DELETE', `sys/auth/${method}`);
         // The response may be lost when the leader is killed.
-        const unmounted = place.ask('DELETE', `sys/mounts/${engine}`).catch(() => undefined);
-        await readUntil(accounts, (count) => count < leases);
-        const meanwhile = [
-          await standing(place, engine),
-          await place.status('GET', `${engine}/creds/app`),
-          await place.status('POST', `sys/mounts/${engine}`, { body: { type: 'database' } }),
+        const unmounted = target.request('DELETE', `sys/mounts/${engine}`).catch(() => undefined);
+        await pollUntil(countUsers, (count) => count < leaseCount);
+        const duringUnmount = [
+          await getMountStatus(target, engine),
+          await target.status('GET', `${engine}/creds/app`),
+          await target.status('POST', `sys/mounts/${engine}`, { body: { type: 'database' } }),
         ];
-        const startAgain = await place.killLeader();
-        const isHalfDone = (await accounts()) > 0;
-        await startAgain();
-        await readUntil(
-          () => standing(place, engine),
+        const restart = await target.killLeader();
+        const isHalfDone = (await countUsers()) > 0;
+        await restart();
+        await pollUntil(
+          () => getMountStatus(target, engine),
           (now) => now === 'gone',
         );
-        const whenGone = await accounts();
+        const usersAfterUnmount = await countUsers();
         await unmounted;
-        const after = await readUntil(left, (counts) => counts.every((count) => count === 0));
-        return [before, meanwhile, isHalfDone, whenGone, after, await place.status('DELETE', `sys/mounts/${engine}`)];
+        const after = await pollUntil(countRemaining, (counts) => counts.every((count) => count === 0));
+        return [
+          before,
+          duringUnmount,
+          isHalfDone,
+          usersAfterUnmount,
+          after,
+          await target.status('DELETE', `sys/mounts/${engine}`),
+        ];
       } finally {
         await database.stop();
       }
     },
-    expected: [[leases, leases, leases], ['closing', 404, 400], true, 0, [0, 0, 0], 204],
+    expected: [[leaseCount, leaseCount, leaseCount], ['closing', 404, 400], true, 0, [0, 0, 0], 204],
   },
 ];

@@ -24,7 +24,7 @@ test.each([
   ['DELETE', 'sys/audit/file', undefined, /cannot disable configuration-managed audit device/],
   ['POST', 'sys/audit-hash/none', { input: 'x' }, /unknown audit backend "none\/"/],
   ['POST', 'sys/audit-hash/file', {}, /the "input" parameter is empty/],
-])('rejects %s %s with OpenBao\'s error', async (method, path, given, message) => {
+])("rejects %s %s with OpenBao's error", async (method, path, given, message) => {
   const { status, body } = await node.call(method, path, given === undefined ? {} : { body: given });
   expect([status, String(body['errors'])]).toEqual([400, expect.stringMatching(message)]);
 });
@@ -35,8 +35,8 @@ test('disabling an unknown device succeeds', async () => {
 
 describe('sys/audit-hash', () => {
   test('returns the hash that the audit log uses for a token or accessor', async () => {
-    const made = await node.call('POST', 'auth/token/create', { body: { ttl: '1h' } });
-    const { client_token: token, accessor } = made.body['auth'] as { client_token: string; accessor: string };
+    const created = await node.call('POST', 'auth/token/create', { body: { ttl: '1h' } });
+    const { client_token: token, accessor } = created.body['auth'] as { client_token: string; accessor: string };
     await node.call('GET', 'auth/token/lookup-self', { token });
     for (const [member, input] of [
       ['client_token', token],
@@ -53,14 +53,17 @@ describe('sys/audit-hash', () => {
 });
 
 describe('sys/audit-query', () => {
-  const query = async (asked: string, token?: string): Promise<{ readonly status: number; readonly body: object }> =>
-    await node.call('GET', `sys/audit-query?${asked}`, token === undefined ? {} : { token });
+  const query = async (
+    queryString: string,
+    token?: string,
+  ): Promise<{ readonly status: number; readonly body: object }> =>
+    await node.call('GET', `sys/audit-query?${queryString}`, token === undefined ? {} : { token });
 
   test('returns matching requests in pages, newest first', async () => {
-    const made = await node.call('POST', 'auth/token/create', {
+    const created = await node.call('POST', 'auth/token/create', {
       body: { policies: ['default'], display_name: 'clerk' },
     });
-    const { client_token: token, accessor } = made.body['auth'] as { client_token: string; accessor: string };
+    const { client_token: token, accessor } = created.body['auth'] as { client_token: string; accessor: string };
     for (const name of ['a', 'b', 'c']) await node.call('GET', `sys/policies/acl/${name}`, { token });
     const first = await query(`path=sys/policies/*&display_name=token-clerk&limit=2`);
     const requests = [
@@ -81,8 +84,8 @@ describe('sys/audit-query', () => {
     ['after=x', /after must be the value of next from an earlier page/],
     ['limit=201', /limit must be from 1 to 200/],
     ['device=none', /device must be an audit device that is a file/],
-  ])('rejects %s', async (asked, message) => {
-    const { status, body } = await query(asked);
+  ])('rejects %s', async (queryString, message) => {
+    const { status, body } = await query(queryString);
     expect([status, JSON.stringify(body)]).toEqual([400, expect.stringMatching(message)]);
   });
 });

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
-import { verifyTrail } from '@lockstep/audit/verify-trail';
+import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { NodeConfig } from '@lockstep/server/node/config';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
@@ -12,20 +12,20 @@ let node: RealNode;
 let directory: string;
 let collector: Server;
 let address: string;
-let heard = '';
+let collected = '';
 const sockets = new Set<Socket>();
 
 beforeAll(async () => {
-  collector = createServer((socket) => sockets.add(socket.on('data', (chunk) => (heard += String(chunk)))));
+  collector = createServer((socket) => sockets.add(socket.on('data', (chunk) => (collected += String(chunk)))));
   await new Promise<void>((resolve) => collector.listen(0, '127.0.0.1', resolve));
   address = `127.0.0.1:${(collector.address() as AddressInfo).port}`;
-  const allowing = (config: NodeConfig): NodeConfig => {
+  const allowApiDevices = (config: NodeConfig): NodeConfig => {
     directory = join(dirname(config.dataDirectory), 'devices');
     mkdirSync(directory);
     const auditBounds = { directory, addresses: [address, '127.0.0.1:1'], allowsPrefix: false, rotation: undefined };
     return { ...config, auditBounds };
   };
-  node = await openRealNode({ change: allowing });
+  node = await openRealNode({ change: allowApiDevices });
 });
 afterAll(async () => {
   await node.close();
@@ -58,7 +58,8 @@ test('rejects a disallowed or unwritable device without storing it', async () =>
     ['socket', { address: '127.0.0.1:1' }, /audit backend failed test message: .*ECONNREFUSED/],
     ['fax', {}, /unknown backend type: "fax"/],
   ];
-  for (const [type, options, says] of refused) expect(await enable('x', type, options)).toMatch(says);
+  for (const [type, options, expectedMessage] of refused)
+    expect(await enable('x', type, options)).toMatch(expectedMessage);
   expect(Object.keys((await node.call('GET', 'sys/audit')).body['data'] as object)).toEqual(['file/']);
 });
 
@@ -73,16 +74,16 @@ test('an enabled device receives every line until it is disabled, across restart
   // A response waits for only one device, so the others may receive the line slightly later.
   await vi.waitFor(() => expect(readFileSync(file, 'utf8')).toContain(`"accessor":"${accessor}"`));
   expect(node.audited).not.toContain(accessor);
-  await vi.waitFor(() => expect(heard).toMatch(/"path":"auth\/token\/lookup-self"[^\n]*"response"/));
+  await vi.waitFor(() => expect(collected).toMatch(/"path":"auth\/token\/lookup-self"[^\n]*"response"/));
   await node.stop();
   await node.start();
   await node.call('GET', 'sys/policies/acl/after-restart');
   await vi.waitFor(() => expect(readFileSync(file, 'utf8')).toContain('after-restart'));
-  await vi.waitFor(() => expect(heard).toContain('after-restart'));
+  await vi.waitFor(() => expect(collected).toContain('after-restart'));
   expect((await node.call('DELETE', 'sys/audit/second')).status).toBe(204);
   await node.call('GET', 'sys/policies/acl/after-disabling');
   expect(readFileSync(file, 'utf8')).not.toContain('after-disabling');
-  expect(await verifyTrail([file])).toMatchObject({ problemCount: 0, runs: [{}, {}] });
+  expect(await verifyAuditTrail([file])).toMatchObject({ problemCount: 0, runs: [{}, {}] });
 });
 
 test('a hung device does not block requests', async () => {
@@ -90,10 +91,10 @@ test('a hung device does not block requests', async () => {
   // Field names are not hashed, so long names produce long lines.
   const body = Object.fromEntries(Array.from({ length: 900 }, (_, n) => [`${'x'.repeat(200)}${n}`, n]));
   await node.call('POST', 'sys/mounts/kv', { body: { type: 'kv' } });
-  const began = performance.now();
+  const startMs = performance.now();
   // Write enough to fill the socket buffers.
   for (let n = 0; n < 40; n++) expect((await node.call('POST', `kv/${n}`, { body })).status).toBe(204);
-  expect(performance.now() - began).toBeLessThan(60_000);
+  expect(performance.now() - startMs).toBeLessThan(60_000);
   for (const socket of sockets) socket.resume();
 }, 120_000);
 

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { type KnownHead, verifyTrail } from '@lockstep/audit/verify-trail';
+import { type RecordedChainHead, verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
@@ -11,32 +11,35 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-async function heads(): Promise<readonly KnownHead[]> {
+async function fetchHeads(): Promise<readonly RecordedChainHead[]> {
   const { body } = await node.call('GET', 'sys/audit-heads');
-  return (body['data'] as { readonly heads: readonly KnownHead[] }).heads;
+  return (body['data'] as { readonly heads: readonly RecordedChainHead[] }).heads;
 }
 
-const linesNow = (): readonly string[] => node.audited.split(/(?<=\n)/);
+const readLines = (): readonly string[] => node.audited.split(/(?<=\n)/);
 
-async function wholeFile(): Promise<{ readonly lines: readonly string[]; readonly known: readonly KnownHead[] }> {
-  const [before = ''] = linesNow().slice(-1);
+async function waitForRecordedHeads(): Promise<{
+  readonly lines: readonly string[];
+  readonly known: readonly RecordedChainHead[];
+}> {
+  const [before = ''] = readLines().slice(-1);
   const { sequence } = JSON.parse(before).chain;
   const known = await vi.waitUntil(
     async () => {
-      const found = await heads();
+      const found = await fetchHeads();
       return (found.at(-1)?.sequence ?? 0) >= sequence ? found : undefined;
     },
     { timeout: 20_000 },
   );
-  return { lines: linesNow(), known };
+  return { lines: readLines(), known };
 }
 
 test('detects a flipped bit, a removed line, reordered lines and truncation', async () => {
-  const { lines, known } = await wholeFile();
+  const { lines, known } = await waitForRecordedHeads();
   const file = `${node.auditFile}.copy`;
   const problems = async (content: readonly string[] | Buffer): Promise<string> => {
     writeFileSync(file, Buffer.isBuffer(content) ? content : content.join(''));
-    const report = await verifyTrail([file], known);
+    const report = await verifyAuditTrail([file], known);
     return report.problems.map(({ line, problem }) => `${line}: ${problem}`).join('\n');
   };
   expect(await problems(lines)).toBe('');
@@ -63,5 +66,5 @@ test('a clean shutdown records the final chain head', async () => {
     .slice(-1);
   const { run, sequence } = JSON.parse(last).chain;
   await node.start();
-  expect((await heads()).find((head) => head.run === run)?.sequence).toBe(sequence);
+  expect((await fetchHeads()).find((head) => head.run === run)?.sequence).toBe(sequence);
 });

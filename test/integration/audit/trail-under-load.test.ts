@@ -2,37 +2,37 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { linesOf, oldestFirst } from '@lockstep/audit/read-trail';
-import { type KnownHead, verifyTrail } from '@lockstep/audit/verify-trail';
+import { readAuditLines, sortFilesOldestFirst } from '@lockstep/audit/read-trail';
+import { type RecordedChainHead, verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // Tests a node process under load, with its audit log on a small dedicated file system.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-trail-'));
 const disk = join(directory, 'audit');
-const withinMs = 240_000;
-const choice = { directory: join(directory, 'cluster'), nodes: 1, basePort: anyBasePort(), plainHttp: true };
+const timeoutMs = 240_000;
+const clusterOptions = { directory: join(directory, 'cluster'), nodes: 1, basePort: nextBasePort(), plainHttp: true };
 let isMounted = false;
 let cluster: DevCluster;
 
 beforeAll(async () => {
   mkdirSync(disk);
   isMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m,mode=700', 'lockstep-tests', disk]).status === 0;
-  for (const { configFile } of (await openClusterFiles(choice)).nodes) {
+  for (const { configFile } of (await openClusterFiles(clusterOptions)).nodes) {
     const config = JSON.parse(readFileSync(configFile, 'utf8'));
     const audit = [{ type: 'file', path: join(disk, 'audit.log'), rotate: { max_bytes: 1024 * 1024 } }];
     writeFileSync(configFile, JSON.stringify({ ...config, audit }));
   }
-  cluster = await DevCluster.start(choice, { report: () => undefined });
-}, withinMs);
+  cluster = await DevCluster.start(clusterOptions, { report: () => undefined });
+}, timeoutMs);
 
 afterAll(async () => {
   await cluster?.stop();
   if (isMounted) spawnSync('umount', ['--lazy', disk]);
   rmSync(directory, { recursive: true, force: true });
-}, withinMs);
+}, timeoutMs);
 
 const files = (): readonly string[] =>
   readdirSync(disk)
@@ -43,11 +43,11 @@ const files = (): readonly string[] =>
 const data = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`${'x'.repeat(200)}${n}`, 'y']));
 
 /** Writes secrets to unique paths until stopped. */
-class Load {
-  readonly answered: string[] = [];
+class LoadGenerator {
+  readonly acknowledged: string[] = [];
   refused = 0;
   readonly #node: DevNode;
-  #isOver = false;
+  #isStopped = false;
   #count = 0;
   readonly #workers: readonly Promise<void>[];
 
@@ -57,18 +57,18 @@ class Load {
   }
 
   async stop(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     await Promise.all(this.#workers);
   }
 
   async #work(): Promise<void> {
-    while (!this.#isOver) {
+    while (!this.#isStopped) {
       const path = `secret/data/n${this.#count++}`;
       const status = await cluster.call(this.#node, 'POST', path, { data }).then(
-        (answer) => answer.status,
+        (response) => response.status,
         () => 0,
       );
-      if (status === 200) this.answered.push(path);
+      if (status === 200) this.acknowledged.push(path);
       else this.refused++;
       // Connections to a stopped node fail immediately, so back off.
       if (status === 0) await new Promise((resolve) => setTimeout(resolve, 20));
@@ -76,9 +76,9 @@ class Load {
   }
 
   /** Waits until `more` further writes are acknowledged. */
-  async answers(more: number): Promise<void> {
-    const enough = this.answered.length + more;
-    await vi.waitUntil(() => this.answered.length >= enough, { timeout: withinMs / 3 });
+  async waitForWrites(more: number): Promise<void> {
+    const target = this.acknowledged.length + more;
+    await vi.waitUntil(() => this.acknowledged.length >= target, { timeout: timeoutMs / 3 });
   }
 }
 
@@ -87,36 +87,36 @@ test(
   async (context) => {
     if (!isMounted) return context.skip('no file system can be mounted here');
     const [node = expect.unreachable()] = cluster.nodes;
-    const load = new Load(node);
-    await vi.waitUntil(() => files().length > 3, { timeout: withinMs / 3 });
-    const filling = join(disk, 'filling');
-    spawnSync('dd', ['if=/dev/zero', `of=${filling}`, 'bs=64k']);
+    const load = new LoadGenerator(node);
+    await vi.waitUntil(() => files().length > 3, { timeout: timeoutMs / 3 });
+    const fillerFile = join(disk, 'filling');
+    spawnSync('dd', ['if=/dev/zero', `of=${fillerFile}`, 'bs=64k']);
     const { refused } = load;
-    await vi.waitUntil(() => load.refused > refused + 50, { timeout: withinMs / 3 });
-    rmSync(filling);
-    await load.answers(200);
+    await vi.waitUntil(() => load.refused > refused + 50, { timeout: timeoutMs / 3 });
+    rmSync(fillerFile);
+    await load.waitForWrites(200);
     await node.process.kill();
     node.process.start();
     await cluster.waitUntilReady(node);
-    await load.answers(200);
+    await load.waitForWrites(200);
     await load.stop();
 
     const { body } = await cluster.call(node, 'GET', 'sys/audit-heads');
-    const { heads } = body['data'] as { readonly heads: readonly KnownHead[] };
+    const { heads } = body['data'] as { readonly heads: readonly RecordedChainHead[] };
     await node.process.stop();
-    const trail = await oldestFirst(files());
-    const report = await verifyTrail(trail, heads);
+    const trail = await sortFilesOldestFirst(files());
+    const report = await verifyAuditTrail(trail, heads);
     expect(report.problems).toEqual([]);
     expect(report.runs).toHaveLength(2);
     const lines = new Map<string, number>();
     for (const file of trail)
-      for await (const { text } of linesOf(file)) {
+      for await (const { text } of readAuditLines(file)) {
         const { type, request, response } = JSON.parse(text);
         // Do not count the response line of a rejected request or a withheld response.
         if (type === 'request' || response !== undefined) lines.set(request.path, (lines.get(request.path) ?? 0) + 1);
       }
-    expect(load.answered.length).toBeGreaterThan(400);
-    expect(load.answered.filter((path) => lines.get(path) !== 2)).toEqual([]);
+    expect(load.acknowledged.length).toBeGreaterThan(400);
+    expect(load.acknowledged.filter((path) => lines.get(path) !== 2)).toEqual([]);
   },
-  withinMs,
+  timeoutMs,
 );

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { rememberedMs, sweepKeysMax } from '@lockstep/server/limits';
-import { plaintextOnDisk } from '../../support/plaintext-on-disk.fixture.ts';
-import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { idempotencyTtlMs, sweepKeysMax } from '@lockstep/server/limits';
+import { readPlaintextFromDisk } from '../../support/plaintext-on-disk.fixture.ts';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // The leader deletes expired records in the background, with no effect visible to clients.
 let node: RealNode;
@@ -13,27 +13,27 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-async function swept(): Promise<number> {
+async function readSweptCount(): Promise<number> {
   const { text } = await node.call('GET', 'sys/metrics', { token: node.metricsToken });
   return Number(/^lockstep_swept_keys_total (\d+)$/m.exec(text)?.[1]);
 }
 
-async function accessors(): Promise<readonly string[]> {
+async function listAccessors(): Promise<readonly string[]> {
   const { body } = await node.call('LIST', 'auth/token/accessors');
   return (body['data'] as { readonly keys: readonly string[] }).keys;
 }
 
-interface MadeToken {
+interface CreatedToken {
   readonly client_token: string;
   readonly accessor: string;
 }
 
-async function newToken(body: object, token?: string): Promise<MadeToken> {
-  const answer = await node.call('POST', 'auth/token/create', {
+async function newToken(body: object, token?: string): Promise<CreatedToken> {
+  const response = await node.call('POST', 'auth/token/create', {
     body: { ...body },
     ...(token === undefined ? {} : { token }),
   });
-  return answer.body['auth'] as MadeToken;
+  return response.body['auth'] as CreatedToken;
 }
 
 test('an idempotency record replays the response for ten minutes and is then swept', async () => {
@@ -45,11 +45,11 @@ test('an idempotency record replays the response for ten minutes and is then swe
       }
     ).version;
   expect([await write(), await write()]).toEqual([1, 1]);
-  node.advance(rememberedMs - 5_000);
+  node.advance(idempotencyTtlMs - 5_000);
   expect(await write()).toBe(1);
-  const before = await swept();
+  const before = await readSweptCount();
   node.advance(10_000);
-  await until(async () => (await swept()) > before);
+  await waitUntil(async () => (await readSweptCount()) > before);
   expect(await write()).toBe(2);
 });
 
@@ -63,8 +63,8 @@ describe('tokens', () => {
     for (const { client_token: token } of [parent, child, grandchild])
       expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(403);
     const gone = [parent, child, grandchild].map(({ accessor }) => accessor);
-    await until(async () => !(await accessors()).some((accessor) => gone.includes(accessor)));
-    expect(await accessors()).toContain(other.accessor);
+    await waitUntil(async () => !(await listAccessors()).some((accessor) => gone.includes(accessor)));
+    expect(await listAccessors()).toContain(other.accessor);
     expect((await node.call('GET', 'auth/token/lookup-self', { token: other.client_token })).status).toBe(200);
   }, 60_000);
 
@@ -72,7 +72,7 @@ describe('tokens', () => {
     const parent = await newToken({ policies: ['root'] });
     const child = await newToken({ policies: ['root'] }, parent.client_token);
     await node.call('POST', 'auth/token/revoke', { body: { token: parent.client_token } });
-    await until(async () => !(await accessors()).includes(child.accessor));
+    await waitUntil(async () => !(await listAccessors()).includes(child.accessor));
   }, 60_000);
 });
 
@@ -87,11 +87,11 @@ test('purges a disabled mount from disk over several transactions', async () => 
         .slice(at, at + 10)
         .map((n) => node.call('POST', `brief/data/${n}`, { body: { data: { canary: 'CANARY' } } })),
     );
-  const before = await swept();
+  const before = await readSweptCount();
   expect((await node.call('DELETE', 'sys/mounts/brief')).status).toBe(204);
-  await until(async () => (await swept()) >= before + 2 * (sweepKeysMax + 1));
+  await waitUntil(async () => (await readSweptCount()) >= before + 2 * (sweepKeysMax + 1));
   await node.stop();
-  const { state } = await plaintextOnDisk(node.config);
+  const { state } = await readPlaintextFromDisk(node.config);
   expect([state.includes('secret/'), state.includes('CANARY'), state.includes('disabled/')]).toEqual([
     true,
     false,

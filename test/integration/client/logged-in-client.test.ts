@@ -1,7 +1,7 @@
 import { openHttpClient } from '@lockstep/client/http-client';
 import type { Client, Outcome } from '@lockstep/client/client';
-import { loggedIn } from '@lockstep/client/logged-in';
-import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { createAuthenticatedClient } from '@lockstep/client/logged-in';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 // Tests that a client with automatic login keeps working when its token nears expiry or is revoked.
@@ -26,16 +26,16 @@ afterAll(async () => {
   await node.close();
 });
 
-const tokenOf = (outcome: Outcome): string =>
+const getAccessor = (outcome: Outcome): string =>
   outcome.kind === 'applied' ? (outcome.data['accessor'] as string) : `${outcome.kind}: ${outcome.message}`;
 
 test('shares one login between concurrent requests, and logs in again only after revocation', async () => {
-  const service = loggedIn(client, login);
-  const look = async (): Promise<string> => tokenOf(await service.request('read', 'auth/token/lookup-self'));
-  const [first, second] = await Promise.all([look(), look()]);
+  const service = createAuthenticatedClient(client, login);
+  const lookUpSelf = async (): Promise<string> => getAccessor(await service.request('read', 'auth/token/lookup-self'));
+  const [first, second] = await Promise.all([lookUpSelf(), lookUpSelf()]);
   expect([first === second, logins]).toEqual([true, 1]);
   await node.call('POST', 'auth/token/revoke-accessor', { body: { accessor: first } });
-  expect(await look()).not.toBe(first);
+  expect(await lookUpSelf()).not.toBe(first);
   expect(logins).toBe(2);
   expect(await service.request('read', 'sys/policies/acl/default')).toMatchObject({ kind: 'refused', code: 'denied' });
   expect(logins).toBe(2);
@@ -43,20 +43,20 @@ test('shares one login between concurrent requests, and logs in again only after
 });
 
 test('renews the token before it expires', async () => {
-  const service = loggedIn(client, login);
-  const look = async (): Promise<Outcome> => await service.request('read', 'auth/token/lookup-self');
-  const first = tokenOf(await look());
-  await until(async () => {
-    const now = await look();
-    return now.kind === 'applied' && now.data['last_renewal_time'] !== undefined;
+  const service = createAuthenticatedClient(client, login);
+  const lookUpSelf = async (): Promise<Outcome> => await service.request('read', 'auth/token/lookup-self');
+  const first = getAccessor(await lookUpSelf());
+  await waitUntil(async () => {
+    const outcome = await lookUpSelf();
+    return outcome.kind === 'applied' && outcome.data['last_renewal_time'] !== undefined;
   });
-  expect(tokenOf(await look())).toBe(first);
+  expect(getAccessor(await lookUpSelf())).toBe(first);
   service.close();
 });
 
 test('returns a login error and retries the login on the next request', async () => {
   let password = 'wrong';
-  const service = loggedIn(client, { path: login.path, data: () => ({ password }) });
+  const service = createAuthenticatedClient(client, { path: login.path, data: () => ({ password }) });
   expect(await service.request('read', 'auth/token/lookup-self')).toMatchObject({ code: 'invalid-input' });
   password = 'right';
   expect((await service.request('read', 'auth/token/lookup-self')).kind).toBe('applied');

@@ -1,24 +1,24 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type KeptNode, KeptNodes } from '../../support/kept-nodes.fixture.ts';
+import { type DynamicTestNode, DynamicTestCluster } from '../../support/kept-nodes.fixture.ts';
 
 // Tests autopilot and its status API against node processes. Dead server cleanup is tested in `core`, because it would
 // take a minute here.
-const cluster = new KeptNodes();
-const withinMs = 180_000;
+const cluster = new DynamicTestCluster();
+const timeoutMs = 180_000;
 const configuration = 'sys/storage/raft/autopilot/configuration';
 const state = 'sys/storage/raft/autopilot/state';
-let first: KeptNode;
-let second: KeptNode;
-let third: KeptNode;
+let first: DynamicTestNode;
+let second: DynamicTestNode;
+let third: DynamicTestNode;
 
 beforeAll(async () => {
-  first = await cluster.found('node-1');
-  second = await cluster.make('node-2');
-  third = await cluster.make('node-3');
-}, withinMs);
-afterAll(() => cluster.close(), withinMs);
+  first = await cluster.bootstrap('node-1');
+  second = await cluster.createNode('node-2');
+  third = await cluster.createNode('node-3');
+}, timeoutMs);
+afterAll(() => cluster.close(), timeoutMs);
 
 interface Server {
   readonly id: string;
@@ -30,23 +30,23 @@ interface Server {
   readonly [name: string]: unknown;
 }
 
-async function serversSeenBy(node: KeptNode): Promise<readonly Server[]> {
+async function listServers(node: DynamicTestNode): Promise<readonly Server[]> {
   const { servers } = await node.data('GET', state);
   return Object.values(servers as { readonly [id: string]: Server });
 }
 
-async function auditedBy(node: KeptNode): Promise<readonly string[]> {
+async function readAutopilotAuditLines(node: DynamicTestNode): Promise<readonly string[]> {
   const lines = readFileSync(join(node.folder, 'audit.log'), 'utf8').trim().split('\n');
   return lines.filter((line) => line.includes('"display_name":"autopilot"'));
 }
 
-async function metric(node: KeptNode, name: string): Promise<string | undefined> {
+async function readMetric(node: DynamicTestNode, name: string): Promise<string | undefined> {
   const { text } = await node.call('GET', 'sys/metrics');
   return new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1];
 }
 
-describe('settings', { timeout: withinMs }, () => {
-  test('default to Vault\'s values over HTTP and gRPC', async () => {
+describe('settings', { timeout: timeoutMs }, () => {
+  test("default to Vault's values over HTTP and gRPC", async () => {
     const defaults = {
       cleanup_dead_servers: false,
       dead_server_last_contact_threshold: '24h0m0s',
@@ -77,41 +77,43 @@ describe('settings', { timeout: withinMs }, () => {
   });
 });
 
-describe('a node that joined', { timeout: withinMs }, () => {
+describe('a node that joined', { timeout: timeoutMs }, () => {
   test('is promoted automatically after the stabilization time, with audit lines and a metric', async () => {
-    await second.joinBy(first);
-    await first.until('node-2 votes', async (node) => (await node.membersSeen()).includes('node-2 voter'));
-    await first.until('it is audited', async (node) => (await auditedBy(node)).length === 2);
-    const [asked, answered] = (await auditedBy(first)).map((line) => JSON.parse(line));
-    expect(asked).toMatchObject({
+    await second.joinThrough(first);
+    await first.until('node-2 votes', async (node) => (await node.listMembers()).includes('node-2 voter'));
+    await first.until('it is audited', async (node) => (await readAutopilotAuditLines(node)).length === 2);
+    const [request, response] = (await readAutopilotAuditLines(first)).map((line) => JSON.parse(line));
+    expect(request).toMatchObject({
       type: 'request',
       auth: { display_name: 'autopilot' },
       request: { operation: 'update', path: 'sys/cluster/promote', mount_point: 'sys/' },
     });
-    expect(answered).toMatchObject({ type: 'response', request: { id: asked.request.id } });
-    expect(answered.response.data.membership_index).toBeGreaterThan(asked.request.data.if_membership_index);
-    expect(first.logged).toMatch(/"autopilot-step".*node \d+ has been healthy for \d+ ms and is eligible for promotion/);
-    expect(await metric(first, 'lockstep_autopilot_promotions_total')).toBe('1');
+    expect(response).toMatchObject({ type: 'response', request: { id: request.request.id } });
+    expect(response.response.data.membership_index).toBeGreaterThan(request.request.data.if_membership_index);
+    expect(first.logged).toMatch(
+      /"autopilot-step".*node \d+ has been healthy for \d+ ms and is eligible for promotion/,
+    );
+    expect(await readMetric(first, 'lockstep_autopilot_promotions_total')).toBe('1');
   });
 
   test('is never promoted if it was invited as a non-voter', async () => {
     const { token } = await first.data('POST', 'sys/cluster/invite', { non_voter: true });
-    third.startWith(String(token));
-    await third.untilServing();
+    third.startWithToken(String(token));
+    await third.waitUntilServing();
     await first.until('node-3 is healthy for longer than the stabilization time', async (node) => {
-      const since = (await serversSeenBy(node)).find(({ name }) => name === 'node-3')?.stable_since ?? '';
+      const since = (await listServers(node)).find(({ name }) => name === 'node-3')?.stable_since ?? '';
       return Date.parse(since) > 0 && Date.now() - Date.parse(since) > 5_000;
     });
-    expect(await first.membersSeen()).toEqual(['node-1 voter', 'node-2 voter', 'node-3 learner']);
+    expect(await first.listMembers()).toEqual(['node-1 voter', 'node-2 voter', 'node-3 learner']);
   });
 });
 
-describe('autopilot state', { timeout: withinMs }, () => {
-  test('is returned by every node in Vault\'s format', async () => {
+describe('autopilot state', { timeout: timeoutMs }, () => {
+  test("is returned by every node in Vault's format", async () => {
     const all = { voters: 2, non_voters: 1 };
     for (const node of [first, second, third]) {
-      const { servers, voters, non_voters, leader, ...told } = await node.data('GET', state);
-      expect(told).toEqual({ healthy: true, failure_tolerance: 0, held_by: '' });
+      const { servers, voters, non_voters, leader, ...summary } = await node.data('GET', state);
+      expect(summary).toEqual({ healthy: true, failure_tolerance: 0, held_by: '' });
       expect([voters, non_voters].map((ids) => (Array.isArray(ids) ? ids.length : 0))).toEqual(Object.values(all));
       const [one] = Object.entries(servers as { [id: string]: Server }).filter(([id]) => id === leader);
       expect(one?.[1]).toMatchObject({
@@ -129,17 +131,20 @@ describe('autopilot state', { timeout: withinMs }, () => {
     expect(await third.grpc('AutopilotState', {})).toMatchObject({ healthy: true, failure_tolerance: 0 });
   });
 
-  test('reports an unhealthy node, as do the leader\'s metrics', async () => {
+  test("reports an unhealthy node, as do the leader's metrics", async () => {
     await first.data('POST', configuration, { last_contact_threshold: '1s' });
     await third.process.kill();
     await first.until('node-3 is reported unhealthy', async (node) =>
-      (await serversSeenBy(node)).some(({ name, healthy }) => name === 'node-3' && !healthy),
+      (await listServers(node)).some(({ name, healthy }) => name === 'node-3' && !healthy),
     );
-    const found = (await serversSeenBy(second)).find(({ name }) => name === 'node-3');
+    const found = (await listServers(second)).find(({ name }) => name === 'node-3');
     expect(found).toMatchObject({ healthy: false, stable_since: '0001-01-01T00:00:00Z', status: 'non-voter' });
     expect(found?.ailment).toMatch(/^last contact was \d+ ms ago; the limit is 1000 ms$/);
     expect(await first.data('GET', state)).toMatchObject({ healthy: false, failure_tolerance: 0 });
-    await first.until('the metric is updated', async (node) => (await metric(node, 'vault_autopilot_healthy')) === '0');
-    expect(await metric(second, 'vault_autopilot_healthy')).toBe('Nan');
+    await first.until(
+      'the metric is updated',
+      async (node) => (await readMetric(node, 'vault_autopilot_healthy')) === '0',
+    );
+    expect(await readMetric(second, 'vault_autopilot_healthy')).toBe('Nan');
   });
 });

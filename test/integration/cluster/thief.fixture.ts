@@ -7,8 +7,8 @@ import { readConfig } from '@lockstep/server/node/config';
 import { DataDirectory } from '@lockstep/server/disk/data-directory';
 
 /** Simulates an attacker who has the files of a stopped, sealed node and sends peer messages as that node. */
-export class Thief {
-  readonly heard: PeerMessage[] = [];
+export class NodeImpersonator {
+  readonly received: PeerMessage[] = [];
   /** Nodes that rejected a proposal. */
   readonly refusedBy: Set<NodeId> = new Set();
   readonly id: NodeId;
@@ -17,30 +17,30 @@ export class Thief {
   readonly #run: number = randomInt(1, 2 ** 47);
   #sequence = 0;
 
-  static async with(configFile: string): Promise<Thief> {
+  static async open(configFile: string): Promise<NodeImpersonator> {
     const { clusterId, node, dataDirectory, peer, members } = readConfig(configFile);
-    const incarnation = DataDirectory.whose(dataDirectory)?.incarnation ?? 0;
-    let take = (_from: NodeId, _messages: readonly PeerMessage[]): void => undefined;
+    const incarnation = DataDirectory.readIdentity(dataDirectory)?.incarnation ?? 0;
+    let handleMessages = (_from: NodeId, _messages: readonly PeerMessage[]): void => undefined;
     const peers = await openGrpcPeers({
       self: { node: node.id, clusterId, incarnation },
       listen: { host: peer.host, port: peer.port },
       tls: peer,
-      events: { onMessages: (from, messages) => take(from, messages), onDisconnected: () => undefined },
+      events: { onMessages: (from, messages) => handleMessages(from, messages), onDisconnected: () => undefined },
       snapshot: { read: (_id, _offset, _bytesMax, done) => done(undefined) },
       log: () => undefined,
     });
-    const thief = new Thief(
+    const impersonator = new NodeImpersonator(
       node.id,
       members.map(({ id }) => id).filter((id) => id !== node.id),
       peers,
     );
-    take = (from, messages) => {
-      thief.heard.push(...messages);
-      const isRefused = messages.some((said) => said.kind === 'proposed' && said.outcome.kind === 'refused');
-      if (isRefused) thief.refusedBy.add(from);
+    handleMessages = (from, messages) => {
+      impersonator.received.push(...messages);
+      const isRefused = messages.some((message) => message.kind === 'proposed' && message.outcome.kind === 'refused');
+      if (isRefused) impersonator.refusedBy.add(from);
     };
     peers.peers.setPeers(members.map(({ id, peerAddress: address, pin }) => ({ node: id, address, pin })));
-    return thief;
+    return impersonator;
   }
 
   private constructor(id: NodeId, others: readonly NodeId[], peers: GrpcPeers) {
@@ -50,7 +50,7 @@ export class Thief {
   }
 
   /** Sends a message to all other nodes, preceded by the status report that they require. */
-  say(message: PeerMessage): void {
+  broadcast(message: PeerMessage): void {
     this.#sequence++;
     const build = { speaks: newestFactVersion, program: '' };
     const disk = { disk: 'ok', freeBytes: 2 ** 40, stopBytes: 0, checkpoint: undefined, build } as const;

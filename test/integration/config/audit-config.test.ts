@@ -4,14 +4,14 @@ import { dirname, join } from 'node:path';
 import { rotationBytes } from '@lockstep/audit/limits';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
 
 let directory: string;
 let file: string;
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'lockstep-config-'));
-  const cluster = await openClusterFiles({ directory, nodes: 1, basePort: anyBasePort(), plainHttp: true });
+  const cluster = await openClusterFiles({ directory, nodes: 1, basePort: nextBasePort(), plainHttp: true });
   file = cluster.nodes[0]?.configFile ?? expect.unreachable();
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -21,13 +21,21 @@ function read(audit: unknown): NodeConfig['audit'] {
   writeFileSync(changed, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), audit }));
   return readConfig(changed).audit;
 }
-const rotated = (rotate: unknown): unknown => [{ type: 'file', path: 'a.log', rotate }];
+const withRotation = (rotate: unknown): unknown => [{ type: 'file', path: 'a.log', rotate }];
 
 test.each([
   ['an empty device list', [], /audit must name at least one sink/],
   ['a duplicate file', [1, 2].map(() => ({ type: 'file', path: 'a.log' })), /audit must name each file once/],
-  ['a duplicate name', ['a', 'b'].map((path) => ({ type: 'file', path, name: 'x' })), /audit must have different names/],
-  ['a name that contains a slash', [{ type: 'file', path: 'a', name: 'a/b' }], /audit\[0\]\.name must be at most 128 letters/],
+  [
+    'a duplicate name',
+    ['a', 'b'].map((path) => ({ type: 'file', path, name: 'x' })),
+    /audit must have different names/,
+  ],
+  [
+    'a name that contains a slash',
+    [{ type: 'file', path: 'a', name: 'a/b' }],
+    /audit\[0\]\.name must be at most 128 letters/,
+  ],
   ['an unknown type', [{ type: 'fax' }], /audit\[0\]\.type must be file, http, socket, syslog/],
   ['a socket without an address', [{ type: 'socket' }], /audit\[0\]\.options can't be used: address is required/],
   [
@@ -37,12 +45,20 @@ test.each([
   ],
   ['the log_raw option', [{ type: 'file', path: 'a', options: { log_raw: true } }], /log_raw is not supported/],
   ['an unknown option', [{ type: 'file', path: 'a', options: { color: 'red' } }], /has no option "color"/],
-  ['an unknown key', rotated({ size: 1 }), /audit\[0\]\.rotate has unknown keys: size/],
-  ['a max_bytes below the minimum', rotated({ max_bytes: 1000 }), /rotate\.max_bytes must be a whole number, at least 1048576/],
-  ['an invalid max_age', rotated({ max_age: 'daily' }), /rotate\.max_age must be a duration of at least one hour/],
-  ['a keep_for below the minimum', rotated({ keep_for: '59m' }), /rotate\.keep_for must be a duration of at least one hour/],
-  ['a keep_files of zero', rotated({ keep_files: 0 }), /rotate\.keep_files must be a whole number, at least 1/],
-  ['a non-boolean compress', rotated({ compress: 'no' }), /rotate\.compress must be true or false/],
+  ['an unknown key', withRotation({ size: 1 }), /audit\[0\]\.rotate has unknown keys: size/],
+  [
+    'a max_bytes below the minimum',
+    withRotation({ max_bytes: 1000 }),
+    /rotate\.max_bytes must be a whole number, at least 1048576/,
+  ],
+  ['an invalid max_age', withRotation({ max_age: 'daily' }), /rotate\.max_age must be a duration of at least one hour/],
+  [
+    'a keep_for below the minimum',
+    withRotation({ keep_for: '59m' }),
+    /rotate\.keep_for must be a duration of at least one hour/,
+  ],
+  ['a keep_files of zero', withRotation({ keep_files: 0 }), /rotate\.keep_files must be a whole number, at least 1/],
+  ['a non-boolean compress', withRotation({ compress: 'no' }), /rotate\.compress must be true or false/],
 ])('rejects %s', (_name, audit, message) => {
   expect(() => read(audit)).toThrow(message);
 });
@@ -59,7 +75,7 @@ test('accepts the example in docs/operations/audit.md and applies defaults', () 
     keepFiles: 400,
     keepMs: 31_536_000_000,
   });
-  expect(read(rotated({}))).toEqual([
+  expect(read(withRotation({}))).toEqual([
     {
       type: 'file',
       path: join(dirname(file), 'a.log'),

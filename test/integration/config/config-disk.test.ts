@@ -11,13 +11,13 @@ import {
   stopFreeBytesMin,
   warnFreeBytes,
 } from '@lockstep/server/disk/limits';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 let directory: string;
 let file: string;
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'lockstep-config-'));
-  const cluster = await openClusterFiles({ directory, nodes: 1, basePort: anyBasePort(), plainHttp: true });
+  const cluster = await openClusterFiles({ directory, nodes: 1, basePort: nextBasePort(), plainHttp: true });
   file = cluster.nodes[0]?.configFile ?? expect.unreachable();
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -60,8 +60,8 @@ test('accepts the boundary values', () => {
 test('applies defaults, with no ballast in dev mode', () => {
   expect(read({})).toEqual({ warnFreeBytes, stopFreeBytes, ballastBytes: 0 });
   const seal = { type: 'shamir' };
-  const [http, grpc] = ['http', 'grpc'].map((door) => ({
-    address: `127.0.0.1:${door === 'http' ? 1 : 2}`,
+  const [http, grpc] = ['http', 'grpc'].map((transport) => ({
+    address: `127.0.0.1:${transport === 'http' ? 1 : 2}`,
     tls_cert_file: 'door.pem',
     tls_key_file: 'door.key',
   }));

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
 
 let directory: string;
 let file: string;
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'lockstep-config-'));
-  const cluster = await openClusterFiles({ directory, nodes: 1, basePort: anyBasePort(), plainHttp: true });
+  const cluster = await openClusterFiles({ directory, nodes: 1, basePort: nextBasePort(), plainHttp: true });
   file = cluster.nodes[0]?.configFile ?? expect.unreachable();
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -27,10 +27,14 @@ test.each([
   ['a value that is not a list', {}, /database_plugins must be a list/],
   ['a missing hash', [{ ...ledger, sha256: undefined }], /database_plugins\[0\]\.sha256 must be a string/],
   ['a malformed hash', [{ ...ledger, sha256: 'abc' }], /database_plugins\[0\]\.sha256 must be 64 hexadecimal digits/],
-  ['a name that contains a slash', [{ ...ledger, name: 'a/b' }], /database_plugins\[0\]\.name must be at most 128 letters/],
+  [
+    'a name that contains a slash',
+    [{ ...ledger, name: 'a/b' }],
+    /database_plugins\[0\]\.name must be at most 128 letters/,
+  ],
   ['a duplicate name', [ledger, ledger], /database_plugins must have different names/],
-])('rejects %s', (_name, plugins, why) => {
-  expect(() => read(plugins)).toThrow(why);
+])('rejects %s', (_name, plugins, reason) => {
+  expect(() => read(plugins)).toThrow(reason);
 });
 
 test('parses plugins and defaults to none', () => {

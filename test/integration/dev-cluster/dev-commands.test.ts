@@ -4,41 +4,41 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { root } from '../../../scripts/source-tree.ts';
+import { repositoryRoot } from '../../../scripts/source-tree.ts';
 
 // Runs `npm start` with special characters in the data path, then runs the printed commands unchanged.
-const home = mkdtempSync(join(tmpdir(), 'a new user\'s $HOME '));
+const home = mkdtempSync(join(tmpdir(), "a new user's $HOME "));
 const directory = join(home, 'my data');
-const startWithinMs = 90_000;
+const startTimeoutMs = 90_000;
 
-interface Started {
+interface DevProcess {
   readonly child: ChildProcess;
   readonly output: () => string;
 }
 
-function startDev(): Started {
+function startDev(): DevProcess {
   const options = ['--nodes', '3', '--dir', directory, '--base-port', '24300', '--json', join(home, 'run.json')];
   const child = spawn(process.execPath, ['scripts/run.mjs', 'packages/cli/src/main.ts', 'dev', ...options], {
-    cwd: root,
+    cwd: repositoryRoot,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   let output = '';
-  const keep = (chunk: Buffer): void => {
+  const appendOutput = (chunk: Buffer): void => {
     output += chunk.toString();
   };
-  child.stdout.on('data', keep);
-  child.stderr.on('data', keep);
+  child.stdout.on('data', appendOutput);
+  child.stderr.on('data', appendOutput);
   return { child, output: () => output };
 }
 
-async function untilReady({ child, output }: Started): Promise<void> {
+async function waitUntilReady({ child, output }: DevProcess): Promise<void> {
   while (!output().includes('Ctrl-C stops it all')) {
     if (child.exitCode !== null) throw new Error(output());
     await Promise.race([once(child, 'exit'), child.stdout === null ? undefined : once(child.stdout, 'data')]);
   }
 }
 
-async function end({ child }: Started): Promise<number | null> {
+async function stopDev({ child }: DevProcess): Promise<number | null> {
   if (child.exitCode === null && child.signalCode === null) {
     child.kill('SIGINT');
     await once(child, 'exit');
@@ -48,30 +48,30 @@ async function end({ child }: Started): Promise<number | null> {
 
 /** Runs a command in `sh`, as if a user had pasted it. */
 async function sh(command: string): Promise<{ readonly status: number | null; readonly output: string }> {
-  const child = spawn('sh', ['-c', command], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn('sh', ['-c', command], { cwd: repositoryRoot, stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
   await once(child, 'close');
   return { status: child.exitCode, output };
 }
 
-let started: Started;
+let started: DevProcess;
 beforeAll(async () => {
   started = startDev();
-  await untilReady(started);
-}, startWithinMs);
+  await waitUntilReady(started);
+}, startTimeoutMs);
 afterAll(async () => {
-  await end(started);
+  await stopDev(started);
   rmSync(home, { recursive: true });
-}, startWithinMs);
+}, startTimeoutMs);
 
-const printed = (): readonly string[] =>
+const listPrintedCommands = (): readonly string[] =>
   (started.output().split('Try, in this checkout:')[1] ?? '')
     .split('\n')
     .filter((line) => line.startsWith('  '))
     .map((line) => line.trim());
 
-describe('npm start', { timeout: startWithinMs }, () => {
+describe('npm start', { timeout: startTimeoutMs }, () => {
   test('rejects a directory that another cluster is using', async () => {
     const second = startDev();
     await once(second.child, 'exit');
@@ -80,7 +80,7 @@ describe('npm start', { timeout: startWithinMs }, () => {
   });
 
   test('prints working curl, CLI, gRPC and database commands', async (context) => {
-    const [curl, lockstep, grpc, database, ...others] = printed();
+    const [curl, lockstep, grpc, database, ...others] = listPrintedCommands();
     expect([curl?.split(' ')[0], others]).toEqual(['curl', []]);
     if ((await sh('command -v curl')).status !== 0) context.skip('curl is not installed');
     const written = await sh(`${curl} --silent --show-error`);
@@ -103,11 +103,11 @@ describe('npm start', { timeout: startWithinMs }, () => {
     const { nodes }: { readonly nodes: readonly { readonly pid: number }[] } = JSON.parse(
       readFileSync(join(home, 'run.json'), 'utf8'),
     );
-    expect(await end(started)).toBe(0);
+    expect(await stopDev(started)).toBe(0);
     for (const { pid } of nodes) expect(() => process.kill(pid, 0)).toThrow('ESRCH');
     started = startDev();
-    await untilReady(started);
-    const [, lockstep] = printed();
+    await waitUntilReady(started);
+    const [, lockstep] = listPrintedCommands();
     expect(await sh(lockstep ?? '')).toEqual({ status: 0, output: expect.stringContaining('hello    world') });
   });
 });

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
-import { asIs, receiveMethod } from '@lockstep/core/peers/peer-method';
+import { passThroughBuffer, receiveMethodPath } from '@lockstep/core/peers/peer-method';
 import vault from 'node-vault';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { bodyBytesMax } from '@lockstep/server/listeners/limits';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // All tests share one three-node cluster. Order matters, because the last test kills the leader.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-running-'));
@@ -23,7 +23,7 @@ let isLeaderKilled = false;
 
 beforeAll(async () => {
   cluster = await DevCluster.start(
-    { directory, nodes: 3, basePort: anyBasePort(), plainHttp: false },
+    { directory, nodes: 3, basePort: nextBasePort(), plainHttp: false },
     { report: () => undefined },
   );
   pids = new Map(cluster.nodes.map((node) => [node.name, node.process.pid]));
@@ -66,13 +66,13 @@ function hasCommand(name: string, versionFlag: string): boolean {
 }
 
 /** Returns the reasons for rejected peer connections in a node's log, starting at offset `after`. */
-function refusalsIn(node: DevNode, after: number): readonly string[] {
+function readPeerRejections(node: DevNode, after: number): readonly string[] {
   const lines = readFileSync(node.logFile, 'utf8').slice(after).split('\n');
   return lines.flatMap((line) => (line.includes('peer-refused') ? [/"reason":"([^"]*)"/.exec(line)?.[1] ?? line] : []));
 }
 
 /** Writes to a socket and waits for it to close. Returns the received text and any error message. */
-function overWith(socket: ReturnType<typeof connectPlain>, bytes: Buffer | string): Promise<string> {
+function sendAndReadUntilClose(socket: ReturnType<typeof connectPlain>, bytes: Buffer | string): Promise<string> {
   return new Promise((resolve) => {
     let text = '';
     socket.on('data', (chunk: Buffer) => (text += chunk.toString('latin1')));
@@ -83,7 +83,7 @@ function overWith(socket: ReturnType<typeof connectPlain>, bytes: Buffer | strin
 }
 
 /** Builds TLS options for connecting to a node's peer port. */
-function peerTls(options: ConnectionOptions): ConnectionOptions {
+function peerTlsOptions(options: ConnectionOptions): ConnectionOptions {
   return {
     host: '127.0.0.1',
     servername: 'localhost',
@@ -95,7 +95,7 @@ function peerTls(options: ConnectionOptions): ConnectionOptions {
   };
 }
 
-function memberKeys(node: DevNode): { readonly cert: Buffer; readonly key: Buffer } {
+function readPeerCredentials(node: DevNode): { readonly cert: Buffer; readonly key: Buffer } {
   const folder = dirname(node.configFile);
   return { cert: readFileSync(join(folder, 'peer.pem')), key: readFileSync(join(folder, 'peer.key')) };
 }
@@ -106,58 +106,72 @@ describe('peer port', () => {
 
   test('rejects non-TLS data and logs the reason', async () => {
     const before = logLength();
-    await overWith(connectPlain(port(anyNode().peer), '127.0.0.1'), garbage);
-    await expect.poll(() => refusalsIn(anyNode(), before)).toEqual([expect.stringMatching(/^TLS: /)]);
+    await sendAndReadUntilClose(connectPlain(port(anyNode().peer), '127.0.0.1'), garbage);
+    await expect.poll(() => readPeerRejections(anyNode(), before)).toEqual([expect.stringMatching(/^TLS: /)]);
   });
 
   test('rejects a peer without a certificate', async () => {
     const before = logLength();
-    await overWith(connectTls(peerTls({})), garbage);
-    await expect.poll(() => refusalsIn(anyNode(), before)).toEqual(['no certificate was presented']);
+    await sendAndReadUntilClose(connectTls(peerTlsOptions({})), garbage);
+    await expect.poll(() => readPeerRejections(anyNode(), before)).toEqual(['no certificate was presented']);
   });
 
   test('rejects a certificate from another CA, even with a member name', async () => {
-    const foreign = await (await createAuthority({ nowMs: Date.now() })).issue({ name: 'node-2', host: '127.0.0.1' });
+    const foreign = await (await createDevCa({ nowMs: Date.now() })).issue({ name: 'node-2', host: '127.0.0.1' });
     const before = logLength();
-    await overWith(connectTls(peerTls({ cert: foreign.certificatePem, key: foreign.privateKeyPem })), garbage);
-    await expect.poll(() => refusalsIn(anyNode(), before)).toEqual(['the certificate holds the key of no known node']);
+    await sendAndReadUntilClose(
+      connectTls(peerTlsOptions({ cert: foreign.certificatePem, key: foreign.privateKeyPem })),
+      garbage,
+    );
+    await expect
+      .poll(() => readPeerRejections(anyNode(), before))
+      .toEqual(['the certificate holds the key of no known node']);
   });
 
   test('rejects a certificate from the cluster CA whose key belongs to no member', async () => {
     const folder = dirname(anyNode().configFile);
-    const door = { cert: readFileSync(join(folder, 'door.pem')), key: readFileSync(join(folder, 'door.key')) };
+    const listenerCredentials = {
+      cert: readFileSync(join(folder, 'door.pem')),
+      key: readFileSync(join(folder, 'door.key')),
+    };
     const before = logLength();
-    await overWith(connectTls(peerTls(door)), garbage);
-    await expect.poll(() => refusalsIn(anyNode(), before)).toEqual(['the certificate holds the key of no known node']);
+    await sendAndReadUntilClose(connectTls(peerTlsOptions(listenerCredentials)), garbage);
+    await expect
+      .poll(() => readPeerRejections(anyNode(), before))
+      .toEqual(['the certificate holds the key of no known node']);
   });
 
   test('closes only the affected connection when a member sends invalid HTTP/2', async () => {
-    const member = memberKeys(cluster.nodes[1] ?? expect.unreachable());
-    await overWith(connectTls(peerTls(member)), garbage);
+    const member = readPeerCredentials(cluster.nodes[1] ?? expect.unreachable());
+    await sendAndReadUntilClose(connectTls(peerTlsOptions(member)), garbage);
   });
 
   test('rejects a malformed frame from a member with a descriptive error', async () => {
     const before = logLength();
-    const { cert, key } = memberKeys(cluster.nodes[1] ?? expect.unreachable());
+    const { cert, key } = readPeerCredentials(cluster.nodes[1] ?? expect.unreachable());
     const channel = credentials.createSsl(readFileSync(cluster.files.caFile), key, cert, {
       checkServerIdentity: () => undefined,
     });
     const client = new Client(anyNode().peer, channel);
     const error = await new Promise<ServiceError>((resolve) => {
-      const call = client.makeBidiStreamRequest<Buffer, Buffer>(receiveMethod, asIs, asIs);
+      const call = client.makeBidiStreamRequest<Buffer, Buffer>(
+        receiveMethodPath,
+        passThroughBuffer,
+        passThroughBuffer,
+      );
       call.on('error', (fault: ServiceError) => resolve(fault));
       call.on('data', () => undefined);
       call.write(Buffer.from('garbage'));
     });
     client.close();
     expect(error.message).toBe('3 INVALID_ARGUMENT: peer frame: is not a hello');
-    await expect.poll(() => refusalsIn(anyNode(), before)).toEqual(['peer frame: is not a hello']);
+    await expect.poll(() => readPeerRejections(anyNode(), before)).toEqual(['peer frame: is not a hello']);
   });
 });
 
 describe('HTTP listener', () => {
   /** Sends a raw HTTP request on a new connection. */
-  const raw = async (head: string, body = ''): Promise<string> => {
+  const sendRaw = async (head: string, body = ''): Promise<string> => {
     const socket = connectTls({
       host: '127.0.0.1',
       servername: 'localhost',
@@ -165,7 +179,7 @@ describe('HTTP listener', () => {
       ca: readFileSync(cluster.files.caFile),
     });
     const headers = `Host: localhost\r\nX-Vault-Token: ${cluster.rootToken}\r\nConnection: close\r\nContent-Length: ${body.length}\r\n`;
-    return await overWith(socket, `${head} HTTP/1.1\r\n${headers}\r\n${body}`);
+    return await sendAndReadUntilClose(socket, `${head} HTTP/1.1\r\n${headers}\r\n${body}`);
   };
   const inData = (body: string): string => `{"data":${body}}`;
 
@@ -174,9 +188,9 @@ describe('HTTP listener', () => {
     ['wide', inData(`[${'{},'.repeat(349_000)}{}]`), 400, 'request body holds more than 32768 values'],
     ['one byte too long', ' '.repeat(bodyBytesMax + 1), 413, `request body is larger than ${bodyBytesMax} bytes`],
   ])('rejects a maximum-size JSON bomb: %s', async (_name, body, status, message) => {
-    const answer = await raw('POST /v1/secret/data/bomb', body);
-    expect(answer.split('\r\n')[0]).toContain(` ${status} `);
-    expect(answer).toContain(message);
+    const response = await sendRaw('POST /v1/secret/data/bomb', body);
+    expect(response.split('\r\n')[0]).toContain(` ${status} `);
+    expect(response).toContain(message);
   });
 
   test('replicates a 1 MiB secret to all nodes', async () => {
@@ -195,17 +209,17 @@ describe('HTTP listener', () => {
     '/v1/secret/data/%252e%252e/x',
     '/v1/secret/data/..%2f..%2fsys/mounts',
   ])('rejects dot segments in any encoding: %s', async (target) => {
-    const answer = await raw(`GET ${target}`);
-    expect(answer.split('\r\n')[0]).toBe('HTTP/1.1 400 Bad Request');
-    expect(answer).toContain('{"errors":["path contains relative segments"]}');
+    const response = await sendRaw(`GET ${target}`);
+    expect(response.split('\r\n')[0]).toBe('HTTP/1.1 400 Bad Request');
+    expect(response).toContain('{"errors":["path contains relative segments"]}');
   });
 
   test.each(['{"__proto__":{"polluted":true}}', '{"data":{"a":{"\\u005f_proto__":{"polluted":true}}}}'])(
     'rejects __proto__ as a key: %s',
     async (body) => {
-      const answer = await raw('POST /v1/secret/data/proto', body);
-      expect(answer.split('\r\n')[0]).toBe('HTTP/1.1 400 Bad Request');
-      expect(answer).toContain('__proto__');
+      const response = await sendRaw('POST /v1/secret/data/proto', body);
+      expect(response.split('\r\n')[0]).toBe('HTTP/1.1 400 Bad Request');
+      expect(response).toContain('__proto__');
     },
   );
 });
@@ -270,55 +284,63 @@ test('node-vault writes through one node and reads through the others, over TLS'
       requestOptions: { ca: readFileSync(cluster.files.caFile) },
     }),
   );
-  for (const [at, client] of clients.entries()) {
-    await client.write(`secret/data/node-vault/${at}`, { data: { value: at } });
+  for (const [index, client] of clients.entries()) {
+    await client.write(`secret/data/node-vault/${index}`, { data: { value: index } });
     for (const other of clients)
-      expect((await other.read(`secret/data/node-vault/${at}`)).data.data).toEqual({ value: at });
+      expect((await other.read(`secret/data/node-vault/${index}`)).data.data).toEqual({ value: index });
   }
   const [first = expect.unreachable()] = clients;
   expect((await first.list('secret/metadata/node-vault')).data.keys).toEqual(['0', '1', '2']);
   expect(await first.health()).toMatchObject({ initialized: true, sealed: false });
   await first.delete('secret/metadata/node-vault/1');
   await expect(first.read('secret/data/node-vault/1')).rejects.toThrow('Status 404');
-  const stranger = vault({
+  const unauthenticated = vault({
     endpoint: anyNode().http,
     token: 'hvs.stranger',
     requestOptions: { ca: readFileSync(cluster.files.caFile) },
   });
-  await expect(stranger.read('secret/data/node-vault/0')).rejects.toThrow('permission denied');
+  await expect(unauthenticated.read('secret/data/node-vault/0')).rejects.toThrow('permission denied');
 });
 
 test('enforces the use limit of a secret ID under concurrent logins on all nodes', async () => {
-  const ask = async (path: string, body: { readonly [name: string]: unknown }) =>
+  const post = async (path: string, body: { readonly [name: string]: unknown }) =>
     (await cluster.call(anyNode(), 'POST', path, body)).body['data'] as { readonly [name: string]: unknown };
-  await ask('sys/auth/race', { type: 'approle' });
-  await ask('auth/race/role/web', { role_id: 'web', secret_id_num_uses: 5 });
-  const { secret_id } = await ask('auth/race/role/web/secret-id', {});
-  const tries = Array.from({ length: 30 }, (_, at) => {
-    const node = cluster.nodes[at % cluster.nodes.length] ?? expect.unreachable();
+  await post('sys/auth/race', { type: 'approle' });
+  await post('auth/race/role/web', { role_id: 'web', secret_id_num_uses: 5 });
+  const { secret_id } = await post('auth/race/role/web/secret-id', {});
+  const attempts = Array.from({ length: 30 }, (_, index) => {
+    const node = cluster.nodes[index % cluster.nodes.length] ?? expect.unreachable();
     return cluster.call(node, 'POST', 'auth/race/login', { role_id: 'web', secret_id });
   });
-  const statuses = (await Promise.all(tries)).map(({ status }) => status);
+  const statuses = (await Promise.all(attempts)).map(({ status }) => status);
   expect(statuses.filter((status) => status === 200)).toHaveLength(5);
   expect(new Set(statuses.filter((status) => status !== 200))).toEqual(new Set([400]));
 });
 
 test('openssl accepts certificates issued from each node, before and after the leader is killed', async (context) => {
   if (!hasCommand('openssl', 'version')) context.skip('there is no openssl command');
-  const must = async (node: DevNode, path: string, body: { readonly [name: string]: unknown }): Promise<Issued> => {
-    const answer = await cluster.call(node, 'POST', path, body);
-    expect([path, answer.status, answer.body['errors']]).toEqual([path, answer.text === '' ? 204 : 200, undefined]);
-    return (answer.body['data'] ?? {}) as Issued;
+  const postOk = async (
+    node: DevNode,
+    path: string,
+    body: { readonly [name: string]: unknown },
+  ): Promise<IssuedCertificate> => {
+    const response = await cluster.call(node, 'POST', path, body);
+    expect([path, response.status, response.body['errors']]).toEqual([
+      path,
+      response.text === '' ? 204 : 200,
+      undefined,
+    ]);
+    return (response.body['data'] ?? {}) as IssuedCertificate;
   };
-  await must(anyNode(), 'sys/mounts/pki', { type: 'pki', config: { max_lease_ttl: '87600h' } });
+  await postOk(anyNode(), 'sys/mounts/pki', { type: 'pki', config: { max_lease_ttl: '87600h' } });
   const names = { common_name: 'Test root', ttl: '8760h', key_type: 'ec' };
-  const root = (await must(anyNode(), 'pki/root/generate/internal', names)).certificate;
+  const root = (await postOk(anyNode(), 'pki/root/generate/internal', names)).certificate;
   for (const type of ['ec', 'rsa', 'ed25519'])
-    await must(anyNode(), `pki/roles/${type}`, { allow_any_name: true, key_type: type, max_ttl: '72h' });
+    await postOk(anyNode(), `pki/roles/${type}`, { allow_any_name: true, key_type: type, max_ttl: '72h' });
   const folder = mkdtempSync(join(directory, 'certificates-'));
   writeFileSync(join(folder, 'ca.pem'), root);
   const issueAndVerify = async (node: DevNode, type: string, when: string): Promise<void> => {
-    const { certificate } = await must(node, `pki/issue/${type}`, { common_name: `${type}.example.com`, ttl: '1h' });
+    const { certificate } = await postOk(node, `pki/issue/${type}`, { common_name: `${type}.example.com`, ttl: '1h' });
     const file = join(folder, `${node.name}-${type}-${when}.pem`);
     writeFileSync(file, certificate);
     const verified = spawnSync('openssl', ['verify', '-x509_strict', '-CAfile', join(folder, 'ca.pem'), file], {
@@ -338,6 +360,6 @@ test('openssl accepts certificates issued from each node, before and after the l
   for (const node of cluster.nodes) await issueAndVerify(node, 'ec', 'after');
 }, 60_000);
 
-interface Issued {
+interface IssuedCertificate {
   readonly certificate: string;
 }

@@ -6,24 +6,24 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // Tests how `lockstep dev` shuts down on Ctrl-C and on startup failure.
 const checkout = fileURLToPath(new URL('../../../', import.meta.url));
 const program = join(checkout, 'packages', 'cli', 'src', 'main.ts');
 const home = mkdtempSync(join(tmpdir(), 'lockstep-stopped-'));
-const readyWithinMs = 120_000;
-const askEveryMs = 50;
+const timeoutMs = 120_000;
+const pollIntervalMs = 50;
 
 afterAll(() => rmSync(home, { recursive: true, force: true }));
 
-interface Running {
+interface DevProcess {
   readonly child: ReturnType<typeof spawn>;
   readonly nodePid: number;
   readonly ended: Promise<unknown[]>;
 }
 
-async function running(name: string, basePort: number): Promise<Running> {
+async function startDev(name: string, basePort: number): Promise<DevProcess> {
   const json = join(home, `${name}.json`);
   const options = ['--nodes', '1', '--plain-http', '--base-port', String(basePort), '--json', json];
   const child = spawn(process.execPath, [program, 'dev', ...options], {
@@ -36,11 +36,11 @@ async function running(name: string, basePort: number): Promise<Running> {
   return { child, nodePid: nodes[0]?.pid ?? 0, ended };
 }
 
-async function until(isSo: () => boolean): Promise<void> {
-  const deadline = performance.now() + readyWithinMs;
-  while (!isSo()) {
-    if (performance.now() > deadline) throw new Error(`timed out after ${readyWithinMs} ms`);
-    await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+async function until(predicate: () => boolean): Promise<void> {
+  const deadline = performance.now() + timeoutMs;
+  while (!predicate()) {
+    if (performance.now() > deadline) throw new Error(`timed out after ${timeoutMs} ms`);
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
   }
 }
 
@@ -52,46 +52,46 @@ function isAlive(pid: number): boolean {
   }
 }
 
-const dataFolders = (): readonly string[] => readdirSync(home).filter((name) => name.startsWith('lockstep-dev-'));
+const listDataFolders = (): readonly string[] => readdirSync(home).filter((name) => name.startsWith('lockstep-dev-'));
 
 test(
   'stops the nodes, removes the temporary directory and exits with 0 on SIGINT',
   async () => {
-    const { child, nodePid, ended } = await running('once', 23_100);
-    expect(dataFolders()).toHaveLength(1);
+    const { child, nodePid, ended } = await startDev('once', 23_100);
+    expect(listDataFolders()).toHaveLength(1);
     child.kill('SIGINT');
     expect(await ended).toEqual([0, null]);
-    expect([isAlive(nodePid), dataFolders()]).toEqual([false, []]);
+    expect([isAlive(nodePid), listDataFolders()]).toEqual([false, []]);
   },
-  readyWithinMs,
+  timeoutMs,
 );
 
 test(
   'removes the temporary directory without waiting for a hung node on repeated SIGINT',
   async () => {
-    const { child, nodePid, ended } = await running('twice', 23_120);
+    const { child, nodePid, ended } = await startDev('twice', 23_120);
     process.kill(nodePid, 'SIGSTOP');
     // Signals in quick succession count as one Ctrl-C, because both the terminal and the shell forward it. A later
     // signal forces the exit.
-    const pressing = setInterval(() => child.kill('SIGINT'), askEveryMs);
+    const signalTimer = setInterval(() => child.kill('SIGINT'), pollIntervalMs);
     expect(await ended).toEqual([130, null]);
-    clearInterval(pressing);
-    expect(dataFolders()).toEqual([]);
+    clearInterval(signalTimer);
+    expect(listDataFolders()).toEqual([]);
     // Once resumed, the node detects that its parent has exited and exits too.
     process.kill(nodePid, 'SIGCONT');
     await until(() => !isAlive(nodePid));
   },
-  readyWithinMs,
+  timeoutMs,
 );
 
 test(
-  'includes the node\'s log in the error when startup fails',
+  "includes the node's log in the error when startup fails",
   async () => {
-    const choice = { directory: join(home, 'fails'), nodes: 1, basePort: anyBasePort(), plainHttp: true };
+    const config = { directory: join(home, 'fails'), nodes: 1, basePort: nextBasePort(), plainHttp: true };
     const nodeArguments = ['--import', 'data:text/javascript,throw new Error("no such package")'];
-    await expect(DevCluster.start(choice, { report: () => undefined, nodeArguments })).rejects.toThrow(
+    await expect(DevCluster.start(config, { report: () => undefined, nodeArguments })).rejects.toThrow(
       /node-1 stopped; its log ends with:[^]*no such package/,
     );
   },
-  readyWithinMs,
+  timeoutMs,
 );

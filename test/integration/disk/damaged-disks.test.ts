@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { defaultTimings } from '@lockstep/core/clocks/timings';
 import { Level } from 'level';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { until } from '../../support/real-node.fixture.ts';
+import { waitUntil } from '../../support/real-node.fixture.ts';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 // Tests that a three-node cluster stays available, and that nodes repair themselves, when disks stall or lose data.
@@ -24,15 +24,17 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-const home = (node: DevNode): string => dirname(node.configFile);
-const logged = (node: DevNode): string => readFileSync(node.logFile, 'utf8');
+const nodeDirectory = (node: DevNode): string => dirname(node.configFile);
+const readLog = (node: DevNode): string => readFileSync(node.logFile, 'utf8');
 const others = (node: DevNode): readonly DevNode[] => cluster.nodes.filter((other) => other !== node);
 const other = (node: DevNode): DevNode => others(node)[0] ?? expect.unreachable();
 
 let count = 0;
 async function write(node: DevNode): Promise<string> {
   const value = `value-${++count}`;
-  await until(async () => (await cluster.call(node, 'POST', 'secret/data/disks', { data: { value } })).status === 200);
+  await waitUntil(
+    async () => (await cluster.call(node, 'POST', 'secret/data/disks', { data: { value } })).status === 200,
+  );
   return value;
 }
 
@@ -43,7 +45,7 @@ async function read(node: DevNode): Promise<unknown> {
   return data.data.value;
 }
 
-async function metric(node: DevNode, name: string): Promise<number> {
+async function readMetric(node: DevNode, name: string): Promise<number> {
   const { text } = await cluster.call(node, 'GET', 'sys/metrics');
   return Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]);
 }
@@ -57,26 +59,26 @@ test(
     const leader = await cluster.waitForLeader();
     await write(leader);
     const since = performance.now();
-    writeFileSync(join(home(leader), 'HANG'), '');
+    writeFileSync(join(nodeDirectory(leader), 'HANG'), '');
     // A stall is detected only during a write.
     const written = cluster
       .call(leader, 'POST', 'secret/data/hung', { data: { value: 'hung' } })
       .catch(() => undefined);
-    await until(async () => {
+    await waitUntil(async () => {
       const now = await cluster.leader();
       return now !== undefined && now !== leader;
     });
     expect(performance.now() - since).toBeLessThan(3 * electionMs);
-    expect(logged(leader)).toContain('"event":"disk-stalled"');
+    expect(readLog(leader)).toContain('"event":"disk-stalled"');
     const value = await write(other(leader));
-    rmSync(join(home(leader), 'HANG'));
-    await until(async () => (await read(leader)) === value);
-    await until(() => Promise.resolve(logged(leader).includes('"event":"disk-recovered"')));
+    rmSync(join(nodeDirectory(leader), 'HANG'));
+    await waitUntil(async () => (await read(leader)) === value);
+    await waitUntil(() => Promise.resolve(readLog(leader).includes('"event":"disk-recovered"')));
     // A write sent during the stall must be readable if it was acknowledged.
     const outcome = await written;
     const found = await cluster.call(other(leader), 'GET', 'secret/data/hung');
     if (outcome?.status === 200) expect(found.status).toBe(200);
-    expect(await metric(leader, 'lockstep_log_disk_stalls_total')).toBeGreaterThan(0);
+    expect(await readMetric(leader, 'lockstep_log_disk_stalls_total')).toBeGreaterThan(0);
   },
   timeoutMs,
 );
@@ -85,17 +87,17 @@ test(
  * Stops a node, modifies its data directory and restarts it. Returns the new log output once the node has refetched its
  * state.
  */
-async function change(node: DevNode, disk: (data: string) => Promise<void>): Promise<string> {
-  const before = logged(node).length;
+async function restartWithDiskChange(node: DevNode, disk: (data: string) => Promise<void>): Promise<string> {
+  const before = readLog(node).length;
   await node.process.stop();
-  await disk(join(home(node), 'data'));
+  await disk(join(nodeDirectory(node), 'data'));
   node.process.start({ nodeArguments: cluster.nodeArguments });
-  await until(async () => (await metric(node, 'lockstep_state_refetched_total').catch(() => 0)) === 1);
+  await waitUntil(async () => (await readMetric(node, 'lockstep_state_refetched_total').catch(() => 0)) === 1);
   await cluster.waitUntilReady(node);
-  return logged(node).slice(before);
+  return readLog(node).slice(before);
 }
 
-function currentState(data: string): string {
+function currentStatePath(data: string): string {
   return join(data, 'state', readFileSync(join(data, 'state', 'current'), 'utf8').trim());
 }
 
@@ -106,7 +108,10 @@ test(
     const value = await write(node);
     const reading = { until: false };
     const flip = async (data: string): Promise<void> => {
-      const database = new Level<string, Uint8Array>(currentState(data), { valueEncoding: 'view', compression: false });
+      const database = new Level<string, Uint8Array>(currentStatePath(data), {
+        valueEncoding: 'view',
+        compression: false,
+      });
       await database.open();
       let changed = 0;
       for await (const [key, stored] of database.iterator({ gte: 's/', lt: 't' })) {
@@ -118,19 +123,19 @@ test(
       expect(changed).toBeGreaterThan(0);
       reading.until = true;
     };
-    const answers = new Set<unknown>();
-    const watching = until(async () => {
+    const responses = new Set<unknown>();
+    const watching = waitUntil(async () => {
       if (!reading.until) return false;
-      const answer = await read(node).catch(() => 'none');
-      answers.add(answer);
-      return answer === value;
+      const response = await read(node).catch(() => 'none');
+      responses.add(response);
+      return response === value;
     });
-    const lines = await change(node, flip);
+    const lines = await restartWithDiskChange(node, flip);
     await watching;
     expect(lines).toMatch(/"event":"state-damaged","reason":"a stored value failed its integrity check"/);
     expect(lines).toContain('"event":"state-refetched"');
     // A read may fail, but must never return a wrong value.
-    for (const answer of answers) expect(['none', 500, 501, 503, value]).toContain(answer);
+    for (const response of responses) expect(['none', 500, 501, 503, value]).toContain(response);
     const next = await write(node);
     for (const any of cluster.nodes) expect(await read(any)).toBe(next);
   },
@@ -142,7 +147,7 @@ test(
   async () => {
     const node = other(await cluster.waitForLeader());
     const value = await write(node);
-    const lines = await change(node, async (data) => rmSync(join(data, 'state'), { recursive: true }));
+    const lines = await restartWithDiskChange(node, async (data) => rmSync(join(data, 'state'), { recursive: true }));
     expect(lines).toMatch(/"event":"state-damaged","reason":"the state is missing/);
     expect(await read(node)).toBe(value);
   },
@@ -156,13 +161,13 @@ test(
     await write(node);
     const older = join(directory, 'older-state');
     await node.process.stop();
-    cpSync(join(home(node), 'data', 'state'), older, { recursive: true });
+    cpSync(join(nodeDirectory(node), 'data', 'state'), older, { recursive: true });
     node.process.start({ nodeArguments: cluster.nodeArguments });
     await cluster.waitUntilReady(node);
     const value = await write(node);
-    await until(async () => (await read(node)) === value);
+    await waitUntil(async () => (await read(node)) === value);
     expect((await cluster.call(node, 'POST', 'sys/storage/raft/compact', {})).status).toBeLessThan(300);
-    const lines = await change(node, async (data) => {
+    const lines = await restartWithDiskChange(node, async (data) => {
       rmSync(join(data, 'state'), { recursive: true });
       cpSync(older, join(data, 'state'), { recursive: true });
     });

@@ -2,11 +2,11 @@ import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
-import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
-import { ballastName } from '@lockstep/server/disk/ballast';
-import { footprintsName } from '@lockstep/server/disk/footprint-file';
-import { quarantineName } from '@lockstep/server/disk/quarantine-file';
+import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { ballastFileName } from '@lockstep/server/disk/ballast';
+import { highWaterMarkFileName } from '@lockstep/server/disk/footprint-file';
+import { quarantineFileName } from '@lockstep/server/disk/quarantine-file';
 
 const MiB = 1024 * 1024;
 const stopFreeBytes = 256 * MiB;
@@ -25,21 +25,21 @@ afterAll(() => node?.close());
 const write = (): ReturnType<RealNode['call']> => node.call('POST', 'secret/data/a', { body: { data: { x: '1' } } });
 
 /** Sets the free space and waits until the node reports and enforces the given disk level. */
-async function diskLevelIs(freeBytes: number, level: string): Promise<void> {
+async function setFreeSpace(freeBytes: number, level: string): Promise<void> {
   node.freeBytes = freeBytes;
-  await until(async () => (await node.call('GET', 'sys/health')).body['disk'] === level);
+  await waitUntil(async () => (await node.call('GET', 'sys/health')).body['disk'] === level);
   const expected = level === 'ok' || level === 'low' ? 200 : 507;
-  await until(async () => (await write()).status === expected);
+  await waitUntil(async () => (await write()).status === expected);
 }
 
-async function metric(name: string): Promise<number> {
-  const answer = await node.call('GET', 'sys/metrics');
-  return Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(answer.text)?.[1]);
+async function readMetric(name: string): Promise<number> {
+  const response = await node.call('GET', 'sys/metrics');
+  return Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(response.text)?.[1]);
 }
 
 function writeOverGrpc(): Promise<ServiceError | null> {
   const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
-  const definition = serviceOf(loadProtos(), 'lockstep.sys.v1.SysService')['Call'] ?? expect.unreachable();
+  const definition = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService')['Call'] ?? expect.unreachable();
   const metadata = new Metadata();
   metadata.set('authorization', `Bearer ${node.rootToken}`);
   const request = { operation: 'OPERATION_WRITE', path: 'secret/data/a', data_json: Buffer.from('{"data":{"x":"3"}}') };
@@ -50,7 +50,7 @@ function writeOverGrpc(): Promise<ServiceError | null> {
 }
 
 test('a full disk rejects HTTP and gRPC writes, reporting free space, required space and the remedy', async () => {
-  await diskLevelIs(180 * MiB, 'full');
+  await setFreeSpace(180 * MiB, 'full');
   const refused = await write();
   expect(refused.status).toBe(507);
   const [message] = refused.body['errors'] as readonly string[];
@@ -64,53 +64,53 @@ test('a full disk rejects HTTP and gRPC writes, reporting free space, required s
 });
 
 test('a node with a full disk stays ready and serves reads, deletes, revocations and compaction', async () => {
-  await diskLevelIs(warnFreeBytes * 2, 'ok');
-  const made = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
-  const { accessor, client_token: token } = made.body['auth'] as { accessor: string; client_token: string };
-  await diskLevelIs(180 * MiB, 'full');
+  await setFreeSpace(warnFreeBytes * 2, 'ok');
+  const created = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
+  const { accessor, client_token: token } = created.body['auth'] as { accessor: string; client_token: string };
+  await setFreeSpace(180 * MiB, 'full');
   expect((await node.call('GET', 'secret/data/a')).body['data']).toMatchObject({ data: { x: '1' } });
   expect((await node.call('GET', 'sys/health')).status).toBe(200);
   expect((await node.call('POST', 'auth/token/revoke-accessor', { body: { accessor } })).status).toBeLessThan(300);
   expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(403);
   expect((await node.call('DELETE', 'secret/data/a')).status).toBeLessThan(300);
   expect((await node.call('POST', 'sys/storage/raft/compact', { body: {} })).status).toBe(200);
-  expect(await metric('lockstep_disk_free_bytes')).toBe(180 * MiB);
-  expect(await metric('lockstep_disk_stop_bytes')).toBe(stopFreeBytes);
-  expect(await metric('lockstep_disk_level')).toBe(2);
+  expect(await readMetric('lockstep_disk_free_bytes')).toBe(180 * MiB);
+  expect(await readMetric('lockstep_disk_stop_bytes')).toBe(stopFreeBytes);
+  expect(await readMetric('lockstep_disk_level')).toBe(2);
 });
 
 test('low disk space only warns, and writes resume when space is freed', async () => {
-  await diskLevelIs(180 * MiB, 'full');
-  await diskLevelIs(600 * MiB, 'low');
-  expect(await metric('lockstep_disk_level')).toBe(1);
+  await setFreeSpace(180 * MiB, 'full');
+  await setFreeSpace(600 * MiB, 'low');
+  expect(await readMetric('lockstep_disk_level')).toBe(1);
 });
 
 test('an exhausted disk rejects even deletes', async () => {
-  await diskLevelIs(stopFreeBytes / 4 - 1, 'exhausted');
+  await setFreeSpace(stopFreeBytes / 4 - 1, 'exhausted');
   expect((await node.call('DELETE', 'secret/data/a')).status).toBe(507);
-  await diskLevelIs(warnFreeBytes * 2, 'ok');
+  await setFreeSpace(warnFreeBytes * 2, 'ok');
 });
 
 test('creates and recreates the ballast file only when plenty of space is free', async () => {
-  const file = join(node.config.dataDirectory, ballastName);
-  await diskLevelIs(2 ** 40, 'ok');
-  await until(async () => existsSync(file));
+  const file = join(node.config.dataDirectory, ballastFileName);
+  await setFreeSpace(2 ** 40, 'ok');
+  await waitUntil(async () => existsSync(file));
   expect(statSync(file)).toMatchObject({ size: ballastBytes });
-  await diskLevelIs(180 * MiB, 'full');
+  await setFreeSpace(180 * MiB, 'full');
   rmSync(file);
   // The node must not reclaim the space that the operator just freed.
-  await diskLevelIs(600 * MiB, 'low');
+  await setFreeSpace(600 * MiB, 'low');
   expect(existsSync(file)).toBe(false);
-  await diskLevelIs(2 ** 40, 'ok');
-  await until(async () => existsSync(file));
+  await setFreeSpace(2 ** 40, 'ok');
+  await waitUntil(async () => existsSync(file));
 });
 
 test('a node stays quarantined after a restart, reports its health and rejects requests with the reason', async () => {
   await node.stop();
-  expect(existsSync(join(node.config.dataDirectory, footprintsName))).toBe(false);
-  writeFileSync(join(node.config.dataDirectory, quarantineName), 'its log ends at entry 3\n');
+  expect(existsSync(join(node.config.dataDirectory, highWaterMarkFileName))).toBe(false);
+  writeFileSync(join(node.config.dataDirectory, quarantineFileName), 'its log ends at entry 3\n');
   await node.open();
-  await until(async () => (await node.call('GET', 'sys/health')).body['quarantined'] === true);
+  await waitUntil(async () => (await node.call('GET', 'sys/health')).body['quarantined'] === true);
   const health = await node.call('GET', 'sys/health?standbyok=true');
   expect(health.status).toBe(503);
   const refused = await node.call('GET', 'secret/data/a');
@@ -118,5 +118,5 @@ test('a node stays quarantined after a restart, reports its health and rejects r
   expect(String(refused.body['errors'])).toMatch(
     /rolled back to an earlier state \(its log ends at entry 3\).*remove it from the cluster/,
   );
-  expect(readFileSync(join(node.config.dataDirectory, quarantineName), 'utf8')).toBe('its log ends at entry 3\n');
+  expect(readFileSync(join(node.config.dataDirectory, quarantineFileName), 'utf8')).toBe('its log ends at entry 3\n');
 });

@@ -9,26 +9,26 @@ import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts'
 let node: RealNode;
 
 /** A copy of the data directory, taken after initialization. */
-let whole: string;
+let backupDirectory: string;
 
 beforeAll(async () => {
   node = await openRealNode();
   await node.stop();
-  whole = folder('..', 'whole');
-  cpSync(node.config.dataDirectory, whole, { recursive: true });
+  backupDirectory = folder('..', 'whole');
+  cpSync(node.config.dataDirectory, backupDirectory, { recursive: true });
 });
 beforeEach(() => {
   rmSync(node.config.dataDirectory, { recursive: true });
-  cpSync(whole, node.config.dataDirectory, { recursive: true });
+  cpSync(backupDirectory, node.config.dataDirectory, { recursive: true });
 });
 afterEach(() => node.stop());
 afterAll(() => node.close());
 
 const folder = (...names: readonly string[]): string => join(node.config.dataDirectory, ...names);
-const refusal = (what: string): object => ({
+const expectedError = (reason: string): object => ({
   code: 'damaged',
   message: expect.stringMatching(
-    new RegExp(`incomplete: ${what}.*remove this node from the cluster.*let a new node join`),
+    new RegExp(`incomplete: ${reason}.*remove this node from the cluster.*let a new node join`),
   ),
 });
 
@@ -36,7 +36,7 @@ describe('a node refuses to start', () => {
   test('while its log is missing, and starts once it is restored', async () => {
     renameSync(folder('log'), folder('..', 'log-elsewhere'));
     for (let attempt = 0; attempt < 2; attempt++)
-      await expect(node.start()).rejects.toMatchObject(refusal('its log is gone'));
+      await expect(node.start()).rejects.toMatchObject(expectedError('its log is gone'));
     expect(existsSync(folder('log'))).toBe(false);
     renameSync(folder('..', 'log-elsewhere'), folder('log'));
     await node.start();
@@ -45,40 +45,40 @@ describe('a node refuses to start', () => {
   test('if its log directory is empty', async () => {
     rmSync(folder('log'), { recursive: true });
     mkdirSync(folder('log'));
-    await expect(node.start()).rejects.toMatchObject(refusal('its log is gone'));
+    await expect(node.start()).rejects.toMatchObject(expectedError('its log is gone'));
   });
 
   test('if its state is missing', async () => {
     rmSync(folder('state'), { recursive: true });
     for (let attempt = 0; attempt < 2; attempt++)
-      await expect(node.start()).rejects.toMatchObject(refusal('its state is gone'));
+      await expect(node.start()).rejects.toMatchObject(expectedError('its state is gone'));
   });
 
   test('if its log and NODE file are missing and its state is not empty', async () => {
     rmSync(folder('log'), { recursive: true });
     rmSync(folder('NODE'));
     for (let attempt = 0; attempt < 2; attempt++)
-      await expect(node.start()).rejects.toMatchObject(refusal('its log is gone'));
+      await expect(node.start()).rejects.toMatchObject(expectedError('its log is gone'));
   });
 
   test('if its log comes from another disk with the same node id', async () => {
     const stamp = JSON.parse(readFileSync(folder('NODE'), 'utf8'));
     writeFileSync(folder('NODE'), `${JSON.stringify({ ...stamp, incarnation: stamp.incarnation + 1 })}\n`);
     for (let attempt = 0; attempt < 2; attempt++)
-      await expect(node.start()).rejects.toMatchObject(refusal('its log belongs to another disk'));
+      await expect(node.start()).rejects.toMatchObject(expectedError('its log belongs to another disk'));
   });
 });
 
 test('resumes an interrupted first start with an empty directory, an empty state or no NODE file', async () => {
   rmSync(node.config.dataDirectory, { recursive: true });
   const directory = await DataDirectory.open(node.config.dataDirectory);
-  expect(directory.mayBegin({ appliedIndex: 0, controlIndex: 0 })).toBe(true);
+  expect(directory.canCreateLog({ appliedIndex: 0, controlIndex: 0 })).toBe(true);
   mkdirSync(directory.stateDirectory);
   writeFileSync(join(directory.stateDirectory, 'current'), 'state-1\n');
   const withState = await DataDirectory.open(node.config.dataDirectory);
-  expect(withState.mayBegin({ appliedIndex: 0, controlIndex: 0 })).toBe(true);
+  expect(withState.canCreateLog({ appliedIndex: 0, controlIndex: 0 })).toBe(true);
   rmSync(node.config.dataDirectory, { recursive: true });
-  cpSync(whole, node.config.dataDirectory, { recursive: true });
+  cpSync(backupDirectory, node.config.dataDirectory, { recursive: true });
   rmSync(folder('NODE'));
   await node.start();
   expect(existsSync(folder('NODE'))).toBe(true);
@@ -86,13 +86,13 @@ test('resumes an interrupted first start with an empty directory, an empty state
 
 test('releases all resources after a failed start, so that a retry can open the log', async () => {
   for (const port of [node.config.peer.port, node.config.http.port, node.config.grpc.port]) {
-    const taken = createServer();
-    await new Promise<void>((resolve) => taken.listen(port, '127.0.0.1', resolve));
+    const blocker = createServer();
+    await new Promise<void>((resolve) => blocker.listen(port, '127.0.0.1', resolve));
     for (let attempt = 0; attempt < 2; attempt++) {
-      const fault: unknown = await node.start().catch((error: unknown) => error);
-      expect(String(fault)).toMatch(/EADDRINUSE|address already in use|No address added/);
+      const thrown: unknown = await node.start().catch((error: unknown) => error);
+      expect(String(thrown)).toMatch(/EADDRINUSE|address already in use|No address added/);
     }
-    await new Promise((resolve) => taken.close(resolve));
+    await new Promise((resolve) => blocker.close(resolve));
   }
   await node.start();
   expect((await node.call('GET', 'sys/mounts')).status).toBe(200);

@@ -19,13 +19,13 @@ test.each([
   const token = readRecording(folder).rootToken;
   const path = 'sys/events/webhooks/a';
   expect(host.factVersion).toBe(version);
-  await node.ask({
+  await node.send({
     operation: 'write',
     path: 'secret/data/new',
     data: { data: { a: 'b' }, options: { cas: 0 } },
     token,
   });
-  await expect(node.ask({ operation: 'write', path, token })).rejects.toThrow('lockstep upgrade finish');
-  await node.ask({ operation: 'delete', path, token });
+  await expect(node.send({ operation: 'write', path, token })).rejects.toThrow('lockstep upgrade finish');
+  await node.send({ operation: 'delete', path, token });
   expect(await host.state(host.mounts.event).keys({ prefix: '', limit: 1 })).toEqual([]);
 });

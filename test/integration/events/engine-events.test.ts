@@ -1,32 +1,32 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { OutsideSystem, outsidePlugin } from '../leases/interrupted/outside-system.fixture.ts';
+import { FakeExternalSystem, externalSystemPlugin } from '../leases/interrupted/outside-system.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { type Heard, listen } from '../../support/listener.fixture.ts';
+import { type ReceivedEvent, subscribeToEvents } from '../../support/listener.fixture.ts';
 
-const outside = new OutsideSystem();
+const externalSystem = new FakeExternalSystem();
 let node: RealNode;
 beforeAll(async () => {
-  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins: [outsidePlugin()] }) });
+  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins: [externalSystemPlugin()] }) });
   await write('sys/mounts/database', { type: 'database' });
-  const connection = { plugin_name: 'outside', address: await outside.start(), allowed_roles: '*' };
+  const connection = { plugin_name: 'outside', address: await externalSystem.start(), allowed_roles: '*' };
   await write('database/config/shop', { ...connection, username: 'a', password: 'b' });
 });
 afterAll(() => node.close());
 
 async function write(path: string, body = {}): Promise<{ readonly [name: string]: unknown }> {
-  const answer = await node.call('POST', path, { body });
-  if (answer.status >= 300) throw new Error(answer.text);
-  return answer.body;
+  const response = await node.call('POST', path, { body });
+  if (response.status >= 300) throw new Error(response.text);
+  return response.body;
 }
 
-const summary = ({ data }: Heard): string => `${data.event_type} ${data.event.metadata['data_path']}`;
+const summarize = ({ data }: ReceivedEvent): string => `${data.event_type} ${data.event.metadata['data_path']}`;
 
 test('rotating database credentials emits events', async () => {
   await write('database/static-roles/app', { db_name: 'shop', username: 'app', rotation_period: '1h' });
-  const listener = await listen(node, 'database/*');
+  const listener = await subscribeToEvents(node, 'database/*');
   await write('database/rotate-role/app');
   await write('database/rotate-root/shop');
-  expect([await listener.next(), await listener.next()].map(summary)).toEqual([
+  expect([await listener.next(), await listener.next()].map(summarize)).toEqual([
     'database/rotate database/static-creds/app',
     'database/rotate-root database/config/shop',
   ]);
@@ -39,21 +39,21 @@ test('a certificate is reported when it expires soon, and when its lease revokes
   await write('pki/roles/web', { allow_any_name: true, key_type: 'ec', generate_lease: true, ttl: '1h' });
   const { lease_id, data } = await write('pki/issue/web', { common_name: 'a.example.com' });
   const path = `pki/cert/${(data as { serial_number: string }).serial_number}`;
-  const listener = await listen(node, 'pki/*');
+  const listener = await subscribeToEvents(node, 'pki/*');
   await write('pki/config/expiry-events', { certificate_notice: '2h' });
   const expiring = { operation: 'certificate-expiring', path, name: 'a.example.com', modified: 'false' };
   expect((await listener.next()).data.event.metadata).toMatchObject(expiring);
   await write('sys/leases/revoke', { lease_id });
-  expect(summary(await listener.next())).toBe(`pki/revoke ${path}`);
+  expect(summarize(await listener.next())).toBe(`pki/revoke ${path}`);
   listener.close();
 });
 
 test('a lease that cannot be revoked is reported', async () => {
   await write('database/roles/reader', { db_name: 'shop', creation_statements: 'any' });
   const id = String((await node.call('GET', 'database/creds/reader')).body['lease_id']);
-  const listener = await listen(node, 'lease/*');
-  await outside.stop();
+  const listener = await subscribeToEvents(node, 'lease/*');
+  await externalSystem.stop();
   await write('sys/leases/revoke', { lease_id: id, sync: false });
-  expect(summary(await listener.next())).toBe(`lease/stuck sys/leases/lookup/${id}`);
+  expect(summarize(await listener.next())).toBe(`lease/stuck sys/leases/lookup/${id}`);
   listener.close();
 }, 60_000);

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { subscriberBytesMax } from '@lockstep/server/listeners/limits';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { type Heard, listen } from '../../support/listener.fixture.ts';
+import { type ReceivedEvent, subscribeToEvents } from '../../support/listener.fixture.ts';
 
 let node: RealNode;
 beforeAll(async () => {
@@ -25,19 +25,19 @@ const allowed = `
 path "sys/events/subscribe/kv*" { capabilities = ["read"] }
 path "secret/data/app/*" { capabilities = ["list", "subscribe"] subscribe_event_types = ["kv-v2/data-*"] }`;
 
-async function tokenWith(policy: string): Promise<string> {
+async function createToken(policy: string): Promise<string> {
   const name = `p${Math.random().toString(36).slice(2)}`;
   await node.call('PUT', `sys/policies/acl/${name}`, { body: { policy } });
   const { body } = await node.call('POST', 'auth/token/create', { body: { policies: [name] } });
   return (body['auth'] as { readonly client_token: string }).client_token;
 }
 
-const said = ({ data }: Heard): string => `${data.event_type} ${data.event.metadata['path']}`;
+const summarize = ({ data }: ReceivedEvent): string => `${data.event_type} ${data.event.metadata['path']}`;
 
-test('sends KV events in Vault\'s format, without secret values', async () => {
-  const listener = await listen(node, 'kv*');
+test("sends KV events in Vault's format, without secret values", async () => {
+  const subscriber = await subscribeToEvents(node, 'kv*');
   await put('app/a');
-  const event = await listener.next();
+  const event = await subscriber.next();
   expect(event).toEqual({
     id: event.id,
     source: expect.stringMatching(/^vault:\/\/lockstep-/),
@@ -68,24 +68,24 @@ test('sends KV events in Vault\'s format, without secret values', async () => {
   await node.call('POST', 'secret/delete/app/a', { body: { versions: [1] } });
   await node.call('PUT', 'old/x', { body: { a: 'b' } });
   await node.call('DELETE', 'old/x');
-  expect([said(await listener.next()), said(await listener.next()), said(await listener.next())]).toEqual([
-    'kv-v2/delete secret/delete/app/a',
-    'kv-v1/write old/x',
-    'kv-v1/delete old/x',
-  ]);
-  listener.close();
+  expect([
+    summarize(await subscriber.next()),
+    summarize(await subscriber.next()),
+    summarize(await subscriber.next()),
+  ]).toEqual(['kv-v2/delete secret/delete/app/a', 'kv-v1/write old/x', 'kv-v1/delete old/x']);
+  subscriber.close();
 });
 
 test('replays missed events on reconnect, even after a restart', async () => {
-  const first = await listen(node, 'kv*');
+  const first = await subscribeToEvents(node, 'kv*');
   await put('gap/1');
   const { id } = await first.next();
   first.close();
   for (const name of ['gap/2', 'gap/3']) await put(name);
   await node.stop();
   await node.start();
-  const again = await listen(node, 'kv*', undefined, `&after=${id}&path=secret/data/gap`);
-  expect([said(await again.next()), said(await again.next())]).toEqual([
+  const again = await subscribeToEvents(node, 'kv*', undefined, `&after=${id}&path=secret/data/gap`);
+  expect([summarize(await again.next()), summarize(await again.next())]).toEqual([
     'kv-v2/data-write secret/data/gap/2',
     'kv-v2/data-write secret/data/gap/3',
   ]);
@@ -95,37 +95,37 @@ test('replays missed events on reconnect, even after a restart', async () => {
 test('filters events by policy and applies policy changes immediately', async () => {
   const name = 'narrow';
   await node.call('PUT', `sys/policies/acl/${name}`, { body: { policy: allowed } });
-  const made = await node.call('POST', 'auth/token/create', { body: { policies: [name] } });
-  const token = (made.body['auth'] as { readonly client_token: string }).client_token;
-  const listener = await listen(node, 'kv*', token);
+  const created = await node.call('POST', 'auth/token/create', { body: { policies: [name] } });
+  const token = (created.body['auth'] as { readonly client_token: string }).client_token;
+  const subscriber = await subscribeToEvents(node, 'kv*', token);
   await put('other/a');
   await node.call('PUT', 'secret/metadata/app/a', { body: { max_versions: 3 } });
   await put('app/b');
-  expect(said(await listener.next())).toBe('kv-v2/data-write secret/data/app/b');
+  expect(summarize(await subscriber.next())).toBe('kv-v2/data-write secret/data/app/b');
   const policy = allowed.replace('secret/data/app/', 'secret/data/other/');
   await node.call('PUT', `sys/policies/acl/${name}`, { body: { policy } });
   await put('app/c');
   await put('other/d');
-  expect(said(await listener.next())).toBe('kv-v2/data-write secret/data/other/d');
+  expect(summarize(await subscriber.next())).toBe('kv-v2/data-write secret/data/other/d');
   await node.call('PUT', `sys/policies/acl/${name}`, {
     body: { policy: policy.replace('subscribe/kv', 'subscribe/pki') },
   });
-  expect(await listener.ended()).toMatch(/^1008 permission denied.*; after=\d+-\d+$/);
+  expect(await subscriber.ended()).toMatch(/^1008 permission denied.*; after=\d+-\d+$/);
 });
 
 test('disconnects a revoked token without sending further events', async () => {
-  const token = await tokenWith(allowed);
-  const listener = await listen(node, 'kv*', token);
+  const token = await createToken(allowed);
+  const subscriber = await subscribeToEvents(node, 'kv*', token);
   await node.call('POST', 'auth/token/revoke', { body: { token } });
   await put('app/late');
-  expect(await listener.ended()).toMatch(/^1008 permission denied/);
-  await expect(listener.next()).rejects.toThrow('ended');
+  expect(await subscriber.ended()).toMatch(/^1008 permission denied/);
+  await expect(subscriber.next()).rejects.toThrow('ended');
 });
 
 test('rejects unauthenticated and unauthorized clients', async () => {
-  await expect(listen(node, 'kv*', '')).rejects.toThrow('403');
-  await expect(listen(node, 'kv*', 'hvs.none')).rejects.toThrow('403');
-  await expect(listen(node, 'database*', await tokenWith(allowed))).rejects.toThrow('403');
+  await expect(subscribeToEvents(node, 'kv*', '')).rejects.toThrow('403');
+  await expect(subscribeToEvents(node, 'kv*', 'hvs.none')).rejects.toThrow('403');
+  await expect(subscribeToEvents(node, 'database*', await createToken(allowed))).rejects.toThrow('403');
   const plain = await node.call('GET', 'sys/events/subscribe/kv*?json=true');
   expect(plain.status).toBe(426);
 });
@@ -136,13 +136,13 @@ test.each([
   ['&filter=a', 'filter is not a subscription option'],
   ['&namespaces=team', 'only the root namespace'],
 ])('rejects %s', async (more, message) => {
-  await expect(listen(node, 'kv*', undefined, more)).rejects.toThrow(message);
+  await expect(subscribeToEvents(node, 'kv*', undefined, more)).rejects.toThrow(message);
 });
 
 test('disconnects a client that sends a message', async () => {
-  const listener = await listen(node, 'kv*');
-  listener.socket.send('hello');
-  expect(await listener.ended()).toBe('1003 client messages are not supported');
+  const subscriber = await subscribeToEvents(node, 'kv*');
+  subscriber.socket.send('hello');
+  expect(await subscriber.ended()).toBe('1003 client messages are not supported');
 });
 
 test.each(['GET', 'LIST'])(
@@ -159,7 +159,7 @@ test.each(['GET', 'LIST'])(
 );
 
 test.each(['ping', 'pong'] as const)('a flood of %s frames closes the connection', async (kind) => {
-  const { socket, ended } = await listen(node, 'kv*');
+  const { socket, ended } = await subscribeToEvents(node, 'kv*');
   socket.ping();
   await once(socket, 'pong');
   for (let bytes = 0; bytes <= subscriberBytesMax; bytes += 100) socket[kind](Buffer.alloc(100));

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { subscriptionsPerClientMax, subscriptionsPerTokenMax } from '@lockstep/server/features/events/limits';
-import { listen } from '../../support/listener.fixture.ts';
+import { subscribeToEvents } from '../../support/listener.fixture.ts';
 
 const password = 'a long password';
 const policy = `
@@ -17,28 +17,33 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-async function tokenFrom(path: string, body: { readonly [name: string]: unknown }, token: string): Promise<string> {
-  const answer = await node.call('POST', `auth/${path}`, { body, token });
-  return (answer.body['auth'] as { readonly client_token: string }).client_token;
+async function requestToken(path: string, body: { readonly [name: string]: unknown }, token: string): Promise<string> {
+  const response = await node.call('POST', `auth/${path}`, { body, token });
+  return (response.body['auth'] as { readonly client_token: string }).client_token;
 }
 
-const logIn = (): Promise<string> => tokenFrom('userpass/login/a', { password }, '');
-const orphan = (): Promise<string> => tokenFrom('token/create-orphan', { policies: ['events'] }, node.rootToken);
+const logIn = (): Promise<string> => requestToken('userpass/login/a', { password }, '');
+const createOrphan = (): Promise<string> =>
+  requestToken('token/create-orphan', { policies: ['events'] }, node.rootToken);
 
 test.each([
   ['the logins of one user', logIn, logIn],
-  ['the descendants of one token', orphan, (parent: string) => tokenFrom('token/create', { type: 'batch' }, parent)],
+  [
+    'the descendants of one token',
+    createOrphan,
+    (parent: string) => requestToken('token/create', { type: 'batch' }, parent),
+  ],
 ])('%s share a limit that leaves subscriptions for other clients', async (_, first, another) => {
   let token = await first();
   const open = [];
   while (open.length < subscriptionsPerClientMax) {
-    token = await tokenFrom('token/create', {}, token);
-    for (let n = 0; n < subscriptionsPerTokenMax; n++) open.push(await listen(node, '*', token));
-    await expect(listen(node, '*', token)).rejects.toThrow(/^429 .*a token may have/);
+    token = await requestToken('token/create', {}, token);
+    for (let n = 0; n < subscriptionsPerTokenMax; n++) open.push(await subscribeToEvents(node, '*', token));
+    await expect(subscribeToEvents(node, '*', token)).rejects.toThrow(/^429 .*a token may have/);
   }
   const last = await another(token);
-  await expect(listen(node, '*', last)).rejects.toThrow(/^429 .*one entity or token tree/);
-  open.push(await listen(node, '*', await orphan()));
+  await expect(subscribeToEvents(node, '*', last)).rejects.toThrow(/^429 .*one entity or token tree/);
+  open.push(await subscribeToEvents(node, '*', await createOrphan()));
   for (const listener of open) listener.close();
-  await until(() => listen(node, '*', last).then(Boolean, () => false));
+  await waitUntil(() => subscribeToEvents(node, '*', last).then(Boolean, () => false));
 });

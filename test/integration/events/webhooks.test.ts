@@ -2,14 +2,14 @@ import { createHmac } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { listen } from '../../support/listener.fixture.ts';
+import { subscribeToEvents } from '../../support/listener.fixture.ts';
 import { responseBytesMax, webhooksMax } from '@lockstep/server/features/events/webhooks/limits';
 import { keptBytesMax } from '@lockstep/server/limits';
-import { key, openReceiver } from './receiver.fixture.ts';
+import { webhookSigningKey, startWebhookReceiver } from './receiver.fixture.ts';
 
 const hooks = 'sys/events/webhooks';
-const patient = { timeout: 20_000 };
-const unused = { url: 'http://127.0.0.1:1/', secret: `whsec_${key.toString('base64')}` };
+const pollOptions = { timeout: 20_000 };
+const unused = { url: 'http://127.0.0.1:1/', secret: `whsec_${webhookSigningKey.toString('base64')}` };
 let node: RealNode;
 
 beforeAll(async () => {
@@ -32,12 +32,12 @@ async function put(...paths: readonly string[]): Promise<void> {
   for (const path of paths) await write(`secret/${path}`, { password: 'hush' });
 }
 
-async function expectStatus(name: string, wanted: object): Promise<void> {
+async function expectStatus(name: string, expected: object): Promise<void> {
   const read = async (): Promise<unknown> => (await node.call('GET', `${hooks}/${name}`)).body['data'];
-  await expect.poll(read, patient).toMatchObject(wanted);
+  await expect.poll(read, pollOptions).toMatchObject(expected);
 }
 
-async function tokenWith(name: string, policy: string): Promise<string> {
+async function createToken(name: string, policy: string): Promise<string> {
   await write(`sys/policies/acl/${name}`, { policy });
   const { body } = await node.call('POST', 'auth/token/create', { body: { policies: [name] } });
   return (body['auth'] as { readonly client_token: string }).client_token;
@@ -68,14 +68,18 @@ test('the number of webhooks is bounded', async () => {
 });
 
 test('webhooks need sudo and the right to subscribe', async () => {
-  const token = await tokenWith('no-sudo', manage.replace(', "sudo"', '') + subscribe);
+  const token = await createToken('no-sudo', manage.replace(', "sudo"', '') + subscribe);
   for (const method of ['GET', 'PUT', 'DELETE'])
     expect((await node.call(method, `${hooks}/a`, { token })).status).toBe(403);
-  await expect(write(`${hooks}/a`, unused, await tokenWith('manage', manage))).rejects.toThrow(/403.*also needs read/);
+  await expect(write(`${hooks}/a`, unused, await createToken('manage', manage))).rejects.toThrow(
+    /403.*also needs read/,
+  );
 });
 
 test('matching events are signed, retried in order, and show no secret', async () => {
-  await using receiver = await openReceiver((response, number) => response.writeHead(number === 1 ? 500 : 204).end());
+  await using receiver = await startWebhookReceiver((response, number) =>
+    response.writeHead(number === 1 ? 500 : 204).end(),
+  );
   await put('app/earlier');
   await write(`${hooks}/a`, { ...receiver.fields, path: 'secret/app', event_types: '*/write' });
   await node.call('DELETE', 'secret/app/earlier');
@@ -85,16 +89,18 @@ test('matching events are signed, retried in order, and show no secret', async (
   expect(new Set(receiver.requests.map(({ headers }) => headers['webhook-id'])).size).toBe(2);
   for (const { headers, body } of receiver.requests) {
     const signed = [headers['webhook-id'], headers['webhook-timestamp'], body].join('.');
-    expect(headers['webhook-signature']).toBe(`v1,${createHmac('sha256', key).update(signed).digest('base64')}`);
+    expect(headers['webhook-signature']).toBe(
+      `v1,${createHmac('sha256', webhookSigningKey).update(signed).digest('base64')}`,
+    );
     expect(body).not.toContain('hush');
   }
   const { text } = await node.call('GET', `${hooks}/a`);
-  expect(text + node.audited + node.logged).not.toContain(key.toString('base64'));
+  expect(text + node.audited + node.logged).not.toContain(webhookSigningKey.toString('base64'));
 });
 
 test('bad receivers fail within bounds and delay no other webhook', async () => {
   await using opened = new AsyncDisposableStack();
-  const good = opened.use(await openReceiver());
+  const good = opened.use(await startWebhookReceiver());
   const bad: readonly (readonly [string, (response: ServerResponse) => unknown, object?])[] = [
     ['in time', () => undefined, { timeout: 1 }],
     ['status 307', (response) => response.writeHead(307, { location: good.fields.url }).end()],
@@ -106,22 +112,26 @@ test('bad receivers fail within bounds and delay no other webhook', async () => 
     ['HEADERS_OVERFLOW', (response) => response.writeHead(200, { a: 'a'.repeat(100_000) }).end()],
     ['SELF_SIGNED', (response) => response.end(), { ca_cert: '' }],
   ];
-  await write(`${hooks}/hanging`, { ...opened.use(await openReceiver(() => undefined)).fields, timeout: 60 });
+  await write(`${hooks}/hanging`, { ...opened.use(await startWebhookReceiver(() => undefined)).fields, timeout: 60 });
   for (const [at, [, respond, more]] of bad.entries())
-    await write(`${hooks}/n${at}`, { ...opened.use(await openReceiver(respond)).fields, max_attempts: 1, ...more });
+    await write(`${hooks}/n${at}`, {
+      ...opened.use(await startWebhookReceiver(respond)).fields,
+      max_attempts: 1,
+      ...more,
+    });
   await write(`${hooks}/good`, good.fields);
   await put('1');
   for (const [at, [error]] of bad.entries())
     await expectStatus(`n${at}`, { state: 'failing', dropped: 1, last_error: expect.stringContaining(error) });
   await put('2');
-  await expect.poll(good.names, patient).toEqual(['1', '2']);
+  await expect.poll(good.names, pollOptions).toEqual(['1', '2']);
 });
 
 test("a webhook has its last writer's current policies, also after that token is revoked", async () => {
-  await using receiver = await openReceiver();
+  await using receiver = await startWebhookReceiver();
   await write(`${hooks}/a`, unused);
   await put('other/pending');
-  const token = await tokenWith('narrow', manage + subscribe);
+  const token = await createToken('narrow', manage + subscribe);
   await write(`${hooks}/a`, receiver.fields, token);
   await write('auth/token/revoke', { token });
   await put('other/1', 'app/2');
@@ -130,22 +140,22 @@ test("a webhook has its last writer's current policies, also after that token is
   await expectStatus('a', { state: 'denied' });
   await put('app/3', 'other/4');
   await write('sys/policies/acl/narrow', { policy: subscribe.replace('app/', 'other/') });
-  await expect.poll(receiver.names, patient).toEqual(['2', '4']);
+  await expect.poll(receiver.names, pollOptions).toEqual(['2', '4']);
 });
 
 test('a restore ends subscriptions, and pauses webhooks until an operator resumes', async () => {
-  await using receiver = await openReceiver();
+  await using receiver = await startWebhookReceiver();
   await write(`${hooks}/a`, receiver.fields);
   const [url, headers] = [`${node.files.http}/v1/sys/storage/raft/snapshot`, { 'X-Vault-Token': node.rootToken }];
   const body = await (await fetch(url, { headers })).arrayBuffer();
-  const listener = await listen(node, '*');
+  const listener = await subscribeToEvents(node, '*');
   await write('sys/policies/acl/lost', { policy: manage });
   expect((await fetch(url, { method: 'POST', headers, body })).ok).toBe(true);
   await put('1');
   expect(await listener.ended()).toMatch(/^1008 .*no longer stored/);
   // A new subscription works until its token expires. The leader checks its webhooks several times meanwhile.
   const short = await node.call('POST', 'auth/token/create', { body: { ttl: 3 } });
-  await (await listen(node, 'none', (short.body['auth'] as { client_token: string }).client_token)).ended();
+  await (await subscribeToEvents(node, 'none', (short.body['auth'] as { client_token: string }).client_token)).ended();
   await expectStatus('a', { state: 'paused' });
   expect(receiver.names()).toEqual([]);
   await write('sys/leases/resume', {});
@@ -154,7 +164,7 @@ test('a restore ends subscriptions, and pauses webhooks until an operator resume
 });
 
 test('a webhook that falls behind the stored history counts a gap and continues', async () => {
-  await using receiver = await openReceiver();
+  await using receiver = await startWebhookReceiver();
   await write('sys/mounts/noisy', { type: 'kv', options: { version: '2' } });
   await write('noisy/data/a', { data: { a: 'b' } });
   await write(`${hooks}/a`, { ...unused, path: 'secret' });

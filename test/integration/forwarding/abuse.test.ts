@@ -8,14 +8,14 @@ import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts'
 const forwardingToken = 'hvs.forwarding';
 let node: RealNode;
 let received: IncomingMessage[] = [];
-let answer: (response: ServerResponse) => void;
+let respond: (response: ServerResponse) => void;
 const old = createServer((request, response) => {
   if (request.url === '/v1/auth/token/lookup') {
     response.end('{"data":{}}');
     return;
   }
   received.push(request);
-  answer(response);
+  respond(response);
 });
 const port = (): number => (old.address() as AddressInfo).port;
 
@@ -31,7 +31,7 @@ beforeAll(async () => {
   await node.call('PUT', 'sys/policies/acl/app', { body: { policy } });
 }, 120_000);
 beforeEach(async () => {
-  answer = (response) => response.end('{"sealed":false}');
+  respond = (response) => response.end('{"sealed":false}');
   await node.call('DELETE', 'sys/forwarding');
   await node.call('PUT', 'sys/forwarding', { body: { address: `http://127.0.0.1:${port()}`, token: forwardingToken } });
   for (const mount of ['secret', 'pki', 'auth/userpass']) await node.call('PUT', `sys/forwarding/mounts/${mount}`);
@@ -43,13 +43,13 @@ afterAll(async () => {
   await node.close();
 });
 
-async function appToken(more = {}): Promise<string> {
-  const { body } = await node.call('PUT', 'auth/token/create', { body: { policies: ['app'], ...more } });
+async function appToken(overrides = {}): Promise<string> {
+  const { body } = await node.call('PUT', 'auth/token/create', { body: { policies: ['app'], ...overrides } });
   return (body['auth'] as { client_token: string }).client_token;
 }
 
 const tokensSent = () => received.map(({ headers }) => headers['x-vault-token']);
-const stays = { 'X-Vault-No-Request-Forwarding': 'true' };
+const localOnlyHeaders = { 'X-Vault-No-Request-Forwarding': 'true' };
 
 test.each([
   ['DELETE', 'pki/root', undefined],
@@ -84,8 +84,8 @@ test('another spelling does not bypass a policy on a forwarded mount', async () 
 
 test('a forwarded request spends a use of its token', async () => {
   const token = await appToken({ num_uses: 2 });
-  const answers = await Promise.all([1, 2, 3, 4].map(() => node.call('GET', 'secret/a', { token })));
-  expect(answers.filter(({ status }) => status === 200).length).toBeGreaterThanOrEqual(2);
+  const responses = await Promise.all([1, 2, 3, 4].map(() => node.call('GET', 'secret/a', { token })));
+  expect(responses.filter(({ status }) => status === 200).length).toBeGreaterThanOrEqual(2);
   expect(tokensSent().filter((sent) => sent === forwardingToken)).toHaveLength(2);
 });
 
@@ -101,9 +101,9 @@ test('a body that policies did not see is not sent under a content type that Vau
 });
 
 test('only an operator reaches the local copy of a forwarded mount', async () => {
-  const write = { headers: stays, body: { planted: true } };
+  const write = { headers: localOnlyHeaders, body: { planted: true } };
   expect((await node.call('PUT', 'secret/a', { ...write, token: await appToken() })).status).toBe(403);
-  const login = { headers: stays, token: '', body: { password: 'outdated' } };
+  const login = { headers: localOnlyHeaders, token: '', body: { password: 'outdated' } };
   expect((await node.call('PUT', 'auth/userpass/login/ann', login)).status).toBe(403);
   expect((await node.call('PUT', 'secret/a', write)).status).toBe(204);
   expect(received).toEqual([]);
@@ -116,55 +116,57 @@ test('the stored token is not sent to another address', async () => {
 });
 
 test('a redirect is not passed to a client, which would send its token there', async () => {
-  answer = (response) => response.writeHead(307, { location: 'http://127.0.0.1:1/' }).end();
+  respond = (response) => response.writeHead(307, { location: 'http://127.0.0.1:1/' }).end();
   expect(await node.call('GET', 'secret/a')).toMatchObject({ status: 503, text: expect.stringMatching(/redirect/) });
 });
 
 test('a page from the old Vault runs no script in the origin of the console', async () => {
-  answer = (response) => response.writeHead(200, { 'content-type': 'text/html' }).end('<script></script>');
+  respond = (response) => response.writeHead(200, { 'content-type': 'text/html' }).end('<script></script>');
   const { headers } = await fetch(`${node.files.http}/v1/secret/a`);
   expect(headers.get('content-security-policy')).toContain('sandbox');
 });
 
 test.each(['root', 'Root', ' root'])('the policy %j of an old token grants nothing', async (name) => {
-  answer = (response) => response.end(JSON.stringify({ data: { policies: [name], identity_policies: [name] } }));
+  respond = (response) => response.end(JSON.stringify({ data: { policies: [name], identity_policies: [name] } }));
   expect((await node.call('GET', 'sys/mounts', { token: `hvs.${encodeURI(name)}` })).status).toBe(403);
 });
 
 test('an old token creates no token here', async () => {
-  answer = (response) => response.end(JSON.stringify({ data: { policies: ['app'], ttl: 60 } }));
+  respond = (response) => response.end(JSON.stringify({ data: { policies: ['app'], ttl: 60 } }));
   for (const path of ['auth/token/create', 'auth/token/create-orphan'])
-    expect((await node.call('PUT', path, { token: 'hvs.old', headers: stays })).text).not.toContain('client_token');
+    expect((await node.call('PUT', path, { token: 'hvs.old', headers: localOnlyHeaders })).text).not.toContain(
+      'client_token',
+    );
 });
 
 test('an old token creates no webhook, which would escape its templated rules', async () => {
   const policy = 'path "sys/events/*" { capabilities = ["create", "read", "update", "sudo"] }';
   await node.call('PUT', 'sys/policies/acl/hooks', { body: { policy } });
-  answer = (response) => response.end(JSON.stringify({ data: { policies: ['hooks'], ttl: 60 } }));
+  respond = (response) => response.end(JSON.stringify({ data: { policies: ['hooks'], ttl: 60 } }));
   const body = { url: 'http://127.0.0.1:1/', secret: `whsec_${'A'.repeat(32)}` };
   const { status, text } = await node.call('PUT', 'sys/events/webhooks/a', { token: 'hvs.hooks', body });
   expect([status, text]).toEqual([400, expect.stringContaining('log in to this cluster')]);
 });
 
 test.each([429, 503])('a token lookup that fails with %i is not treated as a denial', async (status) => {
-  answer = (response) => response.writeHead(status).end();
+  respond = (response) => response.writeHead(status).end();
   expect((await node.call('GET', 'sys/mounts', { token: 'hvs.other' })).status).toBe(503);
 });
 
 const journal = 'sys/forwarding/journal/secret';
-const dataOf = async (method: string, path: string) =>
+const fetchData = async (method: string, path: string) =>
   (await node.call(method, path)).body['data'] as { cursor: string; paths: string[] };
 const switchAt = (cursor: string) => node.call('DELETE', `sys/forwarding/mounts/secret?cursor=${cursor}`);
 
 test('the journal lists every possibly applied write across a restart, and a stale cursor cannot switch the mount', async () => {
-  const { cursor } = await dataOf('PUT', journal);
+  const { cursor } = await fetchData('PUT', journal);
   for (const status of [200, 403, 500]) {
-    answer = (response) => response.writeHead(status).end();
+    respond = (response) => response.writeHead(status).end();
     await node.call('PUT', `secret/${status}`, { token: 'hvs.old' });
   }
   await node.stop();
   await node.start();
-  const read = await dataOf('GET', `${journal}?cursor=${cursor}`);
+  const read = await fetchData('GET', `${journal}?cursor=${cursor}`);
   expect(read.paths).toEqual(['200', '500']);
   expect((await switchAt(cursor)).status).toBe(400);
   expect((await switchAt(read.cursor)).status).toBe(204);
@@ -176,22 +178,22 @@ test.each([
   { isSwitched: true, status: 409 },
 ])('a write in flight is in the journal or is not acknowledged: %j', async ({ isSwitched, status }) => {
   const arrived = Promise.withResolvers<ServerResponse>();
-  answer = arrived.resolve;
+  respond = arrived.resolve;
   const written = node.call('PUT', 'secret/slow', { token: 'hvs.old' });
   const response = await arrived.promise;
-  const { cursor } = await dataOf('PUT', journal);
+  const { cursor } = await fetchData('PUT', journal);
   if (isSwitched) await switchAt(cursor);
   response.end('{}');
   expect((await written).status).toBe(status);
-  if (!isSwitched) expect((await dataOf('GET', `${journal}?cursor=${cursor}`)).paths).toEqual(['slow']);
+  if (!isSwitched) expect((await fetchData('GET', `${journal}?cursor=${cursor}`)).paths).toEqual(['slow']);
 });
 
 test('an unauthenticated client adds nothing to the journal but an ACME revocation', async () => {
   await node.call('PUT', 'sys/mounts/pki', { body: { type: 'pki' } });
-  const { cursor } = await dataOf('PUT', 'sys/forwarding/journal/pki');
+  const { cursor } = await fetchData('PUT', 'sys/forwarding/journal/pki');
   for (const path of ['ocsp', 'acme/new-account', 'acme/revoke-cert'])
     expect((await node.call('POST', `pki/${path}`, { token: 'junk' })).status).toBe(200);
-  answer = (response) => response.writeHead(500).end();
+  respond = (response) => response.writeHead(500).end();
   expect((await node.call('PUT', 'pki/roles/a', { token: 'junk' })).status).toBe(500);
-  expect((await dataOf('GET', `sys/forwarding/journal/pki?cursor=${cursor}`)).paths).toEqual(['acme/revoke-cert']);
+  expect((await fetchData('GET', `sys/forwarding/journal/pki?cursor=${cursor}`)).paths).toEqual(['acme/revoke-cert']);
 });

@@ -32,27 +32,27 @@ async function issue(mount: string, commonName: string): Promise<Pair & { readon
 }
 
 async function logIn(
-  shown?: Pair,
+  presented?: Pair,
   agent: Agent | false = false,
   mount = 'cert',
 ): Promise<{ readonly status: number; readonly text: string }> {
   const url = new URL(`/v1/auth/${mount}/login`, node.http);
   return await new Promise((resolve, reject) => {
-    const asked = request(
+    const outgoing = request(
       url,
       {
         method: 'POST',
         ca: readFileSync(cluster.files.caFile),
         agent,
-        ...(shown === undefined ? {} : { cert: shown.certificate, key: shown.private_key }),
+        ...(presented === undefined ? {} : { cert: presented.certificate, key: presented.private_key }),
       },
-      (answer) => {
+      (response) => {
         let text = '';
-        answer.setEncoding('utf8').on('data', (piece: string) => (text += piece));
-        answer.on('end', () => resolve({ status: answer.statusCode ?? 0, text }));
+        response.setEncoding('utf8').on('data', (chunk: string) => (text += chunk));
+        response.on('end', () => resolve({ status: response.statusCode ?? 0, text }));
       },
     );
-    asked.on('error', reject).end('{}');
+    outgoing.on('error', reject).end('{}');
   });
 }
 
@@ -66,14 +66,14 @@ test('certificate login requires a trusted CA and an allowed name', async () => 
     await post(`${mount}/root/generate/internal`, { common_name: mount, key_type: 'ec', ttl: '24h' });
     await post(`${mount}/roles/client`, { allow_any_name: true, key_type: 'ec', client_flag: true });
   }
-  const own = await issue('pki-own', 'web.example.com');
+  const trusted = await issue('pki-own', 'web.example.com');
   await post('sys/auth/cert', { type: 'cert' });
   await post('auth/cert/certs/web', {
-    certificate: own.issuing_ca,
+    certificate: trusted.issuing_ca,
     allowed_common_names: '*.example.com',
     token_policies: 'web',
   });
-  const good = await logIn(own);
+  const good = await logIn(trusted);
   expect([good.status, JSON.parse(good.text).auth]).toEqual([
     200,
     expect.objectContaining({ policies: ['default', 'web'] }),
@@ -101,8 +101,11 @@ test('a client that supplies its intermediate CA logs in repeatedly, on one conn
       // An agent resumes its TLS session if the server allows that.
       const agent = new Agent({ maxVersion, keepAlive });
       onTestFinished(() => agent.destroy());
-      const shown = { ...leaf, certificate: [leaf.certificate, certificate, root['certificate']].join('\n') };
-      const statuses = [(await logIn(shown, agent, 'chain')).status, (await logIn(shown, agent, 'chain')).status];
+      const presented = { ...leaf, certificate: [leaf.certificate, certificate, root['certificate']].join('\n') };
+      const statuses = [
+        (await logIn(presented, agent, 'chain')).status,
+        (await logIn(presented, agent, 'chain')).status,
+      ];
       expect({ maxVersion, keepAlive, statuses }).toEqual({ maxVersion, keepAlive, statuses: [200, 200] });
     }
 }, 60_000);

@@ -1,19 +1,19 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
-import { outsidePlugin, OutsideSystem } from './interrupted/outside-system.fixture.ts';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { externalSystemPlugin, FakeExternalSystem } from './interrupted/outside-system.fixture.ts';
 
-const outside = new OutsideSystem();
+const external = new FakeExternalSystem();
 let node: RealNode;
 beforeAll(async () => {
-  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins: [outsidePlugin()] }) });
+  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins: [externalSystemPlugin()] }) });
   await node.call('POST', 'sys/mounts/database', { body: { type: 'database' } });
-  const connection = { plugin_name: 'outside', address: await outside.start(), allowed_roles: '*' };
+  const connection = { plugin_name: 'outside', address: await external.start(), allowed_roles: '*' };
   await node.call('POST', 'database/config/outside', { body: { ...connection, username: 'a', password: 'b' } });
   for (const role of ['seen', 'unseen'])
     await node.call('POST', `database/roles/${role}`, { body: { db_name: 'outside', creation_statements: 'any' } });
 });
 afterAll(async () => {
-  await outside.stop();
+  await external.stop();
   await node.close();
 });
 
@@ -21,29 +21,31 @@ const leaseCount = async (): Promise<unknown> =>
   ((await node.call('GET', 'sys/leases/count')).body['data'] as { readonly lease_count: unknown }).lease_count;
 
 test('immediately drops an account that is created after its lease was revoked', async () => {
-  outside.hold({ pid: process.pid, operation: 'create', role: 'seen' }, 'asked');
-  const asked = node.call('GET', 'database/creds/seen');
-  await outside.allArrived();
+  external.hold({ pid: process.pid, operation: 'create', role: 'seen' }, 'asked');
+  const pending = node.call('GET', 'database/creds/seen');
+  await external.allArrived();
   await node.call('POST', 'sys/leases/revoke-prefix/database/creds/seen', { body: { sync: true } });
-  expect([await leaseCount(), outside.accounts.size]).toEqual([0, 0]);
-  outside.release(() => true);
-  expect(await asked).toMatchObject({ status: 400, text: expect.stringContaining('lease was revoked while') });
-  await until(async () => outside.accounts.size === 0 && (await leaseCount()) === 0);
+  expect([await leaseCount(), external.accounts.size]).toEqual([0, 0]);
+  external.release(() => true);
+  expect(await pending).toMatchObject({ status: 400, text: expect.stringContaining('lease was revoked while') });
+  await waitUntil(async () => external.accounts.size === 0 && (await leaseCount()) === 0);
 }, 60_000);
 
 test('drops an account created after the client disconnected, once the request deadline has passed', async () => {
-  outside.hold({ pid: process.pid, operation: 'create', role: 'unseen' }, 'asked');
-  const leaves = new AbortController();
+  external.hold({ pid: process.pid, operation: 'create', role: 'unseen' }, 'asked');
+  const controller = new AbortController();
   const url = `${node.files.http}/v1/database/creds/unseen`;
-  const asked = fetch(url, { headers: { 'X-Vault-Token': node.rootToken }, signal: leaves.signal }).catch(() => 'left');
-  await outside.allArrived();
-  leaves.abort();
-  expect(await asked).toBe('left');
-  await until(async () => (await leaseCount()) === 0);
-  outside.release(() => true);
-  await until(() => Promise.resolve(outside.accounts.size === 1));
+  const pending = fetch(url, { headers: { 'X-Vault-Token': node.rootToken }, signal: controller.signal }).catch(
+    () => 'left',
+  );
+  await external.allArrived();
+  controller.abort();
+  expect(await pending).toBe('left');
+  await waitUntil(async () => (await leaseCount()) === 0);
+  external.release(() => true);
+  await waitUntil(() => Promise.resolve(external.accounts.size === 1));
   node.advance(70_000);
-  await until(() => Promise.resolve(outside.accounts.size === 0));
+  await waitUntil(() => Promise.resolve(external.accounts.size === 0));
 }, 60_000);
 
 test.each(['leases/renew', 'leases/revoke', 'renew', 'revoke'])(
@@ -51,10 +53,7 @@ test.each(['leases/renew', 'leases/revoke', 'renew', 'revoke'])(
   async (verb) => {
     const path = `sys/${verb}/database/creds/mine/a`;
     const other = await node.call('POST', path, { body: { lease_id: 'database/creds/theirs/b' } });
-    expect([other.status, other.text]).toEqual([
-      400,
-      expect.stringContaining('differs from the lease id in the path'),
-    ]);
+    expect([other.status, other.text]).toEqual([400, expect.stringContaining('differs from the lease id in the path')]);
     // Some clients send the same id in both the path and the body.
     const same = await node.call('POST', path, { body: { lease_id: 'database/creds/mine/a' } });
     expect(same.text).not.toContain('differs from');
@@ -69,7 +68,7 @@ test('accepts lease tidy requests as a no-op', async () => {
 test('revoking a prefix waits for the database by default, as in Vault', async () => {
   await node.call('POST', 'database/roles/waited', { body: { db_name: 'outside', creation_statements: 'any' } });
   for (let count = 0; count < 3; count++) await node.call('GET', 'database/creds/waited');
-  expect(outside.accounts.size).toBe(3);
+  expect(external.accounts.size).toBe(3);
   const { status } = await node.call('POST', 'sys/leases/revoke-prefix/database/creds/waited');
-  expect([status, outside.accounts.size]).toEqual([204, 0]);
+  expect([status, external.accounts.size]).toEqual([204, 0]);
 }, 60_000);

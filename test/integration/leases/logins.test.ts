@@ -1,7 +1,7 @@
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealCall, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { openRealNode, type TestCallOptions, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // Tests that an auth method issues and renews login tokens, and that disabling it revokes them.
 let node: RealNode;
@@ -18,26 +18,26 @@ interface Auth {
   readonly policies: readonly string[];
 }
 
-async function dataOf(
+async function fetchData(
   method: string,
   path: string,
-  call: RealCall = {},
+  call: TestCallOptions = {},
 ): Promise<{ readonly [name: string]: unknown }> {
   return (await node.call(method, path, call)).body['data'] as { readonly [name: string]: unknown };
 }
 
-async function logIn(call: Pick<RealCall, 'token'> = { token: '' }): Promise<Auth> {
-  const { role_id } = await dataOf('GET', 'auth/approle/role/web/role-id');
-  const { secret_id } = await dataOf('POST', 'auth/approle/role/web/secret-id', { body: {} });
-  const answer = await node.call('POST', 'auth/approle/login', { ...call, body: { role_id, secret_id } });
-  expect([answer.status, answer.text]).toEqual([200, expect.any(String)]);
-  return answer.body['auth'] as Auth;
+async function logIn(call: Pick<TestCallOptions, 'token'> = { token: '' }): Promise<Auth> {
+  const { role_id } = await fetchData('GET', 'auth/approle/role/web/role-id');
+  const { secret_id } = await fetchData('POST', 'auth/approle/role/web/secret-id', { body: {} });
+  const response = await node.call('POST', 'auth/approle/login', { ...call, body: { role_id, secret_id } });
+  expect([response.status, response.text]).toEqual([200, expect.any(String)]);
+  return response.body['auth'] as Auth;
 }
 
 test('a login returns a token with the policies and TTL of its role', async () => {
   const auth = await logIn();
   expect(auth).toMatchObject({ lease_duration: 3600, policies: ['default', 'web'], renewable: true });
-  expect(await dataOf('GET', 'auth/token/lookup-self', { token: auth.client_token })).toMatchObject({
+  expect(await fetchData('GET', 'auth/token/lookup-self', { token: auth.client_token })).toMatchObject({
     path: 'auth/approle/login',
     display_name: 'approle',
     orphan: true,
@@ -50,19 +50,22 @@ test('a login succeeds with an invalid token in its header', async () => {
 
 test('concurrent logins to one role with different secret id metadata all succeed', async () => {
   await node.call('POST', 'auth/approle/role/fleet', { body: { role_id: 'fleet', token_policies: 'default' } });
-  const comeIn = async (service: number): Promise<readonly unknown[]> => {
+  const logInAndWrite = async (service: number): Promise<readonly unknown[]> => {
     const metadata = JSON.stringify({ service: `${service}` });
-    const { secret_id } = await dataOf('POST', 'auth/approle/role/fleet/secret-id', { body: { metadata } });
-    const answer = await node.call('POST', 'auth/approle/login', { token: '', body: { role_id: 'fleet', secret_id } });
-    const { client_token: token } = (answer.body['auth'] ?? {}) as Auth;
-    const kept = await node.call('POST', 'cubbyhole/mine', {
+    const { secret_id } = await fetchData('POST', 'auth/approle/role/fleet/secret-id', { body: { metadata } });
+    const response = await node.call('POST', 'auth/approle/login', {
+      token: '',
+      body: { role_id: 'fleet', secret_id },
+    });
+    const { client_token: token } = (response.body['auth'] ?? {}) as Auth;
+    const stored = await node.call('POST', 'cubbyhole/mine', {
       ...(token === undefined ? {} : { token }),
       body: { a: 1 },
     });
-    return [answer.status, kept.status];
+    return [response.status, stored.status];
   };
-  const answers = await Promise.all(Array.from({ length: 64 }, async (_, service) => await comeIn(service)));
-  expect(answers.filter(([login, write]) => login !== 200 || write !== 204)).toEqual([]);
+  const responses = await Promise.all(Array.from({ length: 64 }, async (_, service) => await logInAndWrite(service)));
+  expect(responses.filter(([login, write]) => login !== 200 || write !== 204)).toEqual([]);
 });
 
 test('a renewal uses the current role and fails if the role was deleted', async () => {
@@ -81,22 +84,24 @@ test('disabling an auth method immediately invalidates its tokens and their chil
   await node.call('POST', 'auth/gone/role/web', { body: { token_policies: 'issuer' } });
   const policy = 'path "auth/token/create" { capabilities = ["update"] }';
   await node.call('POST', 'sys/policies/acl/issuer', { body: { policy } });
-  const { role_id } = await dataOf('GET', 'auth/gone/role/web/role-id');
-  const { secret_id } = await dataOf('POST', 'auth/gone/role/web/secret-id', { body: {} });
-  const answer = await node.call('POST', 'auth/gone/login', { token: '', body: { role_id, secret_id } });
-  const { client_token: token } = answer.body['auth'] as Auth;
-  const made = await node.call('POST', 'auth/token/create', { token, body: {} });
-  const { client_token: child } = made.body['auth'] as Auth;
-  const look = async (): Promise<readonly number[]> =>
+  const { role_id } = await fetchData('GET', 'auth/gone/role/web/role-id');
+  const { secret_id } = await fetchData('POST', 'auth/gone/role/web/secret-id', { body: {} });
+  const response = await node.call('POST', 'auth/gone/login', { token: '', body: { role_id, secret_id } });
+  const { client_token: token } = response.body['auth'] as Auth;
+  const created = await node.call('POST', 'auth/token/create', { token, body: {} });
+  const { client_token: child } = created.body['auth'] as Auth;
+  const lookupStatuses = async (): Promise<readonly number[]> =>
     await Promise.all(
-      [token, child].map(async (one) => (await node.call('GET', 'auth/token/lookup-self', { token: one })).status),
+      [token, child].map(async (item) => (await node.call('GET', 'auth/token/lookup-self', { token: item })).status),
     );
-  expect(await look()).toEqual([200, 200]);
+  expect(await lookupStatuses()).toEqual([200, 200]);
   expect((await node.call('DELETE', 'sys/auth/gone')).status).toBe(204);
-  expect(await look()).toEqual([403, 403]);
+  expect(await lookupStatuses()).toEqual([403, 403]);
   expect((await node.call('POST', 'sys/auth/gone', { body: { type: 'approle' } })).status).toBe(204);
-  expect(await look()).toEqual([403, 403]);
-  await until(async () => (await node.call('POST', 'auth/token/lookup', { body: { token: child } })).status === 403);
+  expect(await lookupStatuses()).toEqual([403, 403]);
+  await waitUntil(
+    async () => (await node.call('POST', 'auth/token/lookup', { body: { token: child } })).status === 403,
+  );
 });
 
 test.each([
@@ -108,8 +113,8 @@ test.each([
   await node.call('POST', 'auth/own/role/web', { body: { ...ids, token_policies: 'ender' } });
   const policy = 'path "sys/*" { capabilities = ["update", "delete", "sudo"] }';
   await node.call('POST', 'sys/policies/acl/ender', { body: { policy } });
-  const answer = await node.call('POST', 'auth/own/login', { token: '', body: { role_id: 'own' } });
-  const { client_token: token } = answer.body['auth'] as Auth;
+  const response = await node.call('POST', 'auth/own/login', { token: '', body: { role_id: 'own' } });
+  const { client_token: token } = response.body['auth'] as Auth;
   expect((await node.call(method, path, { token })).status).toBe(204);
   expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(403);
 });
@@ -123,19 +128,19 @@ test('a hung Kubernetes API server blocks only Kubernetes logins', async () => {
   await node.call('POST', 'auth/kubernetes/config', { body: config });
   const role = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop' };
   await node.call('POST', 'auth/kubernetes/role/web', { body: role });
-  const byPod = async (): Promise<number> =>
+  const logInAsPod = async (): Promise<number> =>
     (await node.call('POST', 'auth/kubernetes/login', { token: '', body: { role: 'web', jwt } })).status;
-  expect(await byPod()).toBe(200);
+  expect(await logInAsPod()).toBe(200);
 
   api.hang();
-  const before = api.asked.length;
+  const before = api.requestedPaths.length;
   let ended = 0;
   const waiting = Array.from({ length: 100 }, async () => {
-    const status = await byPod();
+    const status = await logInAsPod();
     ended += 1;
     return status;
   });
-  await until(async () => api.asked.length === before + waiting.length);
+  await waitUntil(async () => api.requestedPaths.length === before + waiting.length);
   expect((await logIn()).policies).toContain('web');
   expect((await node.call('GET', 'auth/kubernetes/role/web')).status).toBe(200);
   expect(ended).toBe(0);

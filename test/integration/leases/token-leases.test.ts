@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealCall, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { openRealNode, type TestCallOptions, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // Tokens can be listed and revoked by their issuing path, like other leases.
 let node: RealNode;
@@ -10,16 +10,16 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-async function dataOf(
+async function fetchData(
   method: string,
   path: string,
-  call: RealCall = {},
+  call: TestCallOptions = {},
 ): Promise<{ readonly [name: string]: unknown }> {
   return (await node.call(method, path, call)).body['data'] as { readonly [name: string]: unknown };
 }
 
-async function logIn(name: string, at = 'people', password = name): Promise<string> {
-  const { body } = await node.call('POST', `auth/${at}/login/${name}`, { token: '', body: { password } });
+async function logIn(name: string, mount = 'people', password = name): Promise<string> {
+  const { body } = await node.call('POST', `auth/${mount}/login/${name}`, { token: '', body: { password } });
   return (body['auth'] as { readonly client_token: string } | undefined)?.client_token ?? '';
 }
 
@@ -28,15 +28,16 @@ const isAlive = async (token: string): Promise<boolean> =>
 
 test('the lease API lists, looks up and revokes login tokens, but does not renew them', async () => {
   const [ann, bob] = [await logIn('ann'), await logIn('bob')];
-  const below = async (path: string): Promise<unknown> => (await dataOf('LIST', `sys/leases/lookup/${path}`))['keys'];
-  expect([await below(''), await below('auth'), await below('auth/people/login')]).toEqual([
+  const listKeys = async (path: string): Promise<unknown> =>
+    (await fetchData('LIST', `sys/leases/lookup/${path}`))['keys'];
+  expect([await listKeys(''), await listKeys('auth'), await listKeys('auth/people/login')]).toEqual([
     ['auth/'],
     expect.arrayContaining(['people/']),
     ['ann/', 'bob/'],
   ]);
-  const [id] = (await below('auth/people/login/ann')) as readonly string[];
+  const [id] = (await listKeys('auth/people/login/ann')) as readonly string[];
   const lease_id = `auth/people/login/ann/${id}`;
-  expect(await dataOf('POST', 'sys/leases/lookup', { body: { lease_id } })).toMatchObject({
+  expect(await fetchData('POST', 'sys/leases/lookup', { body: { lease_id } })).toMatchObject({
     id: lease_id,
     path: 'auth/people/login/ann',
     renewable: true,
@@ -60,10 +61,10 @@ test('revoking a prefix revokes only the tokens issued under it', async () => {
 test('lists and unlocks a user who reached the mount’s lockout threshold', async () => {
   const tuned = { user_lockout_config: { lockout_threshold: '2', lockout_duration: '1h' } };
   await node.call('POST', 'sys/auth/people/tune', { body: tuned });
-  for (let mistake = 0; mistake < 2; mistake++) expect(await logIn('ann', 'people', 'wrong')).toBe('');
+  for (let attempt = 0; attempt < 2; attempt++) expect(await logIn('ann', 'people', 'wrong')).toBe('');
   expect(await logIn('ann')).toBe('');
-  const { accessor } = await dataOf('GET', 'sys/auth/people');
-  expect(await dataOf('GET', 'sys/locked-users')).toEqual({
+  const { accessor } = await fetchData('GET', 'sys/auth/people');
+  expect(await fetchData('GET', 'sys/locked-users')).toEqual({
     by_namespace: [
       {
         namespace_id: 'root',
@@ -75,7 +76,7 @@ test('lists and unlocks a user who reached the mount’s lockout threshold', asy
     total: 1,
   });
   expect((await node.call('POST', `sys/locked-users/${String(accessor)}/unlock/ann`)).status).toBe(204);
-  expect((await dataOf('GET', 'sys/locked-users'))['total']).toBe(0);
+  expect((await fetchData('GET', 'sys/locked-users'))['total']).toBe(0);
   expect(await isAlive(await logIn('ann'))).toBe(true);
 });
 
@@ -83,27 +84,27 @@ test('a moved mount keeps its data and revokes tokens issued under its old path'
   const before = await logIn('bob');
   await node.call('POST', 'sys/quotas/rate-limit/people', { body: { path: 'auth/people/', rate: 1_000 } });
   const body = { from: 'auth/people', to: 'auth/staff' };
-  const { migration_id: id } = await dataOf('POST', 'sys/remount', { body });
+  const { migration_id: id } = await fetchData('POST', 'sys/remount', { body });
   const after = await logIn('bob', 'staff');
   expect(await isAlive(after)).toBe(true);
-  await until(async () => {
-    const { migration_info: info } = await dataOf('GET', `sys/remount/status/${String(id)}`);
+  await waitUntil(async () => {
+    const { migration_info: info } = await fetchData('GET', `sys/remount/status/${String(id)}`);
     return (info as { readonly status: string }).status === 'success';
   });
   expect([await isAlive(before), await isAlive(after), await logIn('bob')]).toEqual([false, true, '']);
-  expect((await dataOf('GET', 'sys/quotas/rate-limit/people'))['path']).toBe('auth/staff/');
+  expect((await fetchData('GET', 'sys/quotas/rate-limit/people'))['path']).toBe('auth/staff/');
 });
 
 test('token_strictly_bind_ip binds a token to the login address', async () => {
   await node.call('POST', 'auth/staff/users/ann', { body: { token_strictly_bind_ip: true } });
   const token = await logIn('ann', 'staff');
-  expect((await dataOf('GET', 'auth/token/lookup-self', { token }))['bound_cidrs']).toEqual(['127.0.0.1/32']);
+  expect((await fetchData('GET', 'auth/token/lookup-self', { token }))['bound_cidrs']).toEqual(['127.0.0.1/32']);
 });
 
 test('the mount’s token_type sets the type of login tokens', async () => {
-  const kindOf = async (token_type: string): Promise<unknown> => {
+  const getTokenType = async (token_type: string): Promise<unknown> => {
     await node.call('POST', 'sys/auth/staff/tune', { body: { token_type } });
-    return (await dataOf('GET', 'auth/token/lookup-self', { token: await logIn('bob', 'staff') }))['type'];
+    return (await fetchData('GET', 'auth/token/lookup-self', { token: await logIn('bob', 'staff') }))['type'];
   };
-  expect([await kindOf('default-batch'), await kindOf('service')]).toEqual(['batch', 'service']);
+  expect([await getTokenType('default-batch'), await getTokenType('service')]).toEqual(['batch', 'service']);
 });

@@ -3,9 +3,9 @@ import { ChannelCredentials, Client, Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { subscriptionsPerTokenMax } from '@lockstep/server/features/events/limits';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
+import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 
-const method = serviceOf(loadProtos(), 'lockstep.sys.v1.EventService')['Subscribe'] ?? expect.unreachable();
+const method = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.EventService')['Subscribe'] ?? expect.unreachable();
 const policy = `path "sys/events/subscribe/kv*" { capabilities = ["read"] }
 path "secret/data/app/*" { capabilities = ["list", "subscribe"] subscribe_event_types = ["*"] }`;
 let node: RealNode;
@@ -24,7 +24,7 @@ afterAll(async () => {
 
 const put = (path: string): Promise<unknown> => node.call('PUT', `secret/data/${path}`, { body: { data: { a: 'b' } } });
 
-async function appToken(): Promise<string> {
+async function createAppToken(): Promise<string> {
   const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['app'] } });
   return (body['auth'] as { readonly client_token: string }).client_token;
 }
@@ -34,8 +34,8 @@ async function subscribe(request: object, token = node.rootToken) {
   const metadata = new Metadata();
   metadata.set('x-vault-token', token);
   const { path, requestSerialize, responseDeserialize } = method;
-  const asked = { event_types: 'kv-v2/*', ...request };
-  const call = client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, asked, metadata);
+  const input = { event_types: 'kv-v2/*', ...request };
+  const call = client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, input, metadata);
   const messages = on(call, 'data');
   const next = async (): Promise<{ position: string; event?: { path: string } }> => (await messages.next()).value?.[0];
   return { call, next, start: (await next()).position };
@@ -48,11 +48,11 @@ test.each([
   [{ after: 'yesterday' }, status.INVALID_ARGUMENT],
   [{ after: '99999-1' }, status.FAILED_PRECONDITION],
 ])('rejects %j', async (request, code) => {
-  await expect(subscribe(request, await appToken())).rejects.toMatchObject({ code });
+  await expect(subscribe(request, await createAppToken())).rejects.toMatchObject({ code });
 });
 
 test('a stream delivers only allowed events, ends when its token is revoked, and can be replayed', async () => {
-  const token = await appToken();
+  const token = await createAppToken();
   const { next, start } = await subscribe({}, token);
   await put('other');
   await put('app/a');
@@ -72,7 +72,7 @@ test('a stream delivers only allowed events, ends when its token is revoked, and
 });
 
 test('a client that stops reading blocks no write, loses nothing, and has no queue on the node', async () => {
-  const token = await appToken();
+  const token = await createAppToken();
   const [paused, revoked] = [await subscribe({}), await subscribe({}, token)];
   for (const { call } of [paused, revoked]) call.pause();
   const count = 300;
@@ -94,7 +94,7 @@ test('a client that stops reading blocks no write, loses nothing, and has no que
 });
 
 test('streams count towards the limit until they are cancelled', async () => {
-  const token = await appToken();
+  const token = await createAppToken();
   const open = await Promise.all(Array.from({ length: subscriptionsPerTokenMax }, () => subscribe({}, token)));
   await expect(subscribe({}, token)).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
   for (const { call } of open) call.cancel();

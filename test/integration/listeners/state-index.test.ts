@@ -7,7 +7,7 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-async function ask(method: string, index?: string, body?: string): Promise<Response> {
+async function sendRequest(method: string, index?: string, body?: string): Promise<Response> {
   const headers = { 'X-Vault-Token': node.rootToken, ...(index === undefined ? {} : { 'X-Vault-Index': index }) };
   return await fetch(`${node.files.http}/v1/secret/data/a`, {
     method,
@@ -18,23 +18,23 @@ async function ask(method: string, index?: string, body?: string): Promise<Respo
 
 test('a write returns an index that reads accept, and a future index returns 412', async () => {
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v2' } });
-  const written = await ask('POST', undefined, '{"data":{"a":"b"}}');
+  const written = await sendRequest('POST', undefined, '{"data":{"a":"b"}}');
   const index = written.headers.get('x-vault-index') ?? '';
-  const pieces = Buffer.from(index, 'base64').toString().split(':');
+  const fields = Buffer.from(index, 'base64').toString().split(':');
   // HashiCorp's ParseReplicationState expects four fields and a hexadecimal MAC, which may be empty.
-  expect(pieces).toEqual(['v1', expect.stringMatching(/^[0-9a-f]{32}$/), expect.stringMatching(/^[1-9]\d*$/), '0', '']);
-  expect((await ask('GET', index)).status).toBe(200);
+  expect(fields).toEqual(['v1', expect.stringMatching(/^[0-9a-f]{32}$/), expect.stringMatching(/^[1-9]\d*$/), '0', '']);
+  expect((await sendRequest('GET', index)).status).toBe(200);
 
-  const [, cluster] = pieces;
+  const [, cluster] = fields;
   const later = Buffer.from(`v1:${cluster}:999999999:0:`).toString('base64');
-  const refused = await ask('GET', later);
+  const refused = await sendRequest('GET', later);
   expect([refused.status, await refused.json()]).toEqual([412, { errors: ['required index state not present'] }]);
-  expect((await ask('GET', `${index}, ${later}`)).status).toBe(412);
-  const elsewhere = Buffer.from(`v1:${'0'.repeat(32)}:999999999:0:`).toString('base64');
-  for (const odd of [elsewhere, 'AAAA', '%%']) expect((await ask('GET', odd)).status).toBe(200);
+  expect((await sendRequest('GET', `${index}, ${later}`)).status).toBe(412);
+  const otherCluster = Buffer.from(`v1:${'0'.repeat(32)}:999999999:0:`).toString('base64');
+  for (const ignored of [otherCluster, 'AAAA', '%%']) expect((await sendRequest('GET', ignored)).status).toBe(200);
 });
 
-test('a sealed node reports its status regardless of the client\'s index', async () => {
+test("a sealed node reports its status regardless of the client's index", async () => {
   const { body } = await node.call('GET', 'sys/seal-status');
   const later = Buffer.from(`v1:${String(body['cluster_id'])}:999999999:0:`).toString('base64');
   await node.call('PUT', 'sys/seal');

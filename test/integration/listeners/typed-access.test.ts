@@ -7,7 +7,7 @@ import { ChannelCredentials, Client, Metadata, type ServiceError, status } from 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type DevPostgresql, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
+import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 
 // Tests the typed login, token, lease and database RPCs against a running node.
 const protos = loadProtos();
@@ -15,10 +15,10 @@ const login = 'lockstep.auth.v1.LoginService';
 const tokens = 'lockstep.auth.v1.TokenService';
 const leases = 'lockstep.sys.v1.LeaseService';
 const databases = 'lockstep.database.v1.DatabaseService';
-const startedWithinMs = 120_000;
+const startTimeoutMs = 120_000;
 
 let node: RealNode;
-let stranger: Client;
+let defaultClient: Client;
 let postgresql: DevPostgresql | { readonly missing: string };
 const opened: Client[] = [];
 
@@ -33,19 +33,22 @@ beforeAll(async () => {
     }),
     startDevPostgresql(24_900),
   ]);
-  stranger = open();
+  defaultClient = open();
   await write('sys/policies/acl/web', { policy: 'path "database/creds/reader" { capabilities = ["read"] }' });
-}, startedWithinMs);
+}, startTimeoutMs);
 afterAll(async () => {
   for (const client of opened) client.close();
   await node.close();
   if ('port' in postgresql) await postgresql.stop();
 });
 
-function open(shown?: { readonly certificate: string; readonly private_key: string }): Client {
-  const authority = readFileSync(join(dirname(dirname(node.files.configFile)), 'ca.pem'));
-  const own = shown === undefined ? [null, null] : [Buffer.from(shown.private_key), Buffer.from(shown.certificate)];
-  const client = new Client(node.files.grpc, ChannelCredentials.createSsl(authority, ...own));
+function open(clientCertificate?: { readonly certificate: string; readonly private_key: string }): Client {
+  const caPem = readFileSync(join(dirname(dirname(node.files.configFile)), 'ca.pem'));
+  const own =
+    clientCertificate === undefined
+      ? [null, null]
+      : [Buffer.from(clientCertificate.private_key), Buffer.from(clientCertificate.certificate)];
+  const client = new Client(node.files.grpc, ChannelCredentials.createSsl(caPem, ...own));
   opened.push(client);
   return client;
 }
@@ -59,19 +62,19 @@ interface Auth {
 }
 
 async function write(path: string, body: Message): Promise<Message> {
-  const answer = await node.call('POST', path, { body });
-  expect([path, answer.status, answer.text]).toEqual([path, expect.toSatisfy((code) => code < 300), answer.text]);
-  return answer.body['data'] as Message;
+  const response = await node.call('POST', path, { body });
+  expect([path, response.status, response.text]).toEqual([path, expect.toSatisfy((code) => code < 300), response.text]);
+  return response.body['data'] as Message;
 }
 
 /** Calls an RPC with the root token by default. An empty `token` sends none. */
 async function call(
   name: string,
   message: Message,
-  { token = node.rootToken, over = stranger, key }: { token?: string; over?: Client; key?: string } = {},
+  { token = node.rootToken, over = defaultClient, key }: { token?: string; over?: Client; key?: string } = {},
 ): Promise<Message> {
   const [service = '', method = ''] = name.split('/');
-  const definition = serviceOf(protos, service)[method];
+  const definition = getServiceDefinition(protos, service)[method];
   if (definition === undefined) throw new Error(`no ${name}`);
   const metadata = new Metadata();
   if (token !== '') metadata.set('authorization', `Bearer ${token}`);
@@ -83,19 +86,19 @@ async function call(
       definition.responseDeserialize,
       message,
       metadata,
-      (fault, got) => (fault === null ? resolve({ ...got }) : reject(fault)),
+      (error, received) => (error === null ? resolve({ ...received }) : reject(error)),
     );
   });
 }
 
-async function refusal(...asked: Parameters<typeof call>): Promise<Pick<ServiceError, 'code' | 'details'>> {
-  return await call(...asked).then(
-    (got) => expect.fail(`expected the call to fail: ${JSON.stringify(got)}`),
+async function callForError(...request: Parameters<typeof call>): Promise<Pick<ServiceError, 'code' | 'details'>> {
+  return await call(...request).then(
+    (received) => expect.fail(`expected the call to fail: ${JSON.stringify(received)}`),
     ({ code, details }: ServiceError) => ({ code, details }),
   );
 }
 
-async function logIn(name: string, message: Message, over = stranger): Promise<Auth> {
+async function logIn(name: string, message: Message, over = defaultClient): Promise<Auth> {
   const { auth } = await call(`${login}/${name}`, message, { token: '', over });
   return auth as Auth;
 }
@@ -119,14 +122,14 @@ describe('logins', () => {
       const again = { token: '', key: `once-${mount}` };
       const first = (await call(`${login}/AppRoleLogin`, message, again))['auth'] as Auth;
       const second = (await call(`${login}/AppRoleLogin`, message, again))['auth'] as Auth;
-      expect(await refusal(`${tokens}/LookupSelf`, {}, { token: first.client_token })).toEqual(denied);
+      expect(await callForError(`${tokens}/LookupSelf`, {}, { token: first.client_token })).toEqual(denied);
       expect(await lookUp(second.client_token)).toMatchObject({ token: { accessor: second.accessor } });
     }
-    expect(await refusal(`${login}/AppRoleLogin`, { role_id: 'web', secret_id: 'x' }, { token: '' })).toEqual({
+    expect(await callForError(`${login}/AppRoleLogin`, { role_id: 'web', secret_id: 'x' }, { token: '' })).toEqual({
       code: status.INVALID_ARGUMENT,
       details: 'invalid role or secret ID',
     });
-    expect(await refusal(`${login}/AppRoleLogin`, { mount: 'nowhere' }, { token: '' })).toEqual(denied);
+    expect(await callForError(`${login}/AppRoleLogin`, { mount: 'nowhere' }, { token: '' })).toEqual(denied);
   });
 
   test('Kubernetes login accepts a service account token', async () => {
@@ -141,7 +144,7 @@ describe('logins', () => {
       const message = { role: 'web', jwt: await api.accounts.token('shop/web') };
       expect(await logIn('KubernetesLogin', message)).toMatchObject({ policies: ['default', 'web'] });
       const other = { role: 'web', jwt: await api.accounts.token('shop/db') };
-      expect(await refusal(`${login}/KubernetesLogin`, other, { token: '' })).toEqual(denied);
+      expect(await callForError(`${login}/KubernetesLogin`, other, { token: '' })).toEqual(denied);
     } finally {
       await api.close();
     }
@@ -156,12 +159,17 @@ describe('logins', () => {
     await write('auth/jwt/role/web', role);
     const seconds = Math.floor(Date.now() / 1000);
     const claims = { iss: 'https://ci.example', aud: 'lockstep', sub: 'a', iat: seconds, exp: seconds + 600 };
-    const said = [{ alg: 'ES256' }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'));
-    const signature = sign('sha256', Buffer.from(said.join('.')), { key: privateKey, dsaEncoding: 'ieee-p1363' });
-    const jwt = [...said, signature.toString('base64url')].join('.');
+    const encodedParts = [{ alg: 'ES256' }, claims].map((part) =>
+      Buffer.from(JSON.stringify(part)).toString('base64url'),
+    );
+    const signature = sign('sha256', Buffer.from(encodedParts.join('.')), {
+      key: privateKey,
+      dsaEncoding: 'ieee-p1363',
+    });
+    const jwt = [...encodedParts, signature.toString('base64url')].join('.');
     expect(await logIn('JwtLogin', { role: 'web', jwt })).toMatchObject({ policies: ['default', 'web'] });
-    const forged = { role: 'web', jwt: [...said, Buffer.alloc(64, 1).toString('base64url')].join('.') };
-    expect((await refusal(`${login}/JwtLogin`, forged, { token: '' })).code).toBe(status.INVALID_ARGUMENT);
+    const forged = { role: 'web', jwt: [...encodedParts, Buffer.alloc(64, 1).toString('base64url')].join('.') };
+    expect((await callForError(`${login}/JwtLogin`, forged, { token: '' })).code).toBe(status.INVALID_ARGUMENT);
   });
 
   test('userpass login returns the same error for an unknown user and a wrong password', async () => {
@@ -170,12 +178,12 @@ describe('logins', () => {
     expect(await logIn('UserpassLogin', { username: 'ada', password: 'right' })).toMatchObject({
       metadata: { username: 'ada' },
     });
-    const wrong = await refusal(`${login}/UserpassLogin`, { username: 'ada', password: 'no' }, { token: '' });
-    const unknown = await refusal(`${login}/UserpassLogin`, { username: 'bob', password: 'no' }, { token: '' });
+    const wrong = await callForError(`${login}/UserpassLogin`, { username: 'ada', password: 'no' }, { token: '' });
+    const unknown = await callForError(`${login}/UserpassLogin`, { username: 'bob', password: 'no' }, { token: '' });
     expect([wrong, wrong.code]).toEqual([unknown, status.INVALID_ARGUMENT]);
   });
 
-  test('certificate login uses the connection\'s client certificate', async () => {
+  test("certificate login uses the connection's client certificate", async () => {
     await write('sys/mounts/pki', { type: 'pki' });
     await write('pki/root/generate/internal', { common_name: 'clients', key_type: 'ec', ttl: '24h' });
     await write('pki/roles/client', { allow_any_name: true, key_type: 'ec', client_flag: true });
@@ -183,9 +191,9 @@ describe('logins', () => {
     await write('sys/auth/cert', { type: 'cert' });
     const trusted = { certificate: own['issuing_ca'], allowed_common_names: '*.example.com', token_policies: 'web' };
     await write('auth/cert/certs/web', trusted);
-    const shows = open({ certificate: String(own['certificate']), private_key: String(own['private_key']) });
-    expect(await logIn('CertificateLogin', {}, shows)).toMatchObject({ policies: ['default', 'web'] });
-    expect(await refusal(`${login}/CertificateLogin`, {}, { token: '' })).toEqual({
+    const mtlsClient = open({ certificate: String(own['certificate']), private_key: String(own['private_key']) });
+    expect(await logIn('CertificateLogin', {}, mtlsClient)).toMatchObject({ policies: ['default', 'web'] });
+    expect(await callForError(`${login}/CertificateLogin`, {}, { token: '' })).toEqual({
       code: status.INVALID_ARGUMENT,
       details: 'client certificate must be supplied',
     });
@@ -200,15 +208,15 @@ describe('tokens', () => {
     const parent = await create({ policies: ['default'], ttl: '1h', meta: { team: 'a' } });
     expect(await lookUp(parent.client_token)).toMatchObject({ token: { meta: { team: 'a' }, creation_ttl: 3600 } });
     const renewed = { auth: { lease_duration: 7200 } };
-    const asked = { increment: '2h' };
-    expect(await call(`${tokens}/RenewSelf`, asked, { token: parent.client_token })).toMatchObject(renewed);
-    expect(await call(`${tokens}/Renew`, { ...asked, token: parent.client_token })).toMatchObject(renewed);
-    expect(await call(`${tokens}/RenewAccessor`, { ...asked, accessor: parent.accessor })).toMatchObject(renewed);
+    const request = { increment: '2h' };
+    expect(await call(`${tokens}/RenewSelf`, request, { token: parent.client_token })).toMatchObject(renewed);
+    expect(await call(`${tokens}/Renew`, { ...request, token: parent.client_token })).toMatchObject(renewed);
+    expect(await call(`${tokens}/RenewAccessor`, { ...request, accessor: parent.accessor })).toMatchObject(renewed);
     const { keys } = await call(`${tokens}/ListAccessors`, {});
     expect(keys).toContain(parent.accessor);
     await call(`${tokens}/RevokeAccessor`, { accessor: parent.accessor });
-    expect(await refusal(`${tokens}/LookupSelf`, {}, { token: parent.client_token })).toEqual(denied);
-    expect((await refusal(`${tokens}/LookupAccessor`, { accessor: parent.accessor })).code).not.toBe(status.OK);
+    expect(await callForError(`${tokens}/LookupSelf`, {}, { token: parent.client_token })).toEqual(denied);
+    expect((await callForError(`${tokens}/LookupAccessor`, { accessor: parent.accessor })).code).not.toBe(status.OK);
   });
 
   test('are revoked with their parent, except by RevokeOrphan', async () => {
@@ -218,10 +226,10 @@ describe('tokens', () => {
       const parent = await create({ policies: ['issuer'] });
       const child = await create({ policies: ['default'] }, { token: parent.client_token });
       await call(`${tokens}/${method}`, { token: parent.client_token });
-      expect(await refusal(`${tokens}/LookupSelf`, {}, { token: parent.client_token })).toEqual(denied);
-      const asked = lookUp(child.client_token);
-      if (method === 'Revoke') await expect(asked).rejects.toMatchObject(denied);
-      else expect(await asked).toMatchObject({ token: { orphan: true } });
+      expect(await callForError(`${tokens}/LookupSelf`, {}, { token: parent.client_token })).toEqual(denied);
+      const request = lookUp(child.client_token);
+      if (method === 'Revoke') await expect(request).rejects.toMatchObject(denied);
+      else expect(await request).toMatchObject({ token: { orphan: true } });
     }
   });
 
@@ -236,14 +244,14 @@ describe('tokens', () => {
     expect(await call(`${tokens}/ListTokenRoles`, {})).toEqual({ keys: ['ci'] });
     const { auth } = await call(`${tokens}/CreateByRole`, { role_name: 'ci', policies: ['web'] });
     expect(await lookUp((auth as Auth).client_token)).toMatchObject({ token: { role: 'ci', period: 3600 } });
-    const refused = await refusal(`${tokens}/CreateByRole`, { role_name: 'ci', policies: ['issuer'] });
+    const refused = await callForError(`${tokens}/CreateByRole`, { role_name: 'ci', policies: ['issuer'] });
     expect(refused.code).toBe(status.INVALID_ARGUMENT);
     await call(`${tokens}/DeleteTokenRole`, { role_name: 'ci' });
-    expect((await refusal(`${tokens}/GetTokenRole`, { role_name: 'ci' })).code).toBe(status.NOT_FOUND);
+    expect((await callForError(`${tokens}/GetTokenRole`, { role_name: 'ci' })).code).toBe(status.NOT_FOUND);
   });
 });
 
-test('issues database credentials and manages their leases', { timeout: startedWithinMs }, async (context) => {
+test('issues database credentials and manages their leases', { timeout: startTimeoutMs }, async (context) => {
   if (!('port' in postgresql)) return context.skip(postgresql.missing);
   await write('sys/mounts/database', { type: 'database' });
   await write('database/config/shop', {
@@ -261,7 +269,7 @@ test('issues database credentials and manages their leases', { timeout: startedW
   const { lease_id } = first;
   expect(first).toMatchObject({ username: expect.stringMatching(/^v-/), lease_duration: 3600, renewable: true });
   expect(first['password']).toEqual(expect.any(String));
-  expect(await refusal(`${databases}/GetCredentials`, { role: 'writer' }, { token })).toEqual(denied);
+  expect(await callForError(`${databases}/GetCredentials`, { role: 'writer' }, { token })).toEqual(denied);
   expect(await call(`${leases}/LookupLease`, { lease_id })).toMatchObject({ lease: { id: lease_id, renewable: true } });
   expect(await call(`${leases}/RenewLease`, { lease_id, increment: '2h' })).toMatchObject({
     lease_id,
@@ -274,28 +282,31 @@ test('issues database credentials and manages their leases', { timeout: startedW
   expect(await call(`${leases}/ListStuckLeases`, {})).toMatchObject({ lease_count: 0 });
 
   await call(`${leases}/RevokeLease`, { lease_id, sync: true });
-  const gone = { code: status.INVALID_ARGUMENT, details: 'invalid lease' };
-  expect(await refusal(`${leases}/LookupLease`, { lease_id })).toEqual(gone);
+  const invalidLease = { code: status.INVALID_ARGUMENT, details: 'invalid lease' };
+  expect(await callForError(`${leases}/LookupLease`, { lease_id })).toEqual(invalidLease);
   const many = await Promise.all([get(), get()]);
   await call(`${leases}/RevokeLeases`, { ...below, sync: true });
-  for (const one of many) expect(await refusal(`${leases}/LookupLease`, { lease_id: one['lease_id'] })).toEqual(gone);
+  for (const one of many)
+    expect(await callForError(`${leases}/LookupLease`, { lease_id: one['lease_id'] })).toEqual(invalidLease);
   const last = await get();
   await call(`${leases}/ForgetLeases`, below);
-  expect(await refusal(`${leases}/LookupLease`, { lease_id: last['lease_id'] })).toEqual(gone);
+  expect(await callForError(`${leases}/LookupLease`, { lease_id: last['lease_id'] })).toEqual(invalidLease);
 
   // A lease cannot outlive its batch token, even if renewed.
   const batch = (await call(`${tokens}/Create`, { policies: ['web'], type: 'batch', ttl: '60s' }))['auth'] as Auth;
-  const brief = await call(`${databases}/GetCredentials`, { role: 'reader' }, { token: batch.client_token });
-  const renewed = await call(`${leases}/RenewLease`, { lease_id: brief['lease_id'], increment: '2h' });
-  for (const { lease_duration } of [brief, renewed]) expect(Number(lease_duration)).toBeLessThanOrEqual(60);
+  const shortLease = await call(`${databases}/GetCredentials`, { role: 'reader' }, { token: batch.client_token });
+  const renewed = await call(`${leases}/RenewLease`, { lease_id: shortLease['lease_id'], increment: '2h' });
+  for (const { lease_duration } of [shortLease, renewed]) expect(Number(lease_duration)).toBeLessThanOrEqual(60);
 
   await write('database/static-roles/app', {
     db_name: 'shop',
     username: last['username'],
     rotation_period: '1h',
   });
-  const kept = await call(`${databases}/GetStaticCredentials`, { role: 'app' });
-  expect(kept).toMatchObject({ username: last['username'], rotation_period: 3600 });
+  const credentials = await call(`${databases}/GetStaticCredentials`, { role: 'app' });
+  expect(credentials).toMatchObject({ username: last['username'], rotation_period: 3600 });
   await call(`${databases}/RotateStaticCredentials`, { role: 'app' });
-  expect((await call(`${databases}/GetStaticCredentials`, { role: 'app' }))['password']).not.toBe(kept['password']);
+  expect((await call(`${databases}/GetStaticCredentials`, { role: 'app' }))['password']).not.toBe(
+    credentials['password'],
+  );
 });

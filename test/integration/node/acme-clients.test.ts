@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { TrialDns } from '@lockstep/engine-pki/acme/acme-client.fixture';
+import { TestDnsServer } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
@@ -11,17 +11,17 @@ import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts'
 // address.
 const host = '127.0.88.1';
 let node: RealNode;
-let dns: TrialDns;
+let dns: TestDnsServer;
 let folder: string;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'lockstep-acme-'));
-  dns = new TrialDns();
+  dns = new TestDnsServer();
   const resolver = await dns.open();
   node = await openRealNode();
   const write = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> => {
-    const answer = await node.call('POST', path, { body });
-    expect(answer.status, JSON.stringify(answer.body)).toBeLessThan(300);
+    const response = await node.call('POST', path, { body });
+    expect(response.status, JSON.stringify(response.body)).toBeLessThan(300);
   };
   await write('sys/mounts/pki', { type: 'pki' });
   await write('pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '700h' });
@@ -40,12 +40,12 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-async function lego(kind: string, domain: string, ...command: readonly string[]): Promise<string> {
+async function runLego(kind: string, domain: string, ...command: readonly string[]): Promise<string> {
   const server = `${node.files.http}/v1/pki/roles/web/acme/directory`;
   const port = { http: 80, tls: 443 }[kind];
-  const how = [`--${kind}`, `--${kind}.port`, `${host}:${port}`];
+  const challengeArgs = [`--${kind}`, `--${kind}.port`, `${host}:${port}`];
   const args = ['--path', folder, '--accept-tos', '--email', 'me@example.com', '--server', server, '--domains', domain];
-  const client = spawn('lego', [...args, ...how, ...command], { timeout: 60_000 });
+  const client = spawn('lego', [...args, ...challengeArgs, ...command], { timeout: 60_000 });
   let output = '';
   client.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
   client.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()));
@@ -57,14 +57,14 @@ test.for(['http', 'tls'])(
   'lego obtains, renews and revokes a certificate with the %s challenge',
   { timeout: 90_000 },
   async (kind, { skip }) => {
-    if ((await lego(kind, 'x.example.test', '--version')).includes('exit 127')) skip('lego is not installed');
+    if ((await runLego(kind, 'x.example.test', '--version')).includes('exit 127')) skip('lego is not installed');
     if (process.getuid?.() !== 0) skip('ports below 1024 require root');
     const domain = `${kind}.example.test`;
     dns.addresses.set(domain, host);
-    expect(await lego(kind, domain, 'run')).toContain('Server responded with a certificate');
+    expect(await runLego(kind, domain, 'run')).toContain('Server responded with a certificate');
     const first = readFileSync(join(folder, 'certificates', `${domain}.crt`), 'utf8');
-    expect(await lego(kind, domain, 'renew', '--days', '90', '--no-random-sleep')).toContain('exit 0');
+    expect(await runLego(kind, domain, 'renew', '--days', '90', '--no-random-sleep')).toContain('exit 0');
     expect(readFileSync(join(folder, 'certificates', `${domain}.crt`), 'utf8')).not.toBe(first);
-    expect(await lego(kind, domain, 'revoke')).toContain('Certificate was revoked');
+    expect(await runLego(kind, domain, 'revoke')).toContain('Certificate was revoked');
   },
 );

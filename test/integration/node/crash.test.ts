@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // Runs a node process that writes a Node.js diagnostic report and then crashes with an uncaught error.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-crash-'));
 const reports = join(directory, 'reports');
-const withinMs = 180_000;
+const timeoutMs = 180_000;
 /** An environment variable in which operators commonly put a secret. */
 const variable = 'AWS_SECRET_ACCESS_KEY';
 /** Script that throws an error containing the secret, as a parser or driver might. */
@@ -22,8 +22,8 @@ let cluster: DevCluster;
 beforeAll(async () => {
   mkdirSync(reports);
   process.env[variable] = 'canary-environment';
-  const choice = { directory: join(directory, 'cluster'), nodes: 1, basePort: anyBasePort(), plainHttp: true };
-  cluster = await DevCluster.start(choice, {
+  const clusterOptions = { directory: join(directory, 'cluster'), nodes: 1, basePort: nextBasePort(), plainHttp: true };
+  cluster = await DevCluster.start(clusterOptions, {
     report: () => undefined,
     nodeArguments: [
       '--import',
@@ -32,13 +32,13 @@ beforeAll(async () => {
       '--report-uncaught-exception',
     ],
   });
-}, withinMs);
+}, timeoutMs);
 
 afterAll(async () => {
   delete process.env[variable];
   await cluster?.stop();
   rmSync(directory, { recursive: true, force: true });
-}, withinMs);
+}, timeoutMs);
 
 test(
   'SIGUSR1 opens no debugger',
@@ -49,12 +49,12 @@ test(
     const logged = await vi.waitUntil(
       () => /signal-ignored|Debugger listening/.exec(readFileSync(node.logFile, 'utf8')),
       {
-        timeout: withinMs / 2,
+        timeout: timeoutMs / 2,
       },
     );
     expect(logged[0]).toBe('signal-ignored');
   },
-  withinMs,
+  timeoutMs,
 );
 
 test(
@@ -74,5 +74,5 @@ test(
       .map(({ parentPath, name }) => join(parentPath, name));
     expect(files.filter((file) => readFileSync(file, 'latin1').includes('canary'))).toEqual([]);
   },
-  withinMs,
+  timeoutMs,
 );

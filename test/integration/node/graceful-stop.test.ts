@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { afterAll, expect, test } from 'vitest';
-import { type KeptNode, KeptNodes } from '../../support/kept-nodes.fixture.ts';
+import { type DynamicTestNode, DynamicTestCluster } from '../../support/kept-nodes.fixture.ts';
 
-const cluster = new KeptNodes();
+const cluster = new DynamicTestCluster();
 afterAll(() => cluster.close());
 
 /** Starts a write and holds its body back. The returned function sends the body and resolves with the status. */
-async function beginWrite(node: KeptNode, key: string): Promise<() => Promise<unknown>> {
+async function beginWrite(node: DynamicTestNode, key: string): Promise<() => Promise<unknown>> {
   const sent = request(`${node.address}/v1/load/${key}`, {
     method: 'POST',
     ca: readFileSync(node.caFile),
@@ -23,16 +23,18 @@ async function beginWrite(node: KeptNode, key: string): Promise<() => Promise<un
   };
 }
 
-test('on SIGTERM a leader under load transfers leadership, then finishes its requests', { timeout: 180_000 }, async () => {
-  const leader = await cluster.found('node-1');
-  const followers = [await cluster.make('node-2'), await cluster.make('node-3')] as const;
-  await Promise.all(followers.map((node) => node.joinBy(leader)));
-  for (const node of followers) await node.untilVoter(leader);
+test('on SIGTERM a leader under load transfers leadership, then finishes its requests', {
+  timeout: 180_000,
+}, async () => {
+  const leader = await cluster.bootstrap('node-1');
+  const followers = [await cluster.createNode('node-2'), await cluster.createNode('node-3')] as const;
+  await Promise.all(followers.map((node) => node.joinThrough(leader)));
+  for (const node of followers) await node.waitUntilVoter(leader);
   await leader.data('POST', 'sys/mounts/load', { type: 'kv' });
-  const leads = async (node: KeptNode): Promise<boolean> =>
+  const isLeader = async (node: DynamicTestNode): Promise<boolean> =>
     (await node.call('GET', 'sys/leader')).body['is_self'] === true;
   await leader.until('it leads', async () => {
-    if (await leads(leader)) return true;
+    if (await isLeader(leader)) return true;
     await leader.call('POST', 'sys/step-down');
     return false;
   });
@@ -48,15 +50,15 @@ test('on SIGTERM a leader under load transfers leadership, then finishes its req
     }
   });
   const [survivor] = followers;
-  const untilWritten = (count: number): Promise<void> => survivor.until('writes', async () => written.length >= count);
-  await untilWritten(50);
+  const waitForWrites = (count: number): Promise<void> => survivor.until('writes', async () => written.length >= count);
+  await waitForWrites(50);
 
   const finishWrite = await beginWrite(leader, 'slow');
   const stopped = leader.process.stop();
-  await survivor.until('a follower leads', async () => (await Promise.all(followers.map(leads))).includes(true));
+  await survivor.until('a follower leads', async () => (await Promise.all(followers.map(isLeader))).includes(true));
   const slowStatus = await finishWrite();
   await stopped;
-  await untilWritten(written.length + 50);
+  await waitForWrites(written.length + 50);
   load.abort();
   await Promise.all(writers);
 

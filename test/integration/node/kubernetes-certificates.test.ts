@@ -1,22 +1,22 @@
 import { X509Certificate } from 'node:crypto';
-import { csrPem, type TrialKey, trialKey } from '@lockstep/x509/trial-csr.fixture';
+import { buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 // Replays the requests of cert-manager's Vault issuer: setup, a health check, then a login and a signing request per
 // certificate. Every field is sent as a string.
 let node: RealNode;
-let key: TrialKey;
+let key: TestKeyPair;
 let login: { readonly role_id: string; readonly secret_id: string };
-type Answer = { readonly [name: string]: unknown };
+type JsonBody = { readonly [name: string]: unknown };
 
-async function send(path: string, body: Answer, token?: string): Promise<Answer> {
-  const { status, body: answer } = await node.call('POST', path, { body, ...(token === undefined ? {} : { token }) });
-  expect(status, JSON.stringify(answer)).toBeLessThan(300);
-  return answer;
+async function send(path: string, body: JsonBody, token?: string): Promise<JsonBody> {
+  const { status, body: response } = await node.call('POST', path, { body, ...(token === undefined ? {} : { token }) });
+  expect(status, JSON.stringify(response)).toBeLessThan(300);
+  return response;
 }
-const textOf = (answer: Answer, part: string, name: string): string => {
-  const found = answer[part];
+const getString = (response: JsonBody, part: string, name: string): string => {
+  const found = response[part];
   const value: unknown =
     typeof found === 'object' && found !== null ? Object.entries(found).find(([at]) => at === name)?.[1] : '';
   return typeof value === 'string' ? value : '';
@@ -24,7 +24,7 @@ const textOf = (answer: Answer, part: string, name: string): string => {
 
 beforeAll(async () => {
   node = await openRealNode();
-  key = await trialKey({ type: 'ec', bits: 256 });
+  key = await generateTestKeyPair({ type: 'ec', bits: 256 });
   for (const mount of ['company', 'pki'])
     await send(`sys/mounts/${mount}`, { type: 'pki', config: { max_lease_ttl: '87600h' } });
   await send('company/root/generate/internal', {
@@ -33,19 +33,19 @@ beforeAll(async () => {
     key_type: 'ec',
     exclude_cn_from_sans: 'true',
   });
-  const made = await send('pki/intermediate/generate/internal', {
+  const created = await send('pki/intermediate/generate/internal', {
     common_name: 'Below',
     ttl: '43800h',
     key_type: 'ec',
   });
-  const csr = textOf(made, 'data', 'csr');
+  const csr = getString(created, 'data', 'csr');
   const signed = await send('company/root/sign-intermediate', {
     csr,
     use_csr_values: 'true',
     ttl: '43800h',
     exclude_cn_from_sans: 'true',
   });
-  await send('pki/intermediate/set-signed', { certificate: textOf(signed, 'data', 'certificate') });
+  await send('pki/intermediate/set-signed', { certificate: getString(signed, 'data', 'certificate') });
   await send('pki/config/urls', {
     issuing_certificates: 'http://v/v1/pki/ca',
     crl_distribution_points: 'http://v/v1/pki/crl',
@@ -56,13 +56,13 @@ beforeAll(async () => {
   await send('auth/approle/role/issuer', { period: '24h', policies: 'sign' });
   const role = await node.call('GET', 'auth/approle/role/issuer/role-id');
   const secret = await send('auth/approle/role/issuer/secret-id', {});
-  login = { role_id: textOf(role.body, 'data', 'role_id'), secret_id: textOf(secret, 'data', 'secret_id') };
+  login = { role_id: getString(role.body, 'data', 'role_id'), secret_id: getString(secret, 'data', 'secret_id') };
 }, 60_000);
 afterAll(() => node.close());
 
-async function signed(at: number): Promise<Answer> {
+async function signed(at: number): Promise<JsonBody> {
   const name = `app-${at}.ns.svc.cluster.local`;
-  const token = textOf(await send('auth/approle/login', login, ''), 'auth', 'client_token');
+  const token = getString(await send('auth/approle/login', login, ''), 'auth', 'client_token');
   return await send(
     'pki/sign/certs',
     {
@@ -71,7 +71,7 @@ async function signed(at: number): Promise<Answer> {
       ip_sans: '10.0.0.1',
       uri_sans: '',
       ttl: '2160h0m0s',
-      csr: csrPem({ key, names: { dns: [name, `*.${name}`], ips: [Buffer.from([10, 0, 0, 1])] } }),
+      csr: buildCsrPem({ key, names: { dns: [name, `*.${name}`], ips: [Buffer.from([10, 0, 0, 1])] } }),
       exclude_cn_from_sans: 'true',
     },
     token,
@@ -85,11 +85,11 @@ test('serves a thousand cert-manager certificate requests', { timeout: 120_000 }
   // The concurrency matches cert-manager's worker count.
   const worker = async (): Promise<void> => {
     for (let at = next++; at < 1000; at = next++) {
-      const answer = await signed(at);
-      serials.add(textOf(answer, 'data', 'serial_number'));
+      const response = await signed(at);
+      serials.add(getString(response, 'data', 'serial_number'));
       if (at > 0) continue;
-      const leaf = new X509Certificate(textOf(answer, 'data', 'certificate'));
-      const issuer = new X509Certificate(textOf(answer, 'data', 'issuing_ca'));
+      const leaf = new X509Certificate(getString(response, 'data', 'certificate'));
+      const issuer = new X509Certificate(getString(response, 'data', 'issuing_ca'));
       expect(leaf.checkIssued(issuer) && leaf.verify(issuer.publicKey)).toBe(true);
       expect(leaf.checkHost('app-0.ns.svc.cluster.local')).toBeDefined();
     }

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
-import { openReceiver } from '../events/receiver.fixture.ts';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { startWebhookReceiver } from '../events/receiver.fixture.ts';
 import { requestDeadlineMs, stoppingWaitMs, stopMsMax } from '@lockstep/server/limits';
-import { RealNode, until } from '../../support/real-node.fixture.ts';
+import { RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // This also covers a node that is sealed during a background write, since it never applies that write either.
 test('a node stops without waiting out a background write that is never applied', { timeout: 120_000 }, async () => {
@@ -25,7 +25,7 @@ test('a stopping node responds to a write that cannot reach a quorum', { timeout
   const { leader, token, stopFollowers } = await openCluster();
   // The handler fetches these keys after its read and before its write. The quorum is lost in between.
   const fetched = Promise.withResolvers<ServerResponse>();
-  await using issuer = await openReceiver(fetched.resolve);
+  await using issuer = await startWebhookReceiver(fetched.resolve);
   await leader.call('POST', 'sys/auth/jwt', { token, body: { type: 'jwt' } });
   const body = { jwks_url: issuer.fields.url, jwks_ca_pem: issuer.fields.ca_cert };
   const written = leader.call('POST', 'auth/jwt/config', { token, body });
@@ -41,24 +41,25 @@ test('a stopping node responds to a write that cannot reach a quorum', { timeout
 
 async function openCluster(): Promise<{ leader: RealNode; token: string; stopFollowers: () => Promise<unknown> }> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-stop-'));
-  const cluster = await openClusterFiles({ directory, nodes: 3, basePort: anyBasePort(), plainHttp: true });
+  const cluster = await openClusterFiles({ directory, nodes: 3, basePort: nextBasePort(), plainHttp: true });
   const nodes = cluster.nodes.map((files) => new RealNode({ ...cluster, nodes: [files] }, {}));
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.stop()));
     await nodes[0]?.close();
   });
   await Promise.all(nodes.map((node) => node.open()));
-  const founder = await leaderOf(nodes);
-  const token = String((await founder.call('PUT', 'sys/init', { body: {} })).body['root_token']);
-  for (const node of nodes) await until(async () => (await node.call('GET', 'sys/mounts', { token })).status === 200);
-  const leader = await leaderOf(nodes);
+  const firstLeader = await waitForLeader(nodes);
+  const token = String((await firstLeader.call('PUT', 'sys/init', { body: {} })).body['root_token']);
+  for (const node of nodes)
+    await waitUntil(async () => (await node.call('GET', 'sys/mounts', { token })).status === 200);
+  const leader = await waitForLeader(nodes);
   const followers = nodes.filter((node) => node !== leader);
   return { leader, token, stopFollowers: () => Promise.all(followers.map((node) => node.stop())) };
 }
 
-async function leaderOf(nodes: readonly RealNode[]): Promise<RealNode> {
+async function waitForLeader(nodes: readonly RealNode[]): Promise<RealNode> {
   let leader: RealNode | undefined;
-  await until(async () => {
+  await waitUntil(async () => {
     for (const node of nodes) if ((await node.call('GET', 'sys/leader')).body['is_self'] === true) leader = node;
     return leader !== undefined;
   });

@@ -1,13 +1,13 @@
 import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { nodeRoute } from '@lockstep/server/node/node-routes';
+import { matchNodeRoute } from '@lockstep/server/node/node-routes';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { nodePaths } from '@lockstep/server/request/describe/node-paths';
 import { serializeOpenApi } from '@lockstep/server/request/describe/openapi';
 
 let node: RealNode;
 let token: string;
-const withinMs = 60_000;
+const timeoutMs = 60_000;
 
 beforeAll(async () => {
   node = await openRealNode();
@@ -16,20 +16,26 @@ beforeAll(async () => {
   await node.call('POST', 'sys/policies/acl/team', {
     body: { policy: 'path "team/pki/*" { capabilities = ["read"] }' },
   });
-  const made = await node.call('POST', 'auth/token/create', { body: { policies: ['team'], no_default_policy: true } });
-  token = isObject(made.body['auth']) ? String(made.body['auth']['client_token']) : '';
-}, withinMs);
-afterAll(async () => await node?.close(), withinMs);
+  const created = await node.call('POST', 'auth/token/create', {
+    body: { policies: ['team'], no_default_policy: true },
+  });
+  token = isObject(created.body['auth']) ? String(created.body['auth']['client_token']) : '';
+}, timeoutMs);
+afterAll(async () => await node?.close(), timeoutMs);
 
-const pathsFor = async (asker?: string): Promise<{ readonly [path: string]: unknown }> => {
-  const { body } = await node.call('GET', 'sys/internal/specs/openapi', asker === undefined ? {} : { token: asker });
+const fetchPaths = async (callerToken?: string): Promise<{ readonly [path: string]: unknown }> => {
+  const { body } = await node.call(
+    'GET',
+    'sys/internal/specs/openapi',
+    callerToken === undefined ? {} : { token: callerToken },
+  );
   expect(body).toMatchObject({ openapi: '3.0.2', info: { title: 'Lockstep API' } });
   return isObject(body['paths']) ? body['paths'] : {};
 };
 
 describe('the OpenAPI document', () => {
   it('has each path with its fields', async () => {
-    expect((await pathsFor())['/team/pki/issue/{role}']).toMatchObject({
+    expect((await fetchPaths())['/team/pki/issue/{role}']).toMatchObject({
       parameters: [{ name: 'role', in: 'path', required: true }],
       post: {
         operationId: 'team-pki-write-issue-role',
@@ -41,12 +47,14 @@ describe('the OpenAPI document', () => {
   });
 
   it('lists only the paths of a KV mount’s version', async () => {
-    const paths = Object.keys(await pathsFor()).filter((path) => path.startsWith('/plain/'));
+    const paths = Object.keys(await fetchPaths()).filter((path) => path.startsWith('/plain/'));
     expect(paths).toEqual(['/plain/{path}']);
   });
 
   it('merges read, list and scan into one GET operation', async () => {
-    const { get } = (await pathsFor())['/plain/{path}'] as { readonly get: { readonly parameters: readonly object[] } };
+    const { get } = (await fetchPaths())['/plain/{path}'] as {
+      readonly get: { readonly parameters: readonly object[] };
+    };
     expect(get).toMatchObject({ summary: 'Read a secret' });
     expect(get).not.toHaveProperty('x-vault-list');
     expect(get.parameters).toEqual(
@@ -55,7 +63,7 @@ describe('the OpenAPI document', () => {
   });
 
   it('has unique operation ids', async () => {
-    const ids = Object.values(await pathsFor())
+    const ids = Object.values(await fetchPaths())
       .filter(isObject)
       .flatMap((path) => Object.values(path).filter(isObject))
       .map((operation) => operation['operationId'])
@@ -65,16 +73,16 @@ describe('the OpenAPI document', () => {
   });
 
   it('lists only accessible mounts, and none without a token', async () => {
-    const seen = Object.keys(await pathsFor(token));
+    const seen = Object.keys(await fetchPaths(token));
     expect(seen.length).toBeGreaterThan(50);
     expect(seen.filter((path) => !path.startsWith('/team/pki/'))).toEqual([]);
-    expect(await pathsFor('')).toEqual({});
+    expect(await fetchPaths('')).toEqual({});
   });
 });
 
 it.each(nodePaths.engine.routes.map(({ operation, path }) => [operation, `sys/${path}`] as const))(
   '%s %s is a node-local route',
-  (operation, path) => expect(nodeRoute({ operation, path: path.replace(':', '') })).toBeDefined(),
+  (operation, path) => expect(matchNodeRoute({ operation, path: path.replace(':', '') })).toBeDefined(),
 );
 
 describe('help', () => {
@@ -97,14 +105,14 @@ describe('help', () => {
     ['team/pki/roles/web?help=1', '', 403],
     ['secret/x?help=1', undefined, 404],
     ['sys/mounts?help=maybe', undefined, 400],
-  ])('rejects %s with token "%s" with status %i', async (path, asker, status) => {
-    expect((await node.call('GET', path, asker === undefined ? {} : { token: asker })).status).toBe(status);
+  ])('rejects %s with token "%s" with status %i', async (path, callerToken, status) => {
+    expect((await node.call('GET', path, callerToken === undefined ? {} : { token: callerToken })).status).toBe(status);
   });
 });
 
-it('describes more mounts than one step of the work budget allows', { timeout: withinMs }, async () => {
+it('describes more mounts than one step of the work budget allows', { timeout: timeoutMs }, async () => {
   for (let index = 0; index < 30; index++) await node.call('POST', `sys/mounts/ca${index}`, { body: { type: 'pki' } });
-  const paths = Object.keys(await pathsFor());
+  const paths = Object.keys(await fetchPaths());
   expect(paths.filter((path) => /^\/ca\d+\/issue\/\{role\}$/.test(path))).toHaveLength(30);
   expect(paths).toEqual(paths.toSorted());
 });

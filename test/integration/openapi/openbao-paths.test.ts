@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import type { Operation } from '@lockstep/contract/engine';
 import { RouteTable } from '@lockstep/contract/route-table';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { engineFor } from '@lockstep/server/apply/mount-engines';
+import { findEngine } from '@lockstep/server/apply/mount-engines';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 interface Endpoint {
@@ -12,7 +12,7 @@ interface Endpoint {
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
 const methods = { read: 'GET', list: 'LIST', scan: 'SCAN', write: 'POST', patch: 'PATCH', delete: 'DELETE' } as const;
-const named = ({ operation, path }: Endpoint): string => `${operation} ${path}`;
+const formatEndpoint = ({ operation, path }: Endpoint): string => `${operation} ${path}`;
 const example = (path: string): string => path.replaceAll(/\{\w+\}/g, 'x');
 const isBuiltIn = ({ path }: Endpoint): boolean => /^(sys|identity|cubbyhole|auth\/token)\//.test(path);
 
@@ -33,7 +33,7 @@ const absent = [...table.matchAll(/^\| `(.+?)` \| \w.+ \|$/gm)].flatMap(([, cell
 
 function matches(pattern: string, endpoint: Endpoint): boolean {
   const source = pattern.replaceAll(/[.{}]/g, '\\$&').replaceAll('*', '.*');
-  return new RegExp(`(^| )${source}$`).test(named(endpoint));
+  return new RegExp(`(^| )${source}$`).test(formatEndpoint(endpoint));
 }
 const isListed = (endpoint: Endpoint): boolean => absent.some((pattern) => matches(pattern, endpoint));
 
@@ -43,34 +43,34 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(async () => await node?.close(), 60_000);
 
-async function unrouted(): Promise<readonly Endpoint[]> {
-  const asked = ({ operation, path }: Endpoint): string =>
+async function listUnrouted(): Promise<readonly Endpoint[]> {
+  const formatRequest = ({ operation, path }: Endpoint): string =>
     `${operation} system ${example(path).replace(/^(auth\/)?[^/]+\//, '$& ')}`;
   const { body } = await node.call('POST', 'sys/internal/unserved', {
-    body: { requests: endpoints.filter(isBuiltIn).map(asked) },
+    body: { requests: endpoints.filter(isBuiltIn).map(formatRequest) },
   });
   const { requests } = body['data'] as { readonly requests: readonly string[] };
-  return endpoints.filter((one) => (isBuiltIn(one) ? requests.includes(asked(one)) : !isInEngine(one)));
+  return endpoints.filter((item) => (isBuiltIn(item) ? requests.includes(formatRequest(item)) : !isInEngine(item)));
 }
 
 function isInEngine({ operation, path }: Endpoint): boolean {
   const [, auth, kind = '', rest = ''] = /^(auth\/)?([^/]+)\/(.*)$/.exec(example(path)) ?? [];
-  const routes = engineFor({ class: auth === undefined ? 'secret' : 'auth', kind })?.routes ?? [];
-  return new RouteTable(routes.filter((route) => !route.isSignpost)).find(operation, rest).kind === 'found';
+  const routes = findEngine({ class: auth === undefined ? 'secret' : 'auth', kind })?.routes ?? [];
+  return new RouteTable(routes.filter((route) => !route.isPathHint)).find(operation, rest).kind === 'found';
 }
 
 it("docs/reference/compatibility.md lists exactly those of OpenBao's operations that are not routed", async () => {
   expect(endpoints.length).toBeGreaterThan(800);
-  expect(endpoints.filter(isListed).map(named)).toEqual((await unrouted()).map(named));
+  expect(endpoints.filter(isListed).map(formatEndpoint)).toEqual((await listUnrouted()).map(formatEndpoint));
 });
 
 it('every absent path is one that OpenBao has', () => {
-  expect(absent.filter((pattern) => !endpoints.some((one) => matches(pattern, one)))).toEqual([]);
+  expect(absent.filter((pattern) => !endpoints.some((item) => matches(pattern, item)))).toEqual([]);
 });
 
 it('an absent path returns the same error as a Vault without the feature', async () => {
   for (const pattern of absent) {
-    const endpoint = endpoints.filter(isBuiltIn).find((one) => matches(pattern, one));
+    const endpoint = endpoints.filter(isBuiltIn).find((item) => matches(pattern, item));
     if (endpoint === undefined) continue;
     const { status, body } = await node.call(
       methods[endpoint.operation],

@@ -38,23 +38,23 @@ test.each([
     { sha256: '0'.repeat(64), command: 'odd' },
     `has the SHA-256 ${sha256} on this node, and ${'0'.repeat(64)} is pinned`,
   ],
-])('rejects the registration %o', async (body, why) => {
-  const refused = await node.call('POST', path, { body });
-  expect(refused).toMatchObject({ status: 400, body: { errors: [expect.stringContaining(why)] } });
+])('rejects the registration %o', async (body, reason) => {
+  const response = await node.call('POST', path, { body });
+  expect(response).toMatchObject({ status: 400, body: { errors: [expect.stringContaining(reason)] } });
   expect((await node.call('GET', path)).status).toBe(404);
 });
 
 test('accepts only database plugins', async () => {
-  const refused = await node.call('POST', 'sys/plugins/catalog/secret/odd', { body: { sha256, command: 'odd' } });
-  expect(refused).toMatchObject({ status: 400, body: { errors: [expect.stringContaining('are built in')] } });
+  const response = await node.call('POST', 'sys/plugins/catalog/secret/odd', { body: { sha256, command: 'odd' } });
+  expect(response).toMatchObject({ status: 400, body: { errors: [expect.stringContaining('are built in')] } });
 });
 
 test('lists, starts, reloads and deregisters a registered plugin', async () => {
   const body = { sha256, command: 'odd --quiet', env: ['TOKEN=the-token'] };
   expect((await node.call('POST', path, { body })).status).toBe(204);
   expect((await node.call('POST', path, { body: { ...body, version: '1.2.3' } })).status).toBe(204);
-  const shown = await node.call('GET', path);
-  expect(shown.body['data']).toEqual({
+  const entry = await node.call('GET', path);
+  expect(entry.body['data']).toEqual({
     name: 'odd',
     command: 'odd',
     args: ['--quiet'],

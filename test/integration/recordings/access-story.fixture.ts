@@ -2,7 +2,7 @@ import type { Reply } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
-import type { Asked } from '../../support/recorded-node.fixture.ts';
+import type { RecordedRequest } from '../../support/recorded-node.fixture.ts';
 import { webhookFacts } from '@lockstep/server/apply/webhooks/facts.generated';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { type ForwardingFact, forwardingFacts } from '@lockstep/engine-system/forwarding/facts.generated';
@@ -12,63 +12,63 @@ import { type CubbyholeFact, cubbyholeFacts } from '@lockstep/engine-system/cubb
 import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { type HostFact, hostFacts } from '@lockstep/server/apply/facts.generated';
 
-interface Told {
-  readonly ask: (asked: Asked) => Promise<Reply>;
+interface ScenarioContext {
+  readonly send: (request: RecordedRequest) => Promise<Reply>;
   readonly record: (mount: MountId, facts: readonly Uint8Array[]) => Promise<void>;
   readonly mountId: (path: string) => MountId;
   readonly certificate: string;
 }
 
 /** Produces every fact type for users, identity, quotas, audit, forwarding, webhooks and leases. */
-export async function tellAccess(told: Told): Promise<void> {
+export async function runAccessScenario(context: ScenarioContext): Promise<void> {
   const write = async (path: string, data: { readonly [name: string]: unknown }): Promise<JsonObject> =>
-    (await told.ask({ operation: 'write', path, data })).data ?? {};
-  await people(told, write);
+    (await context.send({ operation: 'write', path, data })).data ?? {};
+  await recordUserLogins(context, write);
   const entity = await write('identity/entity', { name: 'mia', policies: ['reader'], metadata: { team: 'web' } });
   const other = await write('identity/entity', { name: 'gone' });
-  const { data: mounts = {} } = await told.ask({ operation: 'read', path: 'sys/auth' });
+  const { data: mounts = {} } = await context.send({ operation: 'read', path: 'sys/auth' });
   const { accessor } = mounts['people/'] as { readonly accessor: string };
   const alias = { mount_accessor: accessor, canonical_id: entity['id'] };
   await write('identity/entity-alias', { name: 'mia@example.com', ...alias });
   const { id: spare } = await write('identity/entity-alias', { name: 'spare', ...alias, canonical_id: other['id'] });
-  await told.ask({ operation: 'delete', path: `identity/entity-alias/id/${spare as string}` });
+  await context.send({ operation: 'delete', path: `identity/entity-alias/id/${spare as string}` });
   await write('identity/group', { name: 'web', policies: ['reader'], member_entity_ids: [entity['id'], other['id']] });
   await write('identity/group', { name: 'gone' });
-  await told.ask({ operation: 'delete', path: 'identity/group/name/gone' });
-  await told.ask({ operation: 'delete', path: 'identity/entity/name/gone' });
+  await context.send({ operation: 'delete', path: 'identity/group/name/gone' });
+  await context.send({ operation: 'delete', path: 'identity/entity/name/gone' });
   for (const role of ['nomad', 'gone'])
     await write(`auth/token/roles/${role}`, { allowed_policies: ['reader'], token_period: '1h' });
-  await told.ask({ operation: 'delete', path: 'auth/token/roles/gone' });
+  await context.send({ operation: 'delete', path: 'auth/token/roles/gone' });
   for (const name of ['all', 'gone']) {
     await write(`sys/quotas/rate-limit/${name}`, { rate: 100_000, path: name === 'all' ? '' : 'secret/' });
-    await told.ask({ operation: 'read', path: `sys/quotas/rate-limit/${name}` });
+    await context.send({ operation: 'read', path: `sys/quotas/rate-limit/${name}` });
   }
-  await told.ask({ operation: 'delete', path: 'sys/quotas/rate-limit/gone' });
+  await context.send({ operation: 'delete', path: 'sys/quotas/rate-limit/gone' });
   await write('sys/quotas/config', { rate_limit_exempt_paths: ['sys/health', 'secret/free'] });
-  await backedUp(told);
-  await audited(told, write);
-  await forwarded(told);
-  await webhooks(told);
-  await givenOut(told);
+  await recordShareBackups(context);
+  await recordAuditConfig(context, write);
+  await recordForwarding(context);
+  await recordWebhooks(context);
+  await recordLeases(context);
 }
 
-async function webhooks({ ask, record }: Told): Promise<void> {
+async function recordWebhooks({ send, record }: ScenarioContext): Promise<void> {
   const data = { url: 'https://127.0.0.1:1/', secret: `whsec_${'A'.repeat(32)}`, event_types: 'none' };
   for (const name of ['kept', 'gone', 'kept'])
-    await ask({ operation: 'write', path: `sys/events/webhooks/${name}`, data });
-  await ask({ operation: 'delete', path: 'sys/events/webhooks/gone' });
+    await send({ operation: 'write', path: `sys/events/webhooks/${name}`, data });
+  await send({ operation: 'delete', path: 'sys/events/webhooks/gone' });
   const counts = { index: 1, count: 2, restoredMs: 0, delivered: 3, dropped: 4, gaps: 5, attempts: 6 };
   const progress = { ...counts, retryAtMs: 9, deliveredMs: 7, failedMs: 8, error: 'no answer' };
   await record(rootMounts.event, [webhookFacts.encode({ type: 'webhookAdvanced', name: 'kept', progress })]);
 }
 
-async function backedUp({ record }: Told): Promise<void> {
+async function recordShareBackups({ record }: ScenarioContext): Promise<void> {
   const shares = [{ fingerprint: 'ab'.repeat(20), encrypted: Buffer.from('a share') }];
   const kept = systemFacts.encode({ type: 'sharesBackedUp', nonce: 'a-rekey', shares });
   await record(rootMounts.system, [kept, systemFacts.encode({ type: 'shareBackupDeleted' }), kept]);
 }
 
-async function forwarded({ record }: Told): Promise<void> {
+async function recordForwarding({ record }: ScenarioContext): Promise<void> {
   const vault = { address: 'https://old.example.com', ca: 'PEM', token: 'old', timeoutSeconds: 30, isTrusted: true };
   const facts: readonly ForwardingFact[] = [
     { type: 'oldVaultConfigured', ...vault },
@@ -91,8 +91,8 @@ async function forwarded({ record }: Told): Promise<void> {
   );
 }
 
-async function audited(
-  { ask, record }: Told,
+async function recordAuditConfig(
+  { send, record }: ScenarioContext,
   write: (path: string, data: { readonly [name: string]: unknown }) => Promise<JsonObject>,
 ): Promise<void> {
   for (const name of ['collector', 'gone']) {
@@ -100,8 +100,8 @@ async function audited(
     await write(`sys/audit/${name}`, { type: 'socket', description: 'off this machine', options });
     await write(`sys/config/auditing/request-headers/x-${name}`, { hmac: name === 'gone' });
   }
-  await ask({ operation: 'delete', path: 'sys/audit/gone' });
-  await ask({ operation: 'delete', path: 'sys/config/auditing/request-headers/x-gone' });
+  await send({ operation: 'delete', path: 'sys/audit/gone' });
+  await send({ operation: 'delete', path: 'sys/config/auditing/request-headers/x-gone' });
   const head = { device: 'file', run: 'a-run', sequence: 7, hash: 'a-hash', timeMs: 1_770_000_000_000 };
   await record(rootMounts.audit, [auditFacts.encode({ type: 'chainHeadsReported', node: 1, heads: [head] })]);
 }
@@ -114,13 +114,13 @@ HRQEAwIBAjAKBggqhkjOPQQDAgNIADBFAiEAh5omuejbDbN72Edge15SsOJa6UL7
 -----END X509 CRL-----
 `;
 
-async function people(
-  { ask, certificate }: Told,
+async function recordUserLogins(
+  { send, certificate }: ScenarioContext,
   write: (path: string, data: { readonly [name: string]: unknown }) => Promise<JsonObject>,
 ): Promise<void> {
   await write('sys/auth/people', { type: 'userpass' });
   for (const user of ['ada', 'gone']) await write(`auth/people/users/${user}`, { password: 'recorded' });
-  await ask({ operation: 'delete', path: 'auth/people/users/gone' });
+  await send({ operation: 'delete', path: 'auth/people/users/gone' });
   const refused = await write('auth/people/login/ada', { password: 'wrong' }).then(
     () => false,
     () => true,
@@ -129,17 +129,17 @@ async function people(
   await write('auth/people/login/ada', { password: 'recorded' });
   await write('sys/auth/cert', { type: 'cert' });
   for (const name of ['web', 'gone']) await write(`auth/cert/certs/${name}`, { certificate, allowed_names: 'web' });
-  await ask({ operation: 'delete', path: 'auth/cert/certs/gone' });
+  await send({ operation: 'delete', path: 'auth/cert/certs/gone' });
   await write('auth/cert/config', { disable_binding: true });
   for (const name of ['kept', 'gone']) await write(`auth/cert/crls/${name}`, { crl });
-  await ask({ operation: 'delete', path: 'auth/cert/crls/gone' });
+  await send({ operation: 'delete', path: 'auth/cert/crls/gone' });
 }
 
 /**
  * Records lease and mount lifecycle facts directly, because the recording has no external system to issue or revoke
  * credentials.
  */
-async function givenOut({ ask, record, mountId }: Told): Promise<void> {
+async function recordLeases({ send, record, mountId }: ScenarioContext): Promise<void> {
   const tokenId = 'ab'.repeat(32);
   const token: readonly TokenFact[] = [
     { type: 'tokenDependentAdded', id: tokenId },
@@ -154,27 +154,27 @@ async function givenOut({ ask, record, mountId }: Told): Promise<void> {
   ];
   await record(rootMounts.cubbyhole, cubbyhole.map(cubbyholeFacts.encode));
 
-  await ask({ operation: 'write', path: 'sys/mounts/closing', data: { type: 'kv' } });
+  await send({ operation: 'write', path: 'sys/mounts/closing', data: { type: 'kv' } });
   const mount = mountId('closing/');
-  const farMs = 2 ** 42;
+  const farFutureMs = 2 ** 42;
   const lease: Omit<Lease, 'id'> = {
     mount,
     tokenId,
     issuedMs: 1,
-    expiresMs: farMs,
+    expiresMs: farFutureMs,
     ttlSeconds: 60,
     maxTtlSeconds: 0,
     isRenewable: true,
     payload: Buffer.from('who'),
     renewedMs: 0,
     isRevoking: false,
-    maxExpiresMs: farMs + 10,
+    maxExpiresMs: farFutureMs + 10,
   };
   const ids = ['kept', 'ending', 'ended'].map((name) => `secret/creds/${name}`);
   const [kept = '', ending = '', ended = ''] = ids;
   const leases: readonly LeaseFact[] = [
     ...ids.map((id) => ({ type: 'leaseCreated', id, ...lease }) as const),
-    { type: 'leaseRenewed', id: kept, expiresMs: farMs + 1, renewedMs: 2, payload: Buffer.from('who else') },
+    { type: 'leaseRenewed', id: kept, expiresMs: farFutureMs + 1, renewedMs: 2, payload: Buffer.from('who else') },
     { type: 'leaseRevocationsStarted', ids: [ending, ended] },
     { type: 'leasesDeleted', ids: [ended] },
   ];
@@ -188,7 +188,7 @@ async function givenOut({ ask, record, mountId }: Told): Promise<void> {
     { type: 'remountCompleted', id: mount },
   ];
   await record(rootMounts.system, [...moved, ...closed, ...plugins].map(systemFacts.encode));
-  const due = { mount: rootMounts.lease, key: `lease/${kept}`, atMs: farMs + 2 };
+  const due = { mount: rootMounts.lease, key: `lease/${kept}`, atMs: farFutureMs + 2 };
   const host: readonly HostFact[] = [
     { type: 'jobDeferred', ...due, attempts: 1, cause: 'the database is down', firstMs: 1 },
     { type: 'jobCompleted', ...due },
@@ -206,7 +206,7 @@ const plugins: readonly SystemFact[] = [
 ];
 
 /** Reads whose responses later versions must reproduce. */
-export const accessQuestions: readonly Asked[] = [
+export const accessQueries: readonly RecordedRequest[] = [
   'sys/plugins/catalog/database/recorded',
   'auth/people/users/ada',
   'auth/cert/certs/web',
@@ -221,4 +221,4 @@ export const accessQuestions: readonly Asked[] = [
   'sys/audit-heads',
   'sys/rekey/backup',
   'sys/config/auditing/request-headers',
-].map((path): Asked => ({ operation: 'read', path }));
+].map((path): RecordedRequest => ({ operation: 'read', path }));

@@ -50,7 +50,7 @@ const authorization = {
   errorDetail: '',
 };
 
-export const acmeStory: readonly PkiFact[] = [
+export const acmeScenarioFacts: readonly PkiFact[] = [
   { type: 'acmeConfigured', config },
   { type: 'acmeBindingCreated', id: 'used', binding },
   { type: 'acmeBindingCreated', id: 'unused', binding },

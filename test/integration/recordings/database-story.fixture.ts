@@ -1,5 +1,5 @@
 import { type DatabaseFact, databaseFacts } from '@lockstep/engine-database/facts.generated';
-import type { Asked } from '../../support/recorded-node.fixture.ts';
+import type { RecordedRequest } from '../../support/recorded-node.fixture.ts';
 
 const credential = { rotation: 1, username: 'billing', secret: Buffer.from('static-password'), sinceMs: 1 };
 
@@ -39,15 +39,15 @@ const facts: readonly DatabaseFact[] = [
   { type: 'staticRoleDeleted', name: 'gone' },
 ];
 
-export async function tellDatabases(
-  ask: (asked: Asked) => Promise<unknown>,
+export async function runDatabaseScenario(
+  send: (request: RecordedRequest) => Promise<unknown>,
   record: (path: string, facts: readonly Uint8Array[]) => Promise<unknown>,
 ): Promise<void> {
   const write = async (path: string, data: { readonly [name: string]: unknown }): Promise<void> =>
-    void (await ask({ operation: 'write', path, data }));
+    void (await send({ operation: 'write', path, data }));
   const policy = 'length = 24\nrule "charset" { charset = "abc" min-chars = 1 }';
   for (const name of ['long', 'gone']) await write(`sys/policies/password/${name}`, { policy });
-  await ask({ operation: 'delete', path: 'sys/policies/password/gone' });
+  await send({ operation: 'delete', path: 'sys/policies/password/gone' });
   await write('sys/mounts/database', { type: 'database' });
   for (const name of ['shop', 'gone']) {
     await write(`database/config/${name}`, {
@@ -60,17 +60,17 @@ export async function tellDatabases(
     });
     await write(`database/roles/${name}`, { db_name: 'shop', creation_statements: 'CREATE ROLE "{{name}}"' });
   }
-  await ask({ operation: 'delete', path: 'database/config/gone' });
-  await ask({ operation: 'delete', path: 'database/roles/gone' });
+  await send({ operation: 'delete', path: 'database/config/gone' });
+  await send({ operation: 'delete', path: 'database/roles/gone' });
   await record(
     'database/',
     facts.map((fact) => databaseFacts.encode(fact)),
   );
 }
 
-export const databaseQuestions: readonly Asked[] = [
+export const databaseQueries: readonly RecordedRequest[] = [
   'database/config/shop',
   'database/roles/shop',
   'database/static-roles/billing',
   'sys/policies/password/long',
-].map((path): Asked => ({ operation: 'read', path }));
+].map((path): RecordedRequest => ({ operation: 'read', path }));

@@ -1,17 +1,17 @@
 import { type LdapFact, ldapFacts } from '@lockstep/auth/ldap/facts.generated';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { Asked } from '../../support/recorded-node.fixture.ts';
+import type { RecordedRequest } from '../../support/recorded-node.fixture.ts';
 
 /**
  * Produces every fact type for LDAP login and OIDC identity tokens. Uses `record` for facts that would require an LDAP
  * server.
  */
-export async function tellDirectory(
-  ask: (asked: Asked) => Promise<{ readonly data?: JsonObject }>,
+export async function runLdapScenario(
+  send: (request: RecordedRequest) => Promise<{ readonly data?: JsonObject }>,
   record: (mount: string, facts: readonly Uint8Array[]) => Promise<void>,
 ): Promise<void> {
   const write = async (path: string, data: { readonly [name: string]: unknown }): Promise<unknown> =>
-    await ask({ operation: 'write', path, data });
+    await send({ operation: 'write', path, data });
   await write('sys/auth/ldap', { type: 'ldap' });
   await write('auth/ldap/config', {
     url: 'ldaps://ldap.example.com',
@@ -25,13 +25,13 @@ export async function tellDirectory(
     await write(`auth/ldap/users/${name}`, { policies: 'reader', groups: 'web' });
     await write(`auth/ldap/groups/${name}`, { policies: 'reader' });
   }
-  for (const kind of ['users', 'groups']) await ask({ operation: 'delete', path: `auth/ldap/${kind}/gone` });
+  for (const kind of ['users', 'groups']) await send({ operation: 'delete', path: `auth/ldap/${kind}/gone` });
   await write('identity/oidc/config', { issuer: 'https://lockstep.example.com' });
   for (const name of ['web', 'gone']) {
     await write(`identity/oidc/key/${name}`, { algorithm: 'ES256', allowed_client_ids: 'recorded' });
     await write(`identity/oidc/role/${name}`, { key: name, client_id: 'recorded', template: '{"a": 1}', ttl: '1h' });
   }
-  for (const kind of ['role', 'key']) await ask({ operation: 'delete', path: `identity/oidc/${kind}/gone` });
+  for (const kind of ['role', 'key']) await send({ operation: 'delete', path: `identity/oidc/${kind}/gone` });
   const failed = { atMs: 1_770_000_000_000, threshold: 5, lockedMs: 2 ** 40, resetMs: 2 ** 40 };
   const facts: readonly LdapFact[] = [
     { type: 'loginFailed', name: 'ada', ...failed },
@@ -45,11 +45,11 @@ export async function tellDirectory(
 }
 
 /** Reads whose responses later versions must reproduce. */
-export const directoryQuestions: readonly Asked[] = [
+export const ldapQueries: readonly RecordedRequest[] = [
   'auth/ldap/config',
   'auth/ldap/users/ada',
   'auth/ldap/groups/ada',
   'identity/oidc/config',
   'identity/oidc/key/web',
   'identity/oidc/role/web',
-].map((path): Asked => ({ operation: 'read', path }));
+].map((path): RecordedRequest => ({ operation: 'read', path }));

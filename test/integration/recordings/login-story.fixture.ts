@@ -1,8 +1,8 @@
 import { type JwtFact, jwtFacts } from '@lockstep/auth/jwt/facts.generated';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { Asked } from '../../support/recorded-node.fixture.ts';
+import type { RecordedRequest } from '../../support/recorded-node.fixture.ts';
 
-type Ask = (asked: Asked) => Promise<{ readonly data?: JsonObject }>;
+type SendRequest = (request: RecordedRequest) => Promise<{ readonly data?: JsonObject }>;
 
 const publicKey = `-----BEGIN PUBLIC KEY-----
 MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEYRVADj6wTdHGx3P2yq9YOeoA1Jxg
@@ -28,12 +28,12 @@ RIirvCCNdgi7Mtk=
  * Produces every fact type for AppRole, Kubernetes, JWT and OIDC login. Uses `record` for facts that would require an
  * identity provider.
  */
-export async function tellLogins(
-  ask: Ask,
+export async function runLoginScenario(
+  send: SendRequest,
   record: (mount: string, facts: readonly Uint8Array[]) => Promise<void>,
 ): Promise<void> {
   const write = async (path: string, data: { readonly [name: string]: unknown }): Promise<JsonObject> =>
-    (await ask({ operation: 'write', path, data })).data ?? {};
+    (await send({ operation: 'write', path, data })).data ?? {};
   for (const type of ['approle', 'kubernetes', 'jwt', 'oidc']) await write(`sys/auth/${type}`, { type });
 
   await write('auth/approle/role/web', { role_id: 'recorded', secret_id_num_uses: 2, token_policies: ['reader'] });
@@ -46,17 +46,17 @@ export async function tellLogins(
   });
   await write('auth/approle/login', { role_id: 'recorded', secret_id: spare });
   await write('auth/approle/role/web/secret-id/destroy', { secret_id: spare });
-  await ask({ operation: 'delete', path: 'auth/approle/role/gone' });
+  await send({ operation: 'delete', path: 'auth/approle/role/gone' });
 
-  const reached = {
+  const kubernetesConfig = {
     kubernetes_host: 'https://10.96.0.1',
     kubernetes_ca_cert: certificate,
     token_reviewer_jwt: 'shown',
   };
-  await write('auth/kubernetes/config', reached);
+  await write('auth/kubernetes/config', kubernetesConfig);
   const accounts = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop', ttl: '1h' };
   for (const role of ['web', 'gone']) await write(`auth/kubernetes/role/${role}`, accounts);
-  await ask({ operation: 'delete', path: 'auth/kubernetes/role/gone' });
+  await send({ operation: 'delete', path: 'auth/kubernetes/role/gone' });
 
   for (const mount of ['jwt', 'oidc']) {
     await write(`auth/${mount}/config`, { jwt_validation_pubkeys: [publicKey], bound_issuer: 'recorded' });
@@ -67,11 +67,11 @@ export async function tellLogins(
       claim_mappings: { team: 'team' },
     };
     for (const name of ['web', 'gone']) await write(`auth/${mount}/role/${name}`, role);
-    await ask({ operation: 'delete', path: `auth/${mount}/role/gone` });
-    const agreed = { login: Buffer.from('a login'), expiresMs: 2 ** 42 };
+    await send({ operation: 'delete', path: `auth/${mount}/role/gone` });
+    const approved = { login: Buffer.from('a login'), expiresMs: 2 ** 42 };
     const facts: readonly JwtFact[] = [
-      { type: 'loginConfirmed', id: 'waiting', ...agreed },
-      { type: 'loginConfirmed', id: 'fetched', ...agreed },
+      { type: 'loginConfirmed', id: 'waiting', ...approved },
+      { type: 'loginConfirmed', id: 'fetched', ...approved },
       { type: 'confirmedLoginDeleted', id: 'fetched' },
     ];
     await record(
@@ -82,7 +82,7 @@ export async function tellLogins(
 }
 
 /** Reads whose responses later versions must reproduce. */
-export const loginQuestions: readonly Asked[] = [
+export const loginQueries: readonly RecordedRequest[] = [
   'auth/approle/role/web',
   'auth/approle/role/web/role-id',
   'auth/kubernetes/config',
@@ -90,4 +90,4 @@ export const loginQuestions: readonly Asked[] = [
   'auth/jwt/config',
   'auth/jwt/role/web',
   'auth/oidc/role/web',
-].map((path): Asked => ({ operation: 'read', path }));
+].map((path): RecordedRequest => ({ operation: 'read', path }));

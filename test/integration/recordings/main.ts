@@ -1,25 +1,24 @@
 // `npm run generate -- recording [NAME]` records a log and a snapshot for later versions to replay.
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { record } from './record.fixture.ts';
+import { createRecording } from './record.fixture.ts';
 import { recordingsFolder } from '../../support/recording.fixture.ts';
-import { root } from '../../../scripts/source-tree.ts';
+import { repositoryRoot } from '../../../scripts/source-tree.ts';
 
 process.exitCode = await main(process.argv[2]);
 
-async function main(given: string | undefined): Promise<number> {
+async function main(requestedName: string | undefined): Promise<number> {
   mkdirSync(recordingsFolder, { recursive: true });
-  const name = given ?? `v${readdirSync(recordingsFolder).length + 1}`;
+  const name = requestedName ?? `v${readdirSync(recordingsFolder).length + 1}`;
   const folder = join(recordingsFolder, name);
-  if (!/^v\d{1,4}$/.test(name)) return refuse(`invalid recording name "${name}"; use v followed by a number`);
-  if (existsSync(folder))
-    return refuse(`${relative(root, folder)} already exists; recordings are immutable`);
-  await record(folder, name);
-  console.log(`recorded ${relative(root, folder)}: commit it`);
+  if (!/^v\d{1,4}$/.test(name)) return fail(`invalid recording name "${name}"; use v followed by a number`);
+  if (existsSync(folder)) return fail(`${relative(repositoryRoot, folder)} already exists; recordings are immutable`);
+  await createRecording(folder, name);
+  console.log(`recorded ${relative(repositoryRoot, folder)}: commit it`);
   return 0;
 }
 
-function refuse(why: string): number {
-  console.error(`record: ${why}`);
+function fail(reason: string): number {
+  console.error(`record: ${reason}`);
   return 1;
 }

@@ -8,13 +8,13 @@ import { emptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/log/mem
 import { encodeMembershipChange } from '@lockstep/core/raft/membership-codec';
 import { encodeMembers } from '@lockstep/core/raft/roster-codec';
 import type { Entry, Membership, MembershipChange, SnapshotMeta } from '@lockstep/core/raft/types';
-import { staticSeal } from '@lockstep/seal/static/static-seal';
-import { foundCluster } from '@lockstep/server/node/initialise-cluster';
+import { createStaticSeal } from '@lockstep/seal/static/static-seal';
+import { prepareClusterInitialization } from '@lockstep/server/node/initialise-cluster';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { snapshotsDirectory } from '@lockstep/storage/state-directory';
 import { openRecordedNode, type RecordedNode, recordedNodeId, until } from '../../support/recorded-node.fixture.ts';
-import { digestOfSnapshot, type Recording, writeRecording } from '../../support/recording.fixture.ts';
-import { Story } from './story.fixture.ts';
+import { computeSnapshotDigest, type Recording, writeRecording } from '../../support/recording.fixture.ts';
+import { RecordingScenario } from './story.fixture.ts';
 
 const membership: Membership = {
   voters: [recordedNodeId],
@@ -25,7 +25,7 @@ const membership: Membership = {
 };
 
 /** Runs the scenario with the current build and writes the recording to `folder`, which must not exist. */
-export async function record(folder: string, name: string): Promise<void> {
+export async function createRecording(folder: string, name: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-record-'));
   try {
     await recordIn(directory, { folder, name });
@@ -34,37 +34,37 @@ export async function record(folder: string, name: string): Promise<void> {
   }
 }
 
-async function recordIn(directory: string, to: { readonly folder: string; readonly name: string }): Promise<void> {
-  const clusterId = `recorded-${to.name}`;
+async function recordIn(directory: string, target: { readonly folder: string; readonly name: string }): Promise<void> {
+  const clusterId = `recorded-${target.name}`;
   // Derive the key from the name to make clear that it is not a secret.
   const staticKey = createHash('sha256').update(`lockstep ${clusterId}`).digest();
-  const founded = await foundCluster({
+  const bootstrap = await prepareClusterInitialization({
     clusterId,
-    seals: [{ kind: 'auto', seal: staticSeal({ key: new Secret(Buffer.from(staticKey)), random: randomBytes }) }],
+    seals: [{ kind: 'auto', seal: createStaticSeal({ key: new Secret(Buffer.from(staticKey)), random: randomBytes }) }],
     nowMs: Date.now(),
     random: randomBytes,
     signal: new AbortController().signal,
   });
-  const rootToken = founded.rootToken.revealText();
-  const place = { directory, clusterId, staticKey };
-  const first = await openRecordedNode({ ...place, image: emptyMemoryLogImage(membership), startMs: Date.now() });
-  first.consensus.proposeControl(founded.controlEntry, () => undefined);
-  await until('the cluster is initialized', () => !first.keeper.isSealed && first.state.appliedIndex > 1);
-  const story = new Story(first, rootToken);
-  await story.begin();
+  const rootToken = bootstrap.rootToken.revealText();
+  const nodeOptions = { directory, clusterId, staticKey };
+  const first = await openRecordedNode({ ...nodeOptions, image: emptyMemoryLogImage(membership), startMs: Date.now() });
+  first.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
+  await until('the cluster is initialized', () => !first.sealController.isSealed && first.state.appliedIndex > 1);
+  const scenario = new RecordingScenario(first, rootToken);
+  await scenario.runBeforeSnapshot();
   const taken = await takeSnapshot(first.state);
-  const snapshot = readFileSync(fileOf(directory, taken.id));
-  await story.goOn();
+  const snapshot = readFileSync(snapshotFilePath(directory, taken.id));
+  await scenario.runAfterSnapshot();
   const endedMs = first.clock.wallMs();
   const image = first.image();
-  const saved = story.savedFile;
+  const saved = scenario.savedFile;
   if (saved === undefined) throw new Error('the scenario must restore a snapshot');
   await first.close();
 
   // Restart in a new term, after adding and removing a learner.
-  const second = await openRecordedNode({ ...place, image: withMembers(image), startMs: endedMs });
-  await second.ask({ operation: 'write', path: 'secret/data/last', data: { data: { n: 2 } }, token: rootToken });
-  const answers = await answersOf(second, rootToken);
+  const second = await openRecordedNode({ ...nodeOptions, image: appendMembershipChanges(image), startMs: endedMs });
+  await second.send({ operation: 'write', path: 'secret/data/last', data: { data: { n: 2 } }, token: rootToken });
+  const responses = await collectResponses(second, rootToken);
   const last = await takeSnapshot(second.state);
   const { entries } = second.image();
   const recording: Recording = {
@@ -72,16 +72,16 @@ async function recordIn(directory: string, to: { readonly folder: string; readon
     staticKey: staticKey.toString('hex'),
     rootToken,
     endMs: second.clock.wallMs(),
-    snapshot: metaOf(taken, image),
-    snapshotDigest: await digestOfSnapshot(fileOf(directory, taken.id), taken.id, staticKey),
-    digest: await digestOfSnapshot(fileOf(directory, last.id), last.id, staticKey),
-    answers,
+    snapshot: buildSnapshotMeta(taken, image),
+    snapshotDigest: await computeSnapshotDigest(snapshotFilePath(directory, taken.id), taken.id, staticKey),
+    digest: await computeSnapshotDigest(snapshotFilePath(directory, last.id), last.id, staticKey),
+    answers: responses,
   };
   await second.close();
-  writeRecording(to.folder, { recording, entries, snapshot, saved });
+  writeRecording(target.folder, { recording, entries, snapshot, saved });
 }
 
-const fileOf = (directory: string, id: string): string =>
+const snapshotFilePath = (directory: string, id: string): string =>
   join(snapshotsDirectory(join(directory, 'state')), `${id}.snap`);
 
 export function takeSnapshot(state: StateDb): Promise<{ readonly id: string; readonly index: LogIndex }> {
@@ -90,18 +90,21 @@ export function takeSnapshot(state: StateDb): Promise<{ readonly id: string; rea
   );
 }
 
-function metaOf(taken: { readonly id: string; readonly index: LogIndex }, image: MemoryLogImage): SnapshotMeta {
+function buildSnapshotMeta(
+  taken: { readonly id: string; readonly index: LogIndex },
+  image: MemoryLogImage,
+): SnapshotMeta {
   const entry = image.entries.find(({ index }) => index === taken.index);
   if (entry === undefined) throw new Error('the snapshot index is not in the log');
   return { ...taken, term: entry.term, membership };
 }
 
-function withMembers(image: MemoryLogImage): MemoryLogImage {
+function appendMembershipChanges(image: MemoryLogImage): MemoryLogImage {
   const last = image.entries.at(-1);
   if (last === undefined) throw new Error('the log is empty');
   const node = NodeId(2);
-  const at = { peerAddress: '127.0.0.1:2', apiAddress: 'https://127.0.0.1:3', grpcAddress: '127.0.0.1:4' };
-  const member = { node, name: 'n2', ...at, pin: 'ab'.repeat(32), incarnation: 7 };
+  const addresses = { peerAddress: '127.0.0.1:2', apiAddress: 'https://127.0.0.1:3', grpcAddress: '127.0.0.1:4' };
+  const member = { node, name: 'n2', ...addresses, pin: 'ab'.repeat(32), incarnation: 7 };
   const changes: readonly MembershipChange[] = [
     { transition: 'auto', steps: [{ kind: 'add-learner', node }], context: encodeMembers([member]) },
     { transition: 'auto', steps: [{ kind: 'remove', node }], context: new Uint8Array(0) },
@@ -114,13 +117,13 @@ function withMembers(image: MemoryLogImage): MemoryLogImage {
   return { ...image, hardState: { ...image.hardState, commit }, entries: [...image.entries, ...added] };
 }
 
-async function answersOf(node: RecordedNode, token: string): Promise<Recording['answers']> {
-  const asked = await new Story(node, token).questions();
-  const answers: Recording['answers'][number][] = [];
-  for (const question of asked) {
-    const { data } = await node.ask({ ...question, token });
-    if (data === undefined) throw new Error(`${question.path} has no data`);
-    answers.push({ asked: question, data });
+async function collectResponses(node: RecordedNode, token: string): Promise<Recording['answers']> {
+  const queries = await new RecordingScenario(node, token).listQueries();
+  const responses: Recording['answers'][number][] = [];
+  for (const query of queries) {
+    const { data } = await node.send({ ...query, token });
+    if (data === undefined) throw new Error(`${query.path} has no data`);
+    responses.push({ asked: query, data });
   }
-  return answers;
+  return responses;
 }

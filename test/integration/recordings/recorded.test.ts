@@ -29,43 +29,47 @@ import { certFacts } from '@lockstep/auth/cert/facts.generated';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 import { snapshotsDirectory } from '@lockstep/storage/state-directory';
 import { takeSnapshot } from './record.fixture.ts';
-import { type PlayedFrom, playRecording } from '../../support/play-recording.fixture.ts';
+import { type ReplayStart, playRecording } from '../../support/play-recording.fixture.ts';
 import type { RecordedNode } from '../../support/recorded-node.fixture.ts';
 import {
-  digestOfSnapshot,
-  factKinds,
+  computeSnapshotDigest,
+  collectFactKinds,
   readEntries,
   readRecording,
   recordingsFolder,
   snapshotPath,
-  transactionsOf,
+  decodeLogTransactions,
 } from '../../support/recording.fixture.ts';
 
 const names = readdirSync(recordingsFolder);
 const recordings = names.map((name) => join(recordingsFolder, name));
-const keyOf = (folder: string): Buffer => Buffer.from(readRecording(folder).staticKey, 'hex');
+const readStaticKey = (folder: string): Buffer => Buffer.from(readRecording(folder).staticKey, 'hex');
 
 const folders: string[] = [];
 const newFolder = (): string => {
-  const made = mkdtempSync(join(tmpdir(), 'lockstep-recorded-'));
-  folders.push(made);
-  return made;
+  const created = mkdtempSync(join(tmpdir(), 'lockstep-recorded-'));
+  folders.push(created);
+  return created;
 };
 const nodes: RecordedNode[] = [];
 afterEach(async () => {
   for (const node of nodes.splice(0)) await node.close();
-  for (const made of folders.splice(0)) rmSync(made, { recursive: true });
+  for (const created of folders.splice(0)) rmSync(created, { recursive: true });
 });
 
-async function play(folder: string, directory: string, from: PlayedFrom): Promise<RecordedNode> {
+async function play(folder: string, directory: string, from: ReplayStart): Promise<RecordedNode> {
   const node = await playRecording(folder, { directory, from });
   nodes.push(node);
   return node;
 }
 
-async function digestOf(state: StateDb, folder: string, directory: string): Promise<string> {
+async function computeStateDigest(state: StateDb, folder: string, directory: string): Promise<string> {
   const { id } = await takeSnapshot(state);
-  return digestOfSnapshot(join(snapshotsDirectory(join(directory, 'state')), `${id}.snap`), id, keyOf(folder));
+  return computeSnapshotDigest(
+    join(snapshotsDirectory(join(directory, 'state')), `${id}.snap`),
+    id,
+    readStaticKey(folder),
+  );
 }
 
 /** Replaces empty lists in the matching fields with null, as Vault does for certificate and token roles. */
@@ -81,7 +85,7 @@ function withNulls(data: unknown, fields: RegExp): object {
  * Updates a recorded response for intentional API changes: Vault's format for durations and roles, and OCSP signing on
  * every issuer.
  */
-function asWordedNow(path: string, data: unknown): unknown {
+function upgradeExpectedResponse(path: string, data: unknown): unknown {
   if (path === 'pki/config/crl') return { ...(data as object), expiry: '48h' };
   if (path === 'auth/token/roles/nomad')
     return { ...withNulls(data, /^allowed_entity_aliases$/), period: 3_600, token_type: 'default-service' };
@@ -91,19 +95,22 @@ function asWordedNow(path: string, data: unknown): unknown {
   return path === 'pki/issuer/default' ? { ...(data as object), usage } : data;
 }
 
-async function expectAnswers(node: RecordedNode, folder: string): Promise<void> {
-  const { answers, rootToken } = readRecording(folder);
-  for (const { asked, data } of answers) {
-    const reply = await node.ask({ ...asked, token: rootToken });
+async function expectRecordedResponses(node: RecordedNode, folder: string): Promise<void> {
+  const { answers: responses, rootToken } = readRecording(folder);
+  for (const { asked: request, data } of responses) {
+    const reply = await node.send({ ...request, token: rootToken });
     // Later versions may return additional fields.
-    expect({ asked, data: reply.data }).toMatchObject({ asked, data: asWordedNow(asked.path, data) });
+    expect({ asked: request, data: reply.data }).toMatchObject({
+      asked: request,
+      data: upgradeExpectedResponse(request.path, data),
+    });
   }
 }
 
 /** Installs the recorded snapshot into a new state directory and closes the state. */
-async function installRecorded(folder: string, directory: string): Promise<void> {
+async function installRecordedSnapshot(folder: string, directory: string): Promise<void> {
   const { clusterId, snapshot } = readRecording(folder);
-  const fails = (error: unknown): never => {
+  const rethrow = (error: unknown): never => {
     throw error;
   };
   const state = await openState({
@@ -111,8 +118,8 @@ async function installRecorded(folder: string, directory: string): Promise<void>
     clusterId,
     values: () => undefined,
     hashKey: () => undefined,
-    onFatal: fails,
-    onSnapshotFailure: fails,
+    onFatal: rethrow,
+    onSnapshotFailure: rethrow,
   });
   copyFileSync(snapshotPath(folder), join(snapshotsDirectory(join(directory, 'state')), `${snapshot.id}.part`));
   const isInstalled = await new Promise<boolean>((resolve) => state.installSnapshot(snapshot, resolve));
@@ -126,21 +133,21 @@ describe.each(names)('recording %s', (name) => {
   it('reproduces the state and responses when replayed from the first entry', async () => {
     const directory = newFolder();
     const node = await play(folder, directory, 'the first entry');
-    expect(await digestOf(node.state, folder, directory)).toBe(readRecording(folder).digest);
-    await expectAnswers(node, folder);
+    expect(await computeStateDigest(node.state, folder, directory)).toBe(readRecording(folder).digest);
+    await expectRecordedResponses(node, folder);
   });
 
   it('reproduces the state and responses when replayed from the snapshot', async () => {
     const directory = newFolder();
-    await installRecorded(folder, directory);
+    await installRecordedSnapshot(folder, directory);
     const node = await play(folder, directory, 'the snapshot');
-    expect(await digestOf(node.state, folder, directory)).toBe(readRecording(folder).digest);
-    await expectAnswers(node, folder);
+    expect(await computeStateDigest(node.state, folder, directory)).toBe(readRecording(folder).digest);
+    await expectRecordedResponses(node, folder);
   });
 
   it('has a snapshot that matches the recorded digest', async () => {
     const { snapshot, snapshotDigest } = readRecording(folder);
-    expect(await digestOfSnapshot(snapshotPath(folder), snapshot.id, keyOf(folder))).toBe(snapshotDigest);
+    expect(await computeSnapshotDigest(snapshotPath(folder), snapshot.id, readStaticKey(folder))).toBe(snapshotDigest);
   });
 
   it('is smaller than 256 KiB', () => {
@@ -174,10 +181,10 @@ describe('the set of recordings', () => {
     ldap: ldapFacts,
     cert: certFacts,
   };
-  const transactions = async (): Promise<Awaited<ReturnType<typeof transactionsOf>>> => {
+  const transactions = async (): Promise<Awaited<ReturnType<typeof decodeLogTransactions>>> => {
     const each = recordings.map((folder) => {
       const { clusterId } = readRecording(folder);
-      return transactionsOf(readEntries(folder), { clusterId, staticKey: keyOf(folder) });
+      return decodeLogTransactions(readEntries(folder), { clusterId, staticKey: readStaticKey(folder) });
     });
     return (await Promise.all(each)).flat();
   };
@@ -201,7 +208,7 @@ describe('the set of recordings', () => {
   });
 
   it('has every kind of fact (add it to story.fixture.ts, then: npm run generate -- recording)', async () => {
-    const recorded = factKinds(await transactions());
+    const recorded = collectFactKinds(await transactions());
     const missing = Object.entries(codecs).flatMap(([kind, codec]) =>
       Array.from({ length: factNumberMax }, (_, at) => at + 1)
         .filter((number) => isKnown(codec, number) && !recorded.has(`${kind} ${number}`))

@@ -5,26 +5,31 @@ import { autopilotDefaults } from '@lockstep/engine-system/cluster-state';
 import { raiseFactVersion } from '@lockstep/engine-system/fact-version';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { pkiFacts } from '@lockstep/engine-pki/facts.generated';
-import { mountAt } from '@lockstep/engine-system/mount-table';
+import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
-import { rememberedMs } from '@lockstep/server/limits';
+import { idempotencyTtlMs } from '@lockstep/server/limits';
 import { rootMounts } from '@lockstep/storage/mounts';
-import { sweep } from '@lockstep/server/features/cleanup/sweep';
-import { encodeTransaction, type FactRecord, type HostExpect } from '@lockstep/server/apply/transaction';
-import { saveToMemory } from '../../support/save-to-memory.fixture.ts';
-import { directoryQuestions, tellDirectory } from './directory-story.fixture.ts';
-import { accessQuestions, tellAccess } from './access-story.fixture.ts';
-import { dailyQuestions, tellDailyUse } from './daily-story.fixture.ts';
-import { acmeStory } from './acme-story.fixture.ts';
-import { databaseQuestions, tellDatabases } from './database-story.fixture.ts';
-import { certificate, loginQuestions, tellLogins } from './login-story.fixture.ts';
-import { type Asked, recordedDeadlineMs, type RecordedNode, until } from '../../support/recorded-node.fixture.ts';
+import { sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
+import { encodeTransaction, type FactRecord, type HostExpectation } from '@lockstep/server/apply/transaction';
+import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
+import { ldapQueries, runLdapScenario } from './directory-story.fixture.ts';
+import { accessQueries, runAccessScenario } from './access-story.fixture.ts';
+import { secretsEngineQueries, runSecretsEnginesScenario } from './daily-story.fixture.ts';
+import { acmeScenarioFacts } from './acme-story.fixture.ts';
+import { databaseQueries, runDatabaseScenario } from './database-story.fixture.ts';
+import { certificate, loginQueries, runLoginScenario } from './login-story.fixture.ts';
+import {
+  type RecordedRequest,
+  recordedDeadlineMs,
+  type RecordedNode,
+  until,
+} from '../../support/recorded-node.fixture.ts';
 
 /**
  * What happens in a recording: every kind of fact, entry and expectation that there is. Whoever adds one adds it here, and
  * records anew (npm run generate -- recording); recordings of before stay.
  */
-export class Story {
+export class RecordingScenario {
   readonly #node: RecordedNode;
   readonly #rootToken: string;
   #savedFile: Buffer | undefined;
@@ -34,7 +39,7 @@ export class Story {
     this.#rootToken = rootToken;
   }
 
-  async begin(): Promise<void> {
+  async runBeforeSnapshot(): Promise<void> {
     await this.#write('sys/mounts/secret', { type: 'kv', options: { version: '2' } });
     await this.#write('sys/mounts/secret/tune', { description: 'tuned', max_lease_ttl: '24h' });
     await this.#write('sys/auth/token/tune', { listing_visibility: 'hidden', allowed_response_headers: 'Link' });
@@ -42,45 +47,45 @@ export class Story {
     await this.#write('old/data/a', { data: { of: 'a mount that is disabled' } });
     await this.#write('sys/mounts/pki', { type: 'pki', config: { max_lease_ttl: '87600h' } });
     await this.#recordFacts({ facts: [{ mount: rootMounts.system, factVersion: 1, fact: raiseFactVersion(1) }] });
-    await this.#newcomers();
-    await this.#policies();
-    await this.#secrets();
-    await this.#authority();
+    await this.#recordMembership();
+    await this.#recordPolicies();
+    await this.#recordSecrets();
+    await this.#recordPkiSetup();
   }
 
   /** Runs the steps after the snapshot, including a restore, a key rotation and the expiry of records. */
-  async goOn(): Promise<void> {
+  async runAfterSnapshot(): Promise<void> {
     await this.#restore();
     await this.#rotateKeyring();
-    await this.#certificates();
-    await this.#manyAuthorities();
-    await this.#tokens();
+    await this.#recordCertificates();
+    await this.#recordIssuers();
+    await this.#recordTokens();
     const record = (path: string, facts: readonly Uint8Array[]): Promise<void> =>
       this.#recordFacts({ facts: facts.map((fact) => ({ mount: this.#mountId(path), factVersion: 1, fact })) });
-    await tellLogins((asked) => this.#ask(asked), record);
-    await tellDirectory((asked) => this.#ask(asked), record);
-    await tellDatabases((asked) => this.#ask(asked), record);
-    await tellDailyUse((asked) => this.#ask(asked));
-    await tellAccess({
-      ask: (asked) => this.#ask(asked),
+    await runLoginScenario((request) => this.#send(request), record);
+    await runLdapScenario((request) => this.#send(request), record);
+    await runDatabaseScenario((request) => this.#send(request), record);
+    await runSecretsEnginesScenario((request) => this.#send(request));
+    await runAccessScenario({
+      send: (request) => this.#send(request),
       record: (mount, facts) => this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: 1, fact })) }),
       mountId: (path) => this.#mountId(path),
       certificate,
     });
-    await this.#remembered();
-    await this.#conflict();
-    await this.#ask({ operation: 'delete', path: 'sys/mounts/old' });
+    await this.#recordIdempotentWrites();
+    await this.#recordConflicts();
+    await this.#send({ operation: 'delete', path: 'sys/mounts/old' });
     await this.#write('auth/token/create', { ttl: '5m', policies: ['reader'], display_name: 'over' });
-    this.#node.clock.skip(rememberedMs + 60_000);
-    await sweep(this.#node.host, performance.now() + recordedDeadlineMs);
-    await sweep(this.#node.host, performance.now() + recordedDeadlineMs);
+    this.#node.clock.advance(idempotencyTtlMs + 60_000);
+    await sweepExpiredRecords(this.#node.host, performance.now() + recordedDeadlineMs);
+    await sweepExpiredRecords(this.#node.host, performance.now() + recordedDeadlineMs);
   }
 
   /** Returns the requests whose responses later versions must reproduce. */
-  async questions(): Promise<readonly Asked[]> {
-    const { data: certificates } = await this.#ask({ operation: 'list', path: 'pki/certs' });
-    const { data: accessors } = await this.#ask({ operation: 'list', path: 'auth/token/accessors' });
-    const read = (path: string): Asked => ({ operation: 'read', path });
+  async listQueries(): Promise<readonly RecordedRequest[]> {
+    const { data: certificates } = await this.#send({ operation: 'list', path: 'pki/certs' });
+    const { data: accessors } = await this.#send({ operation: 'list', path: 'auth/token/accessors' });
+    const read = (path: string): RecordedRequest => ({ operation: 'read', path });
     return [
       read('secret/data/app/db'),
       { operation: 'read', path: 'secret/data/app/db', data: { version: 1 } },
@@ -103,15 +108,15 @@ export class Story {
       read('pki/config/auto-tidy'),
       read('pki/tidy-status'),
       read('pki/config/acme'),
-      ...keysOf(certificates).map((serial) => read(`pki/cert/${serial}`)),
-      ...keysOf(accessors).map((accessor): Asked => {
+      ...getListedKeys(certificates).map((serial) => read(`pki/cert/${serial}`)),
+      ...getListedKeys(accessors).map((accessor): RecordedRequest => {
         return { operation: 'write', path: 'auth/token/lookup-accessor', data: { accessor } };
       }),
-      ...loginQuestions,
-      ...dailyQuestions,
-      ...databaseQuestions,
-      ...accessQuestions,
-      ...directoryQuestions,
+      ...loginQueries,
+      ...secretsEngineQueries,
+      ...databaseQueries,
+      ...accessQueries,
+      ...ldapQueries,
       read('sys/policies/acl/reader'),
       read('sys/mounts/secret/tune'),
       read('sys/mounts/pki'),
@@ -121,14 +126,14 @@ export class Story {
   }
 
   /** Records invitation and membership facts directly, because the recording node has no listener for joining nodes. */
-  async #newcomers(): Promise<void> {
+  async #recordMembership(): Promise<void> {
     const id = '00'.repeat(8);
-    const made = { key: Buffer.alloc(32), note: 'for b', isVoter: true, createdMs: 0, expiresMs: 86_400_000 };
+    const invite = { key: Buffer.alloc(32), note: 'for b', isVoter: true, createdMs: 0, expiresMs: 86_400_000 };
     const settings = { ...autopilotDefaults, cleansUpDeadServers: true, minQuorum: 3 };
     const facts: readonly SystemFact[] = [
       { type: 'clusterCaCreated', certificate: Buffer.from('certificate'), pkcs8: Buffer.from('key') },
-      { type: 'inviteCreated', id, ...made },
-      { type: 'inviteCreated', id: '01'.repeat(8), ...made },
+      { type: 'inviteCreated', id, ...invite },
+      { type: 'inviteCreated', id: '01'.repeat(8), ...invite },
       { type: 'inviteUsed', id, node: 2, pin: 'ab'.repeat(32) },
       { type: 'invitesDeleted', ids: ['01'.repeat(8)] },
       { type: 'memberIntentSet', node: 3, isVoter: false, isRemoved: false },
@@ -142,14 +147,14 @@ export class Story {
     });
   }
 
-  async #policies(): Promise<void> {
+  async #recordPolicies(): Promise<void> {
     const policy = 'path "secret/data/*" { capabilities = ["create", "update", "read"] }';
     await this.#write('sys/policies/acl/reader', { policy });
     await this.#write('sys/policies/acl/gone', { policy });
-    await this.#ask({ operation: 'delete', path: 'sys/policies/acl/gone' });
+    await this.#send({ operation: 'delete', path: 'sys/policies/acl/gone' });
   }
 
-  async #secrets(): Promise<void> {
+  async #recordSecrets(): Promise<void> {
     await this.#write('secret/config', { max_versions: 5, delete_version_after: '720h' });
     for (const password of ['first', 'second', 'third'])
       await this.#write('secret/data/app/db', { data: { password, ключ: '☃' } });
@@ -167,10 +172,10 @@ export class Story {
       },
     });
     await this.#write('secret/data/app/gone', { data: { a: 1 } });
-    await this.#ask({ operation: 'delete', path: 'secret/metadata/app/gone' });
+    await this.#send({ operation: 'delete', path: 'secret/metadata/app/gone' });
   }
 
-  async #authority(): Promise<void> {
+  async #recordPkiSetup(): Promise<void> {
     await this.#write('pki/root/generate/internal', {
       common_name: 'Recorded Root',
       key_type: 'ed25519',
@@ -185,33 +190,33 @@ export class Story {
       issuer_name: 'second',
     });
     await this.#write('pki/config/issuers', { default: 'second' });
-    await this.#ask({ operation: 'patch', path: 'pki/issuer/first', data: { issuer_name: 'renamed' } });
+    await this.#send({ operation: 'patch', path: 'pki/issuer/first', data: { issuer_name: 'renamed' } });
     await this.#write('pki/config/urls', { issuing_certificates: ['http://pki.example.com/ca'] });
     await this.#write('pki/config/crl', { expiry: '48h' });
     await this.#write('pki/roles/web', { allowed_domains: ['example.com'], allow_subdomains: true, max_ttl: '720h' });
     await this.#write('pki/roles/gone', { allow_any_name: true });
-    await this.#ask({ operation: 'delete', path: 'pki/roles/gone' });
+    await this.#send({ operation: 'delete', path: 'pki/roles/gone' });
     const program = { variables: [{ name: 'no', expression: "'not here'" }], expression: 'no' };
     await this.#write('pki/cel/roles/program', { cel_program: program });
     await this.#write('pki/cel/roles/gone', { cel_program: program });
-    await this.#ask({ operation: 'delete', path: 'pki/cel/roles/gone' });
+    await this.#send({ operation: 'delete', path: 'pki/cel/roles/gone' });
     await this.#write('pki/issue/web', { common_name: 'a.example.com', ttl: '24h' });
   }
 
-  async #certificates(): Promise<void> {
+  async #recordCertificates(): Promise<void> {
     const issued = await this.#write('pki/issue/web', { common_name: 'b.example.com', ttl: '24h' });
     await this.#write('pki/revoke', { serial_number: issued.data?.['serial_number'] });
-    await this.#ask({ operation: 'read', path: 'pki/crl/rotate' });
+    await this.#send({ operation: 'read', path: 'pki/crl/rotate' });
   }
 
-  async #manyAuthorities(): Promise<void> {
+  async #recordIssuers(): Promise<void> {
     await this.#write('pki/keys/generate/internal', { key_type: 'ec', key_name: 'spare' });
     await this.#write('pki/key/spare', { key_name: 'kept' });
     await this.#write('pki/keys/generate/internal', { key_type: 'ec', key_name: 'gone' });
-    await this.#ask({ operation: 'delete', path: 'pki/key/gone' });
+    await this.#send({ operation: 'delete', path: 'pki/key/gone' });
     await this.#write('pki/root/generate/existing', { common_name: 'Third', key_ref: 'kept', issuer_name: 'third' });
     await this.#write('pki/root/generate/internal', { common_name: 'Gone', key_type: 'ec', issuer_name: 'gone' });
-    await this.#ask({ operation: 'delete', path: 'pki/issuer/gone' });
+    await this.#send({ operation: 'delete', path: 'pki/issuer/gone' });
     await this.#write('pki/config/issuers', { default: 'second', default_follows_latest_issuer: false });
     await this.#write('pki/config/keys', { default: 'kept' });
     await this.#write('pki/config/cluster', { path: 'https://pki.example.com/v1/pki' });
@@ -221,26 +226,26 @@ export class Story {
     await this.#write('pki/tidy', { tidy_cert_store: true });
     const mount = this.#mountId('pki/issue');
     await this.#recordFacts({
-      facts: acmeStory.map((fact) => ({ mount, factVersion: 1, fact: pkiFacts.encode(fact) })),
+      facts: acmeScenarioFacts.map((fact) => ({ mount, factVersion: 1, fact: pkiFacts.encode(fact) })),
     });
   }
 
-  async #tokens(): Promise<void> {
-    const parent = await this.#create({ policies: ['reader'], ttl: '2h', meta: { app: 'parent' } });
+  async #recordTokens(): Promise<void> {
+    const parent = await this.#createToken({ policies: ['reader'], ttl: '2h', meta: { app: 'parent' } });
     await this.#write('auth/token/renew', { token: parent, increment: '3h' });
     await this.#write('auth/token/create', { policies: ['default'], no_parent: true, ttl: '3h', period: '3h' });
-    const released = await this.#create({ policies: ['reader'], ttl: '2h' });
+    const released = await this.#createToken({ policies: ['reader'], ttl: '2h' });
     await this.#write('auth/token/revoke-orphan', { token: released });
-    await this.#write('auth/token/revoke', { token: await this.#create({ ttl: '1h' }) });
-    const counted = await this.#create({ policies: ['reader'], num_uses: 5, ttl: '2h' });
-    await this.#ask({ operation: 'write', path: 'secret/data/used', data: { data: { by: 'token' } }, token: counted });
+    await this.#write('auth/token/revoke', { token: await this.#createToken({ ttl: '1h' }) });
+    const counted = await this.#createToken({ policies: ['reader'], num_uses: 5, ttl: '2h' });
+    await this.#send({ operation: 'write', path: 'secret/data/used', data: { data: { by: 'token' } }, token: counted });
   }
 
-  async #remembered(): Promise<void> {
+  async #recordIdempotentWrites(): Promise<void> {
     const once = { operation: 'write', path: 'secret/data/once', data: { data: { n: 1 } } } as const;
-    await this.#ask({ ...once, idempotencyKey: 'recorded-1' });
-    await this.#ask({ ...once, idempotencyKey: 'recorded-1' });
-    await this.#ask({
+    await this.#send({ ...once, idempotencyKey: 'recorded-1' });
+    await this.#send({ ...once, idempotencyKey: 'recorded-1' });
+    await this.#send({
       operation: 'write',
       path: 'pki/issue/web',
       data: { common_name: 'c.example.com', ttl: '24h' },
@@ -249,7 +254,7 @@ export class Story {
   }
 
   /** Records transactions whose expectations fail, so that they have no effect. */
-  async #conflict(): Promise<void> {
+  async #recordConflicts(): Promise<void> {
     const mount = this.#mountId('secret/data');
     const fact: FactRecord = { mount: rootMounts.system, factVersion: 1, fact: raiseFactVersion(1) };
     await this.#recordFacts({ facts: [fact], expects: [{ kind: 'absent', mount, key: 'config' }] });
@@ -263,7 +268,7 @@ export class Story {
 
   async #restore(): Promise<void> {
     const { consensus, folder, machine, restores, state } = this.#node;
-    this.#savedFile = await saveToMemory(this.#node);
+    this.#savedFile = await saveSnapshotToBuffer(this.#node);
     const { id: savedId } = await folder.write(once(this.#savedFile), () => undefined);
     await this.#write('secret/data/undone', { data: { by: 'the restore' } });
     const restore = { savedId, timeMs: machine.lastTimeMs(), versionOffset: 0 };
@@ -273,26 +278,26 @@ export class Story {
   }
 
   async #rotateKeyring(): Promise<void> {
-    const { consensus, keeper, clock } = this.#node;
-    const seal = keeper.barrier.rotated({ nowMs: clock.wallMs(), lastIndex: 0 });
+    const { consensus, sealController, clock } = this.#node;
+    const seal = sealController.barrier.prepareRotation({ nowMs: clock.wallMs(), lastIndex: 0 });
     consensus.proposeControl(
       encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore: undefined }),
       () => undefined,
     );
     const keyVersion = (): number => {
-      const { state } = keeper.barrier;
+      const { state } = sealController.barrier;
       return state.state === 'unsealed' ? state.keyring.activeVersion : 0;
     };
     await until('the keyring is rotated', () => keyVersion() === 2);
   }
 
-  async #recordFacts(of: {
+  async #recordFacts(options: {
     readonly facts: readonly FactRecord[];
-    readonly expects?: readonly HostExpect[];
+    readonly expects?: readonly HostExpectation[];
   }): Promise<void> {
     const transaction = encodeTransaction({
-      facts: of.facts,
-      expects: of.expects ?? [],
+      facts: options.facts,
+      expects: options.expects ?? [],
       idempotency: undefined,
       restoredIndex: this.#node.host.restoredIndex,
     });
@@ -300,23 +305,23 @@ export class Story {
   }
 
   #mountId(path: string): MountId {
-    const found = mountAt(this.#node.host.state(rootMounts.system), path);
+    const found = findMountByPath(this.#node.host.state(rootMounts.system), path);
     if (found === undefined) throw new Error(`nothing is mounted at ${path}`);
     return found.view.id;
   }
 
-  async #create(data: { readonly [name: string]: unknown }): Promise<string> {
+  async #createToken(data: { readonly [name: string]: unknown }): Promise<string> {
     const { auth } = await this.#write('auth/token/create', data);
     if (auth === undefined) throw new Error('no token was issued');
     return auth.clientToken;
   }
 
   #write(path: string, data: { readonly [name: string]: unknown }): Promise<Reply> {
-    return this.#ask({ operation: 'write', path, data });
+    return this.#send({ operation: 'write', path, data });
   }
 
-  #ask(asked: Asked): Promise<Reply> {
-    return this.#node.ask({ token: this.#rootToken, ...asked });
+  #send(request: RecordedRequest): Promise<Reply> {
+    return this.#node.send({ token: this.#rootToken, ...request });
   }
 }
 
@@ -324,7 +329,7 @@ async function* once(file: Uint8Array): AsyncGenerator<Uint8Array> {
   yield file;
 }
 
-function keysOf(data: JsonObject | undefined): readonly string[] {
+function getListedKeys(data: JsonObject | undefined): readonly string[] {
   const keys = data?.['keys'];
   return Array.isArray(keys) ? keys.map(String) : [];
 }

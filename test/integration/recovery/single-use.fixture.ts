@@ -1,14 +1,16 @@
 import { randomBytes } from 'node:crypto';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminAnswer, type AdminCall, adminCall } from '@lockstep/dev-cluster/admin-call';
-import { newNodeKey, nodeRequest } from '@lockstep/server/features/cluster/authority';
-import { decodeJoinToken, joinKey, joinProof } from '@lockstep/server/features/cluster/join-token';
+import { type AdminResponse, type AdminCall, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { generateNodeKey, createNodeCsr } from '@lockstep/server/features/cluster/authority';
+import { decodeJoinToken, deriveJoinKey, computeJoinProof } from '@lockstep/server/features/cluster/join-token';
 
 type Admin = Pick<AdminCall, 'address' | 'caFile' | 'token' | 'headers'>;
 
 /** One unused single-use credential of each kind. */
-export type Credentials = Readonly<Record<'wrappingToken' | 'token' | 'secretId' | 'otp' | 'invitation', string>>;
+export type SingleUseCredentials = Readonly<
+  Record<'wrappingToken' | 'token' | 'secretId' | 'otp' | 'invitation', string>
+>;
 
 export async function enableEngines(admin: Admin): Promise<void> {
   await post(admin, 'sys/auth/approle', { type: 'approle' });
@@ -17,7 +19,7 @@ export async function enableEngines(admin: Admin): Promise<void> {
   await post(admin, 'ssh/roles/otp', { key_type: 'otp', default_user: 'ann', cidr_list: '127.0.0.0/8' });
 }
 
-export async function issueCredentials(admin: Admin): Promise<Credentials> {
+export async function issueCredentials(admin: Admin): Promise<SingleUseCredentials> {
   const wrapping = { ...admin, headers: { 'X-Vault-Wrap-TTL': '1h' } };
   return {
     token: field(await post(admin, 'auth/token/create', { num_uses: 1 }), 'auth', 'client_token'),
@@ -29,7 +31,7 @@ export async function issueCredentials(admin: Admin): Promise<Credentials> {
 }
 
 /** Uses each credential once, and returns the kinds that the cluster accepted. */
-export async function useCredentials(admin: Admin, credentials: Credentials): Promise<readonly string[]> {
+export async function useCredentials(admin: Admin, credentials: SingleUseCredentials): Promise<readonly string[]> {
   const { wrappingToken, token, secretId, otp, invitation } = credentials;
   const responses = {
     wrappingToken: await post(admin, 'sys/wrapping/unwrap', { token: wrappingToken }),
@@ -42,17 +44,19 @@ export async function useCredentials(admin: Admin, credentials: Credentials): Pr
 }
 
 /** Adds a learner that never starts. */
-async function join(admin: Admin, invitation: string): Promise<AdminAnswer> {
+async function join(admin: Admin, invitation: string): Promise<AdminResponse> {
   const { inviteId, secret, clusterId } = decodeJoinToken(invitation);
   const node = { node: 9, incarnation: 9, name: 'node-9' };
-  const key = await newNodeKey((size) => randomBytes(size));
-  const csr = nodeRequest({ spki: key.publicKey.spki, pkcs8: key.pkcs8 }, node.name);
+  const key = await generateNodeKey((size) => randomBytes(size));
+  const csr = createNodeCsr({ spki: key.publicKey.spki, pkcs8: key.pkcs8 }, node.name);
   const addresses = { peerAddress: '127.0.0.1:1', apiAddress: 'https://127.0.0.1:2', grpcAddress: '127.0.0.1:3' };
   return await post(admin, 'sys/cluster/admit', {
     ...node,
     invite: inviteId,
     csr: csr.toString('base64'),
-    proof: joinProof(joinKey(secret), clusterId, { ...node, ...addresses, inviteId, csr }).toString('base64'),
+    proof: computeJoinProof(deriveJoinKey(secret), clusterId, { ...node, ...addresses, inviteId, csr }).toString(
+      'base64',
+    ),
     peer_address: addresses.peerAddress,
     api_address: addresses.apiAddress,
     grpc_address: addresses.grpcAddress,
@@ -60,11 +64,11 @@ async function join(admin: Admin, invitation: string): Promise<AdminAnswer> {
   });
 }
 
-async function post(admin: Admin, path: string, body: NonNullable<AdminCall['body']>): Promise<AdminAnswer> {
+async function post(admin: Admin, path: string, body: NonNullable<AdminCall['body']>): Promise<AdminResponse> {
   return await adminCall({ ...admin, method: 'POST', path, body });
 }
 
-function field({ body, text }: AdminAnswer, section: string, name: string): string {
+function field({ body, text }: AdminResponse, section: string, name: string): string {
   const fields = body[section];
   const value = isObject(fields) ? fields[name] : undefined;
   if (typeof value !== 'string') throw new Error(`no ${section}.${name} in ${text}`);

@@ -17,12 +17,12 @@ test('upgrading a KV mount to version 2 loses no acknowledged write', async () =
   // Writes continue while the mount is upgraded.
   const unversioned = Promise.all(paths.map((path) => write(path, 1)));
   const upgraded = node.call('POST', 'sys/mounts/kv/tune', { body: { options: { version: '2' } } });
-  const taken = await unversioned;
+  const acknowledged = await unversioned;
   expect((await upgraded).status).toBe(204);
   for (const [i, path] of paths.entries()) {
     const { status, body } = await node.call('GET', `kv/data/${path}`);
     expect(status).toBe(200);
-    expect(body['data']).toMatchObject({ data: { value: taken[i] === true ? 1 : 0 }, metadata: { version: 1 } });
+    expect(body['data']).toMatchObject({ data: { value: acknowledged[i] === true ? 1 : 0 }, metadata: { version: 1 } });
   }
   expect((await node.call('GET', 'kv/app/0')).status).toBe(404);
   expect((await node.call('POST', 'sys/mounts/kv/tune', { body: { options: { version: '1' } } })).status).toBe(400);
@@ -32,11 +32,11 @@ test('transit signs with slow keys in worker threads and reports partial batch f
   await node.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
   await node.call('POST', 'transit/keys/slow', { body: { type: 'ecdsa-p521' } });
   for (const scheme of [{}, { prehashed: true }]) {
-    const asked = { input: 'aGVsbG8=', ...scheme };
-    const signed = await node.call('POST', 'transit/sign/slow', { body: asked });
+    const request = { input: 'aGVsbG8=', ...scheme };
+    const signed = await node.call('POST', 'transit/sign/slow', { body: request });
     expect(signed.status).toBe(200);
     const { signature } = signed.body['data'] as { readonly signature: string };
-    const checked = await node.call('POST', 'transit/verify/slow', { body: { ...asked, signature } });
+    const checked = await node.call('POST', 'transit/verify/slow', { body: { ...request, signature } });
     expect(checked.body['data']).toEqual({ valid: true });
   }
   const batch_input = [{ input: 'aGVsbG8=', signature: 'vault:v1:AAAA' }];
@@ -62,6 +62,6 @@ test('transit encryption does not write to the log', async () => {
 test('sys/tools provides hashes and random bytes without a mount', async () => {
   const hashed = await node.call('POST', 'sys/tools/hash/sha2-256', { body: { input: 'aGVsbG8=' } });
   expect(hashed.body['data']).toEqual({ sum: '2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824' });
-  const drawn = await node.call('POST', 'sys/tools/random/16', { body: { format: 'hex' } });
-  expect(drawn.body['data']).toEqual({ random_bytes: expect.stringMatching(/^[0-9a-f]{32}$/) });
+  const random = await node.call('POST', 'sys/tools/random/16', { body: { format: 'hex' } });
+  expect(random.body['data']).toEqual({ random_bytes: expect.stringMatching(/^[0-9a-f]{32}$/) });
 });

@@ -2,13 +2,13 @@ import { mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
 import { dirname, join } from 'node:path';
 import { ChannelCredentials, Client, Metadata, type ServiceError } from '@grpc/grpc-js';
-import { strangerLinesAtOnceMax } from '@lockstep/audit/limits';
-import { verifyTrail } from '@lockstep/audit/verify-trail';
+import { unauthenticatedLineBurstMax } from '@lockstep/audit/limits';
+import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { NodeConfig } from '@lockstep/server/node/config';
-import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
+import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { bodyBytesMax } from '@lockstep/server/listeners/limits';
-import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // Every response has an audit line, even if the listener rejects the request. If no line can be written, the request
 // fails.
@@ -51,7 +51,7 @@ function linesSince(before: number): readonly Line[] {
 }
 
 /** Sends a request without normalizing its path. */
-function raw(method: string, path: string, { body = '', headers = {} } = {}): Promise<number> {
+function sendRaw(method: string, path: string, { body = '', headers = {} } = {}): Promise<number> {
   const { hostname, port } = new URL(node.files.http);
   return new Promise((resolve, reject) => {
     const sent = request({ hostname, port, method, path, headers: { 'X-Vault-Token': node.rootToken, ...headers } });
@@ -64,8 +64,8 @@ function raw(method: string, path: string, { body = '', headers = {} } = {}): Pr
   });
 }
 
-function overGrpc(message: object): Promise<ServiceError | undefined> {
-  const method = serviceOf(loadProtos(), 'lockstep.sys.v1.SysService')['Call'];
+function callGrpc(message: object): Promise<ServiceError | undefined> {
+  const method = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService')['Call'];
   if (method === undefined) throw new Error('no Call');
   const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
   const metadata = new Metadata();
@@ -156,23 +156,27 @@ describe('audits requests that a listener rejects', () => {
       'not-found: namespace "team" does not exist',
     ],
     ['GET', '/v1/no/such/route', {}, 404, { path: 'no/such/route' }, 'not-found: no handler for route'],
-  ])('%s %s %o', async (method, path, parts, status, asked, error) => {
+  ])('%s %s %o', async (method, path, options, status, auditedRequest, error) => {
     const before = node.audited.length;
-    expect(await raw(method, path, parts)).toBe(status);
+    expect(await sendRaw(method, path, options)).toBe(status);
     const [line, ...more] = linesSince(before);
     expect(more).toEqual([]);
-    expect(line?.request).toMatchObject({ door: 'http', client_token: expect.stringMatching(/^hmac/), ...asked });
+    expect(line?.request).toMatchObject({
+      door: 'http',
+      client_token: expect.stringMatching(/^hmac/),
+      ...auditedRequest,
+    });
     expect(line?.error).toContain(error);
     expect(node.audited).not.toContain(canary);
   });
 
   test('over gRPC too', async () => {
     const before = node.audited.length;
-    expect((await overGrpc({ operation: 'OPERATION_READ', path: '../x' }))?.details).toBe(
+    expect((await callGrpc({ operation: 'OPERATION_READ', path: '../x' }))?.details).toBe(
       'path contains relative segments',
     );
     const bad = { operation: 'OPERATION_WRITE', path: 'secret/data/a', data_json: Buffer.from(secret) };
-    expect((await overGrpc(bad))?.details).toContain('is not valid JSON');
+    expect((await callGrpc(bad))?.details).toContain('is not valid JSON');
     expect(linesSince(before).map((line) => [line.request.door, line.request.path, line.error])).toEqual([
       ['grpc', 'lockstep.sys.v1.SysService/Call', 'invalid-input: path contains relative segments'],
       [
@@ -187,8 +191,8 @@ describe('audits requests that a listener rejects', () => {
 
 describe('the audit line of a rejected request', () => {
   test('identifies the caller and includes the request fields', async () => {
-    const made = await node.call('POST', 'auth/token/create', { body: { policies: ['default'], ttl: '1h' } });
-    const { client_token: token, accessor } = made.body['auth'] as Record<string, string>;
+    const created = await node.call('POST', 'auth/token/create', { body: { policies: ['default'], ttl: '1h' } });
+    const { client_token: token, accessor } = created.body['auth'] as Record<string, string>;
     const before = node.audited.length;
     expect((await node.call('POST', 'secret/data/a', { token: String(token), body: { data: { n: 1 } } })).status).toBe(
       403,
@@ -217,7 +221,7 @@ describe('the audit line of a rejected request', () => {
     const [shaped, chosen] = [`hvs.${'a1B2'.repeat(22)}`, 'chosen-by-hand'];
     for (const token of [shaped, chosen])
       expect((await node.call('POST', `auth/token/revoke/${token}`, { body: {} })).status).toBe(404);
-    expect(linesSince(before).map(({ request: asked }) => asked.path)).toEqual(
+    expect(linesSince(before).map(({ request: auditedRequest }) => auditedRequest.path)).toEqual(
       Array.from({ length: 2 }, () => expect.stringMatching(/^auth\/token\/revoke\/hmac-sha256:/)),
     );
     expect(node.audited.slice(before)).not.toMatch(new RegExp(`${shaped}|${chosen}`));
@@ -238,8 +242,10 @@ describe('authenticated node-local requests', () => {
   });
 
   test('consume a use of a limited-use token', async () => {
-    const made = await node.call('POST', 'auth/token/create', { body: { policies: ['root'], ttl: '1h', num_uses: 2 } });
-    const token = (made.body['auth'] as { readonly client_token: string }).client_token;
+    const created = await node.call('POST', 'auth/token/create', {
+      body: { policies: ['root'], ttl: '1h', num_uses: 2 },
+    });
+    const token = (created.body['auth'] as { readonly client_token: string }).client_token;
     const compact = async (): Promise<number> =>
       (await node.call('POST', 'sys/storage/raft/compact', { body: {}, token })).status;
     expect([await compact(), await compact(), await compact()]).toEqual([200, 200, 403]);
@@ -266,7 +272,7 @@ test('writes to a rotated file until it is reopened, and the hash chain spans bo
   expect((await node.call('GET', 'sys/policies/acl?list=true')).status).toBe(200);
   expect(readFileSync(moved, 'utf8')).toHaveLength(before);
   expect(node.audited).toContain('sys/policies/acl');
-  const run = await verifyTrail([moved, node.auditFile]);
+  const run = await verifyAuditTrail([moved, node.auditFile]);
   expect(run.problems).toEqual([]);
 });
 
@@ -275,16 +281,16 @@ describe('when the audit device fails', () => {
     await node.call('POST', 'secret/data/kept', { body: { data: { n: 1 } } });
     const folder = dirname(node.auditFile);
     rmSync(folder, { recursive: true });
-    await until(async () => (await node.call('GET', 'sys/mounts')).status === 503);
+    await waitUntil(async () => (await node.call('GET', 'sys/mounts')).status === 503);
     const refused = await node.call('POST', 'secret/data/kept', { body: { data: { n: 2 } } });
     expect([refused.status, refused.text]).toEqual([503, expect.stringContaining('could not be audited')]);
     expect((await node.call('GET', 'secret/data/kept')).text).not.toContain('"n"');
-    expect(await raw('GET', '/v1/secret/%2e%2e/x')).toBe(503);
+    expect(await sendRaw('GET', '/v1/secret/%2e%2e/x')).toBe(503);
     // The health endpoint reveals no secrets, so it stays available to operators.
     expect((await node.call('GET', 'sys/health')).status).toBe(200);
     expect(node.logged).toMatch(/"event":"audit-sink-failed","sink":"file"[^\n]*the file was removed/);
     mkdirSync(folder);
-    await until(async () => (await node.call('GET', 'sys/mounts')).status === 200);
+    await waitUntil(async () => (await node.call('GET', 'sys/mounts')).status === 200);
     expect((await node.call('GET', 'secret/data/kept')).body['data']).toMatchObject({ data: { n: 1 } });
     expect(Number(/^lockstep_audit_sink_failures_total (\d+)$/m.exec(await metrics())?.[1])).toBeGreaterThan(3);
   });
@@ -297,16 +303,18 @@ describe('when the audit device fails', () => {
 // This test must run last, because it exhausts the audit budget for unauthenticated requests.
 test('summarizes a flood of unauthenticated requests as a count', async () => {
   const before = node.audited.length;
-  const flood = 2 * strangerLinesAtOnceMax;
+  const flood = 2 * unauthenticatedLineBurstMax;
   for (let sent = 0; sent < flood; sent += 50)
     await Promise.all(
-      Array.from({ length: 50 }, () => raw('GET', '/v1/secret/a', { headers: { 'X-Vault-Token': 'x' } })),
+      Array.from({ length: 50 }, () => sendRaw('GET', '/v1/secret/a', { headers: { 'X-Vault-Token': 'x' } })),
     );
-  await until(async () => linesSince(before).reduce((sum, line) => sum + (line.strangers?.refused ?? 1), 0) >= flood);
-  expect(linesSince(before).length).toBeLessThan(strangerLinesAtOnceMax + 200);
+  await waitUntil(
+    async () => linesSince(before).reduce((sum, line) => sum + (line.strangers?.refused ?? 1), 0) >= flood,
+  );
+  expect(linesSince(before).length).toBeLessThan(unauthenticatedLineBurstMax + 200);
   // Authenticated requests are still audited individually.
   const known = node.audited.length;
   expect((await node.call('GET', 'sys/mounts')).status).toBe(200);
   expect(linesSince(known).filter((line) => line.strangers === undefined)).toHaveLength(2);
-  expect((await verifyTrail([node.auditFile])).problems).toEqual([]);
+  expect((await verifyAuditTrail([node.auditFile])).problems).toEqual([]);
 });

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealCall, type RealNode } from '../../support/real-node.fixture.ts';
+import { openRealNode, type TestCallOptions, type RealNode } from '../../support/real-node.fixture.ts';
 
 // Permissions follow the entity across auth methods, and changes take effect immediately.
 let node: RealNode;
@@ -7,7 +7,7 @@ let accessor = '';
 beforeAll(async () => {
   node = await openRealNode();
   await node.call('POST', 'sys/auth/approle', { body: { type: 'approle' } });
-  accessor = String((await dataOf('GET', 'sys/auth/approle'))['accessor']);
+  accessor = String((await fetchData('GET', 'sys/auth/approle'))['accessor']);
   await node.call('POST', 'auth/approle/role/web', { body: { token_ttl: '1h' } });
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v1' } });
   const mine = 'path "secret/{{identity.entity.name}}/*" { capabilities = ["create", "update", "read"] }';
@@ -17,19 +17,19 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-async function dataOf(
+async function fetchData(
   method: string,
   path: string,
-  call: RealCall = {},
+  call: TestCallOptions = {},
 ): Promise<{ readonly [name: string]: unknown }> {
   return (await node.call(method, path, call)).body['data'] as { readonly [name: string]: unknown };
 }
 
 async function logIn(): Promise<{ readonly client_token: string; readonly entity_id: string }> {
-  const { role_id } = await dataOf('GET', 'auth/approle/role/web/role-id');
-  const { secret_id } = await dataOf('POST', 'auth/approle/role/web/secret-id', { body: {} });
-  const answer = await node.call('POST', 'auth/approle/login', { token: '', body: { role_id, secret_id } });
-  return answer.body['auth'] as { readonly client_token: string; readonly entity_id: string };
+  const { role_id } = await fetchData('GET', 'auth/approle/role/web/role-id');
+  const { secret_id } = await fetchData('POST', 'auth/approle/role/web/secret-id', { body: {} });
+  const response = await node.call('POST', 'auth/approle/login', { token: '', body: { role_id, secret_id } });
+  return response.body['auth'] as { readonly client_token: string; readonly entity_id: string };
 }
 
 const write = async (token: string, path: string): Promise<number> =>
@@ -39,8 +39,8 @@ test('logins to one role share an entity, which can be looked up by alias', asyn
   const [first, second] = [await logIn(), await logIn()];
   expect(first.entity_id).toMatch(/^[0-9a-f-]{36}$/);
   expect(second.entity_id).toBe(first.entity_id);
-  const { role_id } = await dataOf('GET', 'auth/approle/role/web/role-id');
-  const found = await dataOf('POST', 'identity/lookup/entity', {
+  const { role_id } = await fetchData('GET', 'auth/approle/role/web/role-id');
+  const found = await fetchData('POST', 'identity/lookup/entity', {
     body: { alias_name: role_id, alias_mount_accessor: accessor },
   });
   expect(found['id']).toBe(first.entity_id);
@@ -51,28 +51,28 @@ test('entity and group policies, including templates, apply to existing tokens',
   expect(await write(token, 'secret/alice/x')).toBe(403);
   await node.call('POST', `identity/entity/id/${entity_id}`, { body: { name: 'alice', policies: ['mine'] } });
   expect([await write(token, 'secret/alice/x'), await write(token, 'secret/bob/x')]).toEqual([204, 403]);
-  const inner = await dataOf('POST', 'identity/group', { body: { name: 'team', member_entity_ids: [entity_id] } });
+  const inner = await fetchData('POST', 'identity/group', { body: { name: 'team', member_entity_ids: [entity_id] } });
   await node.call('POST', 'identity/group', {
     body: { name: 'ops', policies: ['ops'], member_group_ids: [inner['id']] },
   });
   expect(await write(token, 'secret/ops')).toBe(204);
-  const shown = await dataOf('GET', 'auth/token/lookup-self', { token });
-  expect([shown['policies'], shown['identity_policies']]).toEqual([['default'], ['mine', 'ops']]);
+  const lookup = await fetchData('GET', 'auth/token/lookup-self', { token });
+  expect([lookup['policies'], lookup['identity_policies']]).toEqual([['default'], ['mine', 'ops']]);
   const { body } = await node.call('POST', 'auth/token/renew-self', { token });
   expect(body['auth']).toMatchObject({ policies: ['default', 'mine', 'ops'], identity_policies: ['mine', 'ops'] });
-  const may = await dataOf('POST', 'sys/capabilities-self', { token, body: { paths: ['secret/ops'] } });
-  expect(may['capabilities']).toEqual(['create', 'read', 'update']);
+  const permissions = await fetchData('POST', 'sys/capabilities-self', { token, body: { paths: ['secret/ops'] } });
+  expect(permissions['capabilities']).toEqual(['create', 'read', 'update']);
   await node.call('POST', 'identity/group/name/team', { body: { member_entity_ids: [] } });
   expect(await write(token, 'secret/ops')).toBe(403);
 });
 
 test('a token role’s entity alias gives tokens the permissions of that entity', async () => {
   await node.call('POST', 'auth/token/roles/jobs', { body: { allowed_entity_aliases: 'job-*', orphan: true } });
-  const make = async (entity_alias: string) =>
+  const createToken = async (entity_alias: string) =>
     (await node.call('POST', 'auth/token/create/jobs', { body: { entity_alias, policies: ['default'] } })).body[
       'auth'
     ] as { readonly client_token: string; readonly entity_id: string };
-  const [first, second, other] = [await make('job-1'), await make('job-1'), await make('job-2')];
+  const [first, second, other] = [await createToken('job-1'), await createToken('job-1'), await createToken('job-2')];
   expect(second.entity_id).toBe(first.entity_id);
   expect(other.entity_id).not.toBe(first.entity_id);
   await node.call('POST', `identity/entity/id/${first.entity_id}`, { body: { policies: ['ops'] } });
@@ -94,8 +94,8 @@ test('a disabled entity cannot use tokens or log in until it is enabled', async 
 });
 
 test('rejects cyclic group membership', async () => {
-  const a = await dataOf('POST', 'identity/group', { body: { name: 'a' } });
-  const b = await dataOf('POST', 'identity/group', { body: { name: 'b', member_group_ids: [a['id']] } });
-  const answer = await node.call('POST', 'identity/group/name/a', { body: { member_group_ids: [b['id']] } });
-  expect([answer.status, answer.text]).toEqual([400, expect.stringContaining('cyclic relationship')]);
+  const a = await fetchData('POST', 'identity/group', { body: { name: 'a' } });
+  const b = await fetchData('POST', 'identity/group', { body: { name: 'b', member_group_ids: [a['id']] } });
+  const response = await node.call('POST', 'identity/group/name/a', { body: { member_group_ids: [b['id']] } });
+  expect([response.status, response.text]).toEqual([400, expect.stringContaining('cyclic relationship')]);
 });

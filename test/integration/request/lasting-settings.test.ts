@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // Checks on three real nodes that security settings are durable. The tests depend on their order.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-settings-'));
-const withinMs = 240_000;
-const choice = { directory, nodes: 3, basePort: anyBasePort(), plainHttp: true };
+const timeoutMs = 240_000;
+const clusterOptions = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
 let cluster: DevCluster;
 let before: object;
 
@@ -31,21 +31,21 @@ const settings: readonly (readonly [path: string, body: object])[] = [
 ];
 
 beforeAll(async () => {
-  cluster = await DevCluster.start(choice, { report: () => undefined });
+  cluster = await DevCluster.start(clusterOptions, { report: () => undefined });
   const leader = await cluster.waitForLeader();
   for (const [path, body] of settings) {
     const { status, text } = await cluster.call(leader, 'POST', path, { ...body });
     expect([path, status < 300 ? '' : text]).toEqual([path, '']);
   }
-  before = await allOf(leader);
-}, withinMs);
+  before = await readSettings(leader);
+}, timeoutMs);
 
 afterAll(async () => {
   await cluster?.stop();
   rmSync(directory, { recursive: true, force: true });
-}, withinMs);
+}, timeoutMs);
 
-async function allOf(node: DevNode): Promise<object> {
+async function readSettings(node: DevNode): Promise<object> {
   const read: { [path: string]: unknown } = {};
   for (const [path] of settings) {
     const { status, body } = await cluster.call(node, 'GET', path);
@@ -59,11 +59,11 @@ async function allOf(node: DevNode): Promise<object> {
  * Logs in correctly, fails three times, then tries the correct password again, rotating over the nodes. Returns the
  * statuses.
  */
-async function lockedOutAfterThree(name: string): Promise<readonly number[]> {
+async function triggerLockout(name: string): Promise<readonly number[]> {
   await cluster.call(await cluster.waitForLeader(), 'POST', `auth/people/users/${name}`, { password: 'correct horse' });
   const statuses: number[] = [];
-  for (const [at, password] of ['correct horse', 'a', 'b', 'c', 'correct horse'].entries()) {
-    const node = cluster.nodes[at % cluster.nodes.length] ?? expect.unreachable();
+  for (const [index, password] of ['correct horse', 'a', 'b', 'c', 'correct horse'].entries()) {
+    const node = cluster.nodes[index % cluster.nodes.length] ?? expect.unreachable();
     statuses.push((await cluster.call(node, 'POST', `auth/people/login/${name}`, { password })).status);
   }
   return statuses;
@@ -79,12 +79,12 @@ test(
         const leader = await cluster.leader();
         return leader === undefined || leader.name === first.name ? undefined : leader;
       },
-      { timeout: withinMs / 2, interval: 50 },
+      { timeout: timeoutMs / 2, interval: 50 },
     );
-    expect(await allOf(next)).toEqual(before);
-    expect(await lockedOutAfterThree('bob')).toEqual([200, 400, 400, 400, 400]);
+    expect(await readSettings(next)).toEqual(before);
+    expect(await triggerLockout('bob')).toEqual([200, 400, 400, 400, 400]);
   },
-  withinMs,
+  timeoutMs,
 );
 
 test(
@@ -93,8 +93,8 @@ test(
     await Promise.all(cluster.nodes.map(({ process }) => process.kill()));
     for (const { process } of cluster.nodes) process.start();
     for (const node of cluster.nodes) await cluster.waitUntilReady(node);
-    for (const node of cluster.nodes) expect(await allOf(node)).toEqual(before);
-    expect(await lockedOutAfterThree('eve')).toEqual([200, 400, 400, 400, 400]);
+    for (const node of cluster.nodes) expect(await readSettings(node)).toEqual(before);
+    expect(await triggerLockout('eve')).toEqual([200, 400, 400, 400, 400]);
   },
-  withinMs,
+  timeoutMs,
 );

@@ -4,16 +4,16 @@ import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts'
 
 // Sends canary values wherever a secret is accepted, in successful and failing requests. They may appear only in
 // successful responses.
-const withinMs = 120_000;
+const timeoutMs = 120_000;
 let node: RealNode;
 let count = 0;
 const canaries: string[] = [];
-const refusals: string[] = [];
+const errorResponses: string[] = [];
 
 function canary(): string {
-  const made = `canary-${String(count++).padStart(3, '0')}-Zq7`;
-  canaries.push(made);
-  return made;
+  const created = `canary-${String(count++).padStart(3, '0')}-Zq7`;
+  canaries.push(created);
+  return created;
 }
 
 async function send(
@@ -23,19 +23,23 @@ async function send(
   token = node.rootToken,
 ): Promise<{ readonly [name: string]: unknown }> {
   const sent = body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) };
-  const answer = await fetch(`${node.files.http}/v1/${path}`, { method, headers: { 'X-Vault-Token': token }, ...sent });
-  const text = await answer.text();
-  if (!answer.ok) refusals.push(`${answer.status} ${method} ${path.split('?')[0]}: ${text}`);
-  return answer.ok && text !== '' ? JSON.parse(text) : {};
+  const response = await fetch(`${node.files.http}/v1/${path}`, {
+    method,
+    headers: { 'X-Vault-Token': token },
+    ...sent,
+  });
+  const text = await response.text();
+  if (!response.ok) errorResponses.push(`${response.status} ${method} ${path.split('?')[0]}: ${text}`);
+  return response.ok && text !== '' ? JSON.parse(text) : {};
 }
 
 beforeAll(async () => {
   node = await openRealNode();
-}, withinMs);
+}, timeoutMs);
 afterAll(() => node.close());
 
 /** Paths that accept secrets, each with a body of canaries. */
-const taking: readonly (readonly [path: string, body: () => object])[] = [
+const secretInputs: readonly (readonly [path: string, body: () => object])[] = [
   ['secret/data/a', () => ({ data: { password: canary(), nested: [{ deep: canary() }] } })],
   ['cubbyhole/a', () => ({ password: canary() })],
   ['auth/userpass/users/ada', () => ({ password: canary(), token_policies: 'default' })],
@@ -81,8 +85,8 @@ test(
     for (const type of ['userpass', 'approle', 'jwt', 'kubernetes']) await send('POST', `sys/auth/${type}`, { type });
     await send('POST', 'transit/keys/key', {});
     await send('POST', 'auth/approle/role/web', {});
-    refusals.length = 0;
-    for (const [path, body] of taking) {
+    errorResponses.length = 0;
+    for (const [path, body] of secretInputs) {
       await send('POST', path, body());
       // A parser may quote what it could not read.
       await send('POST', path, `{"password": "${canary()}", ${canary()}}`);
@@ -93,22 +97,22 @@ test(
     const wrapped = await send('GET', 'secret/data/a');
     expect(JSON.stringify(wrapped)).toContain('canary-');
     const metrics = await fetch(`${node.files.http}/v1/sys/metrics`, { headers: { 'X-Vault-Token': node.rootToken } });
-    const told = {
+    const outputs = {
       log: node.logged,
       audit: readFileSync(node.auditFile, 'utf8'),
       metrics: await metrics.text(),
-      errors: refusals.join('\n'),
+      errors: errorResponses.join('\n'),
     };
-    expect(refusals.length).toBeGreaterThan(taking.length);
-    const leaks = Object.entries(told).flatMap(([where, text]) =>
+    expect(errorResponses.length).toBeGreaterThan(secretInputs.length);
+    const leaks = Object.entries(outputs).flatMap(([source, text]) =>
       text
         .split('\n')
         .filter((line) =>
-          canaries.some((one) => line.includes(one) || line.includes(Buffer.from(one).toString('base64'))),
+          canaries.some((item) => line.includes(item) || line.includes(Buffer.from(item).toString('base64'))),
         )
-        .map((line) => `${where}: ${line.slice(0, 400)}`),
+        .map((line) => `${source}: ${line.slice(0, 400)}`),
     );
     expect(leaks).toEqual([]);
   },
-  withinMs,
+  timeoutMs,
 );

@@ -1,11 +1,11 @@
 import { TimeMs } from '@lockstep/contract/ids';
 import { afterAll, assert, expect, test } from 'vitest';
 import { requestDeadlineMs, slowOffloadQueueMax } from '@lockstep/server/limits';
-import { openRestoringNode } from '../../support/restoring-node.fixture.ts';
-import { Offload } from '@lockstep/server/request/offload';
+import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
+import { WorkerPool } from '@lockstep/server/request/offload';
 import { resolveMount } from '@lockstep/server/request/resolve-mount';
 
-const offload = new Offload();
+const offload = new WorkerPool();
 afterAll(() => offload.close());
 const { signal } = new AbortController();
 const module = new URL('data:text/javascript,export const pass = (gate) => gate && Atomics.wait(gate, 0, 0)');
@@ -24,12 +24,12 @@ test('slow tasks leave a worker for other work', async () => {
 
 test('a client that fills the slow queue is refused, and another client gets its turn', async () => {
   const order: string[] = [];
-  const ask = (client: string): Promise<number> =>
+  const submit = (client: string): Promise<number> =>
     offload.runSlow(quick, client, signal).then(
       () => order.push(client),
       () => order.push(`${client} refused`),
     );
-  await Promise.all([...Array.from({ length: slowOffloadQueueMax + 1 }, () => ask('greedy')), ask('other')]);
+  await Promise.all([...Array.from({ length: slowOffloadQueueMax + 1 }, () => submit('greedy')), submit('other')]);
   expect(order.slice(0, 4)).toEqual(['greedy refused', 'greedy', 'greedy', 'other']);
 });
 
@@ -44,13 +44,15 @@ test('a waiting slow task is dropped when its client has gone', async () => {
 });
 
 test('a waiting slow task is refused at its deadline, and never runs', async ({ onTestFinished }) => {
-  const { node, close } = await openRestoringNode();
+  const { node, close } = await openRestoreTestNode();
   onTestFinished(close);
   const mount = resolveMount(node.host, 'read', 'secret/data/a');
   assert(mount !== undefined);
-  const parts = { mount, signal, now: TimeMs(0), caller: undefined, presentedToken: undefined, from: undefined };
+  const options = { mount, signal, now: TimeMs(0), caller: undefined, presentedToken: undefined, from: undefined };
   const run = (ms: number, argument?: Int32Array): Promise<unknown> =>
-    node.host.callFor({ ...parts, deadline: performance.now() + ms }).offload({ ...quick, argument, isSlow: true });
+    node.host
+      .createCall({ ...options, deadline: performance.now() + ms })
+      .offload({ ...quick, argument, isSlow: true });
   const [gate, neverOpened] = [closedGate(), closedGate()];
   const running = run(requestDeadlineMs, gate);
   await expect(run(0, neverOpened)).rejects.toMatchObject({ code: 'deadline-exceeded' });

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openStepsPerMinute } from '@lockstep/server/limits';
+import { generateRootRequestsPerMinute } from '@lockstep/server/limits';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 let node: RealNode;
@@ -66,11 +66,11 @@ test('counts node-local requests', async () => {
 });
 
 test('rate-limits unauthenticated generate-root requests', async () => {
-  const asked = Array.from({ length: openStepsPerMinute + 5 }, async () => {
+  const requests = Array.from({ length: generateRootRequestsPerMinute + 5 }, async () => {
     const body = { nonce: 'x', key: 'y' };
     return (await node.call('PUT', 'sys/generate-root/update', { token: '', body })).status;
   });
-  const statuses = await Promise.all(asked);
+  const statuses = await Promise.all(requests);
   expect(statuses.filter((status) => status === 429).length).toBeGreaterThanOrEqual(5);
   expect((await node.call('GET', 'sys/generate-root-token/attempt')).status).toBe(200);
 });
@@ -89,7 +89,7 @@ test.each([
   [{ path: 'secret/' }, "'rate' is invalid"],
   [{ rate: 1, path: 'nowhere/' }, 'invalid mount path'],
   [{ rate: 1, path: 'secret/', role: 'web' }, 'is not a valid auth method'],
-])('rejects the quota %j', async (body, says) => {
-  const answer = await node.call('POST', 'sys/quotas/rate-limit/bad', { body });
-  expect([answer.status, answer.text]).toEqual([400, expect.stringContaining(says)]);
+])('rejects the quota %j', async (body, message) => {
+  const response = await node.call('POST', 'sys/quotas/rate-limit/bad', { body });
+  expect([response.status, response.text]).toEqual([400, expect.stringContaining(message)]);
 });

@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // A retry with the same idempotency key replaces the credential issued earlier. An abandoned attempt must not do so,
 // because the client holds the credential from a later attempt.
@@ -21,13 +21,13 @@ async function issue(
 ): Promise<{ readonly status: number; readonly serial: string; readonly text: string }> {
   const {
     status,
-    body: answer,
+    body: response,
     text,
   } = await node.call('POST', 'pki/issue/web', {
     body,
     headers: { 'Idempotency-Key': key },
   });
-  const { serial_number: serial } = (answer['data'] ?? {}) as { readonly [name: string]: string };
+  const { serial_number: serial } = (response['data'] ?? {}) as { readonly [name: string]: string };
   return { status, serial: serial ?? '', text };
 }
 
@@ -54,7 +54,7 @@ test('of two concurrent requests with the same key, one succeeds and the other m
     for (const { status, text } of refused)
       expect([status, text]).toEqual([503, expect.stringContaining('was applied concurrently')]);
     const live = await Promise.all(done.map(({ serial }) => isLive(serial)));
-    expect(live.filter((one) => one).length).toBe(1);
+    expect(live.filter((item) => item).length).toBe(1);
     contended += refused.length;
   }
   expect(contended).toBeGreaterThan(0);
@@ -62,18 +62,18 @@ test('of two concurrent requests with the same key, one succeeds and the other m
 
 test('a retry whose client has disconnected changes nothing', async () => {
   const { serial } = await issue('gone');
-  const before = refusals();
-  await leave('gone');
-  await until(() => Promise.resolve(refusals() > before));
+  const before = countDisconnects();
+  await sendAndDisconnect('gone');
+  await waitUntil(() => Promise.resolve(countDisconnects() > before));
   expect(await isLive(serial)).toBe(true);
 });
 
-function refusals(): number {
+function countDisconnects(): number {
   return node.audited.split('the client has disconnected').length - 1;
 }
 
 /** Sends an issue request and disconnects without waiting for the response. */
-function leave(key: string): Promise<void> {
+function sendAndDisconnect(key: string): Promise<void> {
   const [, host = '', port = ''] = /\/\/([\d.]+):(\d+)/.exec(node.files.http) ?? [];
   const text = JSON.stringify(body);
   const head = [

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { ChannelCredentials, Client, Metadata } from '@grpc/grpc-js';
 import vault from 'node-vault';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
-import { plaintextOnDisk } from '../../support/plaintext-on-disk.fixture.ts';
+import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
+import { readPlaintextFromDisk } from '../../support/plaintext-on-disk.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 // Clients store the token that a lookup or renewal returns. It must equal the presented token and must never be
@@ -16,16 +16,16 @@ beforeAll(async () => {
 afterAll(() => node.close());
 
 async function newToken(body: { readonly [name: string]: unknown } = {}): Promise<string> {
-  const { body: made } = await node.call('POST', 'auth/token/create', { body: { policies: ['default'], ...body } });
-  return String((made['auth'] as { readonly client_token: string }).client_token);
+  const { body: created } = await node.call('POST', 'auth/token/create', { body: { policies: ['default'], ...body } });
+  return String((created['auth'] as { readonly client_token: string }).client_token);
 }
 
-function idIn(answer: { readonly body: { readonly [name: string]: unknown } }): unknown {
-  return (answer.body['data'] as { readonly id: unknown }).id;
+function getTokenId(response: { readonly body: { readonly [name: string]: unknown } }): unknown {
+  return (response.body['data'] as { readonly id: unknown }).id;
 }
 
-async function overGrpc(name: 'LookupSelf' | 'RenewSelf', token: string): Promise<unknown> {
-  const method = serviceOf(loadProtos(), 'lockstep.auth.v1.TokenService')[name];
+async function callGrpc(name: 'LookupSelf' | 'RenewSelf', token: string): Promise<unknown> {
+  const method = getServiceDefinition(loadProtos(), 'lockstep.auth.v1.TokenService')[name];
   if (method === undefined) throw new Error(`no ${name}`);
   const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
   const metadata = new Metadata();
@@ -48,10 +48,10 @@ async function overGrpc(name: 'LookupSelf' | 'RenewSelf', token: string): Promis
 
 test('lookup-self returns the presented token over HTTP and gRPC', async () => {
   const token = await newToken();
-  expect(idIn(await node.call('GET', 'auth/token/lookup-self', { token }))).toBe(token);
-  expect(idIn(await node.call('POST', 'auth/token/lookup', { body: {} }))).toBe(node.rootToken);
-  expect(await overGrpc('LookupSelf', token)).toMatchObject({ token: { id: token, policies: ['default'] } });
-  expect(await overGrpc('RenewSelf', token)).toMatchObject({ auth: { client_token: token } });
+  expect(getTokenId(await node.call('GET', 'auth/token/lookup-self', { token }))).toBe(token);
+  expect(getTokenId(await node.call('POST', 'auth/token/lookup', { body: {} }))).toBe(node.rootToken);
+  expect(await callGrpc('LookupSelf', token)).toMatchObject({ token: { id: token, policies: ['default'] } });
+  expect(await callGrpc('RenewSelf', token)).toMatchObject({ auth: { client_token: token } });
 });
 
 test('a renewal returns the presented token, which node-vault keeps using', async () => {
@@ -77,13 +77,13 @@ test('the token appears in no fact, state, log or audit line', async () => {
     expect([path, first.status, again.status]).toEqual([path, 200, 200]);
     expect(JSON.stringify(again.body)).toContain(token);
   }
-  const looked = await node.call('POST', 'auth/token/lookup', { body: { token }, headers: { 'Idempotency-Key': 'k' } });
-  expect(idIn(looked)).toBe(token);
+  const lookup = await node.call('POST', 'auth/token/lookup', { body: { token }, headers: { 'Idempotency-Key': 'k' } });
+  expect(getTokenId(lookup)).toBe(token);
   expect(node.audited).toContain('auth/token/renew-self');
   expect(node.audited).not.toContain(token);
   expect(node.logged).not.toContain(token);
   await node.stop();
-  const { state, log } = await plaintextOnDisk(node.config);
+  const { state, log } = await readPlaintextFromDisk(node.config);
   expect(state.includes('accessor/')).toBe(true);
   expect(log.includes('auth/token/create')).toBe(true);
   expect([state.includes(token), log.includes(token)]).toEqual([false, false]);

@@ -1,6 +1,6 @@
-import { tokenEngineOf } from '@lockstep/auth/token/engine';
+import { createTokenEngine } from '@lockstep/auth/token/engine';
 import type { Engine, Operation } from '@lockstep/contract/engine';
-import { systemEngineOf } from '@lockstep/engine-system/engine';
+import { createSystemEngine } from '@lockstep/engine-system/engine';
 import { policyEngine } from '@lockstep/policy/engine';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { leaseRoutes } from '@lockstep/server/features/leases/lease-routes';
@@ -13,7 +13,7 @@ import { capabilityRoutes } from '@lockstep/server/request/capability-routes';
  * Vault's root-protected paths, from `x-vault-sudo` in its OpenAPI document and from checks in its handlers. `*`
  * matches any suffix.
  */
-const vaults = [
+const vaultSudoPaths = [
   'auth/token/accessors',
   'auth/token/revoke-orphan',
   'sys/audit',
@@ -43,9 +43,9 @@ const vaults = [
  * Additional paths where writes need sudo, because changing members or replacing the state gives control of the
  * cluster.
  */
-const ours = ['sys/cluster/*', 'sys/leases/resume', 'sys/rekey/*', 'sys/storage/raft/*'];
+const lockstepSudoPaths = ['sys/cluster/*', 'sys/leases/resume', 'sys/rekey/*', 'sys/storage/raft/*'];
 /** Routes that need sudo because they reveal sensitive data. */
-const secretive = [
+const sensitiveRoutes = [
   'list sys/cluster/invites',
   'read sys/storage/raft/snapshot',
   'write sys/policies/explain',
@@ -55,10 +55,10 @@ const secretive = [
 
 function needsSudo(operation: Operation, path: string): boolean {
   // Policies see lists with their trailing slash.
-  const asked = operation === 'list' ? `${path}/` : path;
-  if (vaults.some((pattern) => matches(pattern, path) || matches(pattern, asked))) return true;
-  if (secretive.includes(`${operation} ${path}`)) return true;
-  return operation !== 'read' && operation !== 'list' && ours.some((pattern) => matches(pattern, path));
+  const input = operation === 'list' ? `${path}/` : path;
+  if (vaultSudoPaths.some((pattern) => matches(pattern, path) || matches(pattern, input))) return true;
+  if (sensitiveRoutes.includes(`${operation} ${path}`)) return true;
+  return operation !== 'read' && operation !== 'list' && lockstepSudoPaths.some((pattern) => matches(pattern, path));
 }
 
 function matches(pattern: string, path: string): boolean {
@@ -72,22 +72,22 @@ interface Row {
   readonly isPublic: boolean;
 }
 
-function rowsOf(prefix: string, engine: Engine): readonly Row[] {
+function listRows(prefix: string, engine: Engine): readonly Row[] {
   return engine.routes.map((row) => ({ ...row, path: `${prefix}${row.path}` }));
 }
 
 // No handler runs here, so the route tables can be built without a node.
 const rows: readonly Row[] = [
-  ...rowsOf('auth/token/', tokenEngineOf({} as Parameters<typeof tokenEngineOf>[0])),
-  ...rowsOf('sys/', policyEngine),
-  ...rowsOf('sys/', systemEngineOf([])),
-  ...rowsOf(
+  ...listRows('auth/token/', createTokenEngine({} as Parameters<typeof createTokenEngine>[0])),
+  ...listRows('sys/', policyEngine),
+  ...listRows('sys/', createSystemEngine([])),
+  ...listRows(
     'sys/',
     leaseRoutes({} as Parameters<typeof leaseRoutes>[0], async () => {}),
   ),
-  ...rowsOf('sys/', capabilityRoutes({} as Parameters<typeof capabilityRoutes>[0])),
-  ...rowsOf('sys/', memberRoutes({} as Parameters<typeof memberRoutes>[0])),
-  ...rowsOf('sys/', pluginRoutes({} as Parameters<typeof pluginRoutes>[0])),
+  ...listRows('sys/', capabilityRoutes({} as Parameters<typeof capabilityRoutes>[0])),
+  ...listRows('sys/', memberRoutes({} as Parameters<typeof memberRoutes>[0])),
+  ...listRows('sys/', pluginRoutes({} as Parameters<typeof pluginRoutes>[0])),
 ].filter((row) => !row.isPublic);
 
 /** Node-local routes, which are in no engine's route table. */
@@ -109,8 +109,8 @@ const guarded = [...rows.filter((row) => row.needsSudo).map((row) => [row.operat
 
 test.each(rows.map((row) => [row.operation, row.path, row] as const))(
   '%s %s has the expected sudo requirement',
-  (...asked) => {
-    const [operation, path, row] = asked;
+  (...input) => {
+    const [operation, path, row] = input;
     expect(row.needsSudo).toBe(needsSudo(operation, path));
   },
 );
@@ -122,15 +122,15 @@ describe('a token with every capability except sudo', () => {
     node = await openRealNode();
     const policy = 'path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan"] }';
     await node.call('PUT', 'sys/policies/acl/all', { body: { policy } });
-    const made = await node.call('POST', 'auth/token/create', { body: { policies: ['all'], ttl: '1h' } });
-    token = String((made.body['auth'] as { readonly client_token: string }).client_token);
+    const created = await node.call('POST', 'auth/token/create', { body: { policies: ['all'], ttl: '1h' } });
+    token = String((created.body['auth'] as { readonly client_token: string }).client_token);
   });
   afterAll(() => node.close());
 
   const methods = { read: 'GET', list: 'LIST', scan: 'SCAN', write: 'POST', patch: 'PATCH', delete: 'DELETE' } as const;
   test.each(guarded)('is denied %s %s', async (operation, path) => {
-    const at = path.replaceAll(/:\w+\*?/g, 'x');
+    const concretePath = path.replaceAll(/:\w+\*?/g, 'x');
     const body = operation === 'write' ? { body: {} } : {};
-    expect((await node.call(methods[operation], at, { token, ...body })).status).toBe(403);
+    expect((await node.call(methods[operation], concretePath, { token, ...body })).status).toBe(403);
   });
 });

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openRealNode, type RealCall, type RealNode } from '../../support/real-node.fixture.ts';
+import { openRealNode, type TestCallOptions, type RealNode } from '../../support/real-node.fixture.ts';
 
 let node: RealNode;
 beforeAll(async () => {
@@ -18,13 +18,13 @@ interface Auth {
   readonly orphan: boolean;
 }
 
-async function made(path: string, call: RealCall): Promise<Auth> {
-  const answer = await node.call('POST', path, call);
-  expect([answer.status, answer.text]).toEqual([200, expect.any(String)]);
-  return answer.body['auth'] as Auth;
+async function issueToken(path: string, call: TestCallOptions): Promise<Auth> {
+  const response = await node.call('POST', path, call);
+  expect([response.status, response.text]).toEqual([200, expect.any(String)]);
+  return response.body['auth'] as Auth;
 }
 const create = async (body: object, token?: string): Promise<Auth> =>
-  await made('auth/token/create', { body: { ...body }, ...(token === undefined ? {} : { token }) });
+  await issueToken('auth/token/create', { body: { ...body }, ...(token === undefined ? {} : { token }) });
 
 describe('a batch token', () => {
   test('authenticates requests and is rejected if altered', async () => {
@@ -41,15 +41,15 @@ describe('a batch token', () => {
     ['auth/token/revoke-self', {}, 'batch tokens cannot be revoked'],
     ['auth/token/create', {}, 'batch tokens cannot create more tokens'],
     ['cubbyhole/x', { a: '1' }, 'only supported by'],
-  ])('cannot use %s', async (path, body, says) => {
+  ])('cannot use %s', async (path, body, message) => {
     const { client_token: token } = await create({ type: 'batch', policies: ['root'], ttl: '1h' }).catch(
       async () => await create({ type: 'batch', policies: ['web', 'make'], ttl: '1h' }),
     );
     await node.call('POST', 'sys/policies/acl/make', {
       body: { policy: 'path "auth/token/create" { capabilities = ["update"] }' },
     });
-    const answer = await node.call('POST', path, { token, body });
-    expect([answer.status, answer.text]).toEqual([400, expect.stringContaining(says)]);
+    const response = await node.call('POST', path, { token, body });
+    expect([response.status, response.text]).toEqual([400, expect.stringContaining(message)]);
   });
 
   test('becomes invalid when its parent is revoked', async () => {
@@ -73,7 +73,7 @@ test('a token role determines the properties of its tokens', async () => {
   });
   const { body } = await node.call('GET', 'auth/token/roles/ci');
   expect(body['data']).toMatchObject({ allowed_policies: ['web'], orphan: true, token_period: 1800, renewable: true });
-  const token = await made('auth/token/create/ci', { body: {} });
+  const token = await issueToken('auth/token/create/ci', { body: {} });
   expect(token).toMatchObject({ policies: ['default', 'web'], orphan: true, lease_duration: 1800 });
   const refused = await node.call('POST', 'auth/token/create/ci', { body: { policies: ['ops'] } });
   expect([refused.status, refused.text]).toEqual([400, expect.stringContaining('does not allow its tokens')]);

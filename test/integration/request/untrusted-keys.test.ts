@@ -34,8 +34,8 @@ const csr = pem(
 const names = [sequence(), sequence(time(0), time(4e12)), sequence()];
 const tbs = sequence(explicit(0, integer(2)), integer(1), ed25519Algorithm, ...names, identitySpki);
 const certificate = pem('CERTIFICATE', encode(sequence(tbs, ...signature)));
-const sshKey = (...parts: readonly (string | Buffer)[]): string =>
-  Buffer.from(parts.flatMap((part) => [0, 0, part.length >> 8, part.length & 0xff, ...Buffer.from(part)])).toString(
+const sshKey = (...options: readonly (string | Buffer)[]): string =>
+  Buffer.from(options.flatMap((part) => [0, 0, part.length >> 8, part.length & 0xff, ...Buffer.from(part)])).toString(
     'base64',
   );
 const long = Buffer.alloc(256, 0x7f);

@@ -7,11 +7,12 @@ let node: RealNode;
 const policy = 'path "a" { capabilities = ["read"] }';
 
 async function write(path: string, body: JsonObject): Promise<JsonObject> {
-  const answer = await node.call('POST', path, { body });
-  expect(answer.status, JSON.stringify(answer.body)).toBeLessThan(300);
-  return (answer.body['auth'] ?? answer.body['data']) as JsonObject;
+  const response = await node.call('POST', path, { body });
+  expect(response.status, JSON.stringify(response.body)).toBeLessThan(300);
+  return (response.body['auth'] ?? response.body['data']) as JsonObject;
 }
-const dataOf = async (path: string): Promise<JsonObject> => (await node.call('GET', path)).body['data'] as JsonObject;
+const fetchData = async (path: string): Promise<JsonObject> =>
+  (await node.call('GET', path)).body['data'] as JsonObject;
 
 beforeAll(async () => {
   node = await openRealNode();
@@ -32,10 +33,10 @@ it.each<[string, string, JsonObject | undefined, number, string]>([
   ['POST', 'sys/policies/acl/a', { policy, ttl: '1h' }, 400, 'do not expire'],
   ['POST', 'sys/policies/acl/a', { policy, cas: 0 }, 400, 'no versions'],
   ['POST', 'sys/decode-token', { encoded_token: 'AAEC', otp: 'ab' }, 400, 'otp must be 3'],
-])('%s %s %j returns %i', async (...[method, path, body, status, says]) => {
+])('%s %s %j returns %i', async (...[method, path, body, status, message]) => {
   expect(await node.call(method, path, body === undefined ? {} : { body })).toMatchObject({
     status,
-    body: { errors: [expect.stringContaining(says)] },
+    body: { errors: [expect.stringContaining(message)] },
   });
 });
 
@@ -49,7 +50,7 @@ it.each<[string, object]>([
   ['sys/mounts', { 'old/': { type: 'kv' }, 'named/': { type: 'transit' } }],
   ['auth/ldap/groups/ci/cd', { policies: ['teams'] }],
 ])('GET %s returns data only to authorized clients', async (path, data) => {
-  expect(await dataOf(path)).toMatchObject(data);
+  expect(await fetchData(path)).toMatchObject(data);
   const { client_token } = await write('auth/token/create', { policies: ['teams'], no_default_policy: true });
   expect((await node.call('GET', path, { token: client_token as string })).status).toBe(403);
 });
@@ -62,12 +63,12 @@ it('counts tokens, entities and the entities in a group', async () => {
   const { id } = await write('identity/entity', {});
   const inner = await write('identity/group', {});
   const group = await write('identity/group', { member_entity_ids: id, member_group_ids: inner['id'] });
-  const { keys } = await dataOf('auth/token/accessors?list=true');
-  expect(await dataOf('sys/internal/counters/tokens')).toEqual({
+  const { keys } = await fetchData('auth/token/accessors?list=true');
+  expect(await fetchData('sys/internal/counters/tokens')).toEqual({
     counters: { service_tokens: { total: (keys as string[]).length } },
   });
-  expect(await dataOf('sys/internal/counters/entities')).toEqual({ counters: { entities: { total: 1 } } });
-  expect(await dataOf('identity/group/id?list=true')).toMatchObject({
+  expect(await fetchData('sys/internal/counters/entities')).toEqual({ counters: { entities: { total: 1 } } });
+  expect(await fetchData('identity/group/id?list=true')).toMatchObject({
     key_info: { [group['id'] as string]: { num_member_entities: 1 } },
   });
 });
@@ -79,7 +80,7 @@ it('lease is the old name of ttl', async () => {
 it('tokens follow the tuned TTLs of auth/token', async () => {
   await write('sys/auth/token/tune', { default_lease_ttl: '1h' });
   await write('sys/mounts/auth/token/tune', { max_lease_ttl: '1000h' });
-  expect(await dataOf('sys/auth/token/tune')).toMatchObject({ default_lease_ttl: 3600, max_lease_ttl: 3_600_000 });
+  expect(await fetchData('sys/auth/token/tune')).toMatchObject({ default_lease_ttl: 3600, max_lease_ttl: 3_600_000 });
   expect(await write('auth/token/create', { policies: 'teams' })).toMatchObject({ lease_duration: 3600 });
   expect(await write('auth/token/create', { policies: 'teams', ttl: '2000h' })).toMatchObject({
     lease_duration: 3_600_000,
@@ -90,13 +91,13 @@ it('a mount returns the settings it was given, until they are cleared', async ()
   const config = { listing_visibility: 'hidden', passthrough_request_headers: ['If-Modified-Since'] };
   await write('sys/mounts/acme', { type: 'pki', local: true, seal_wrap: true, config });
   await write('sys/mounts/acme/tune', { allowed_response_headers: 'Link,Location' });
-  expect(await dataOf('sys/mounts/acme')).toMatchObject({
+  expect(await fetchData('sys/mounts/acme')).toMatchObject({
     local: true,
     seal_wrap: true,
     config: { ...config, allowed_response_headers: ['Link', 'Location'] },
   });
   await write('sys/mounts/acme/tune', { allowed_response_headers: [''] });
-  expect(await dataOf('sys/mounts/acme/tune')).not.toHaveProperty('allowed_response_headers');
+  expect(await fetchData('sys/mounts/acme/tune')).not.toHaveProperty('allowed_response_headers');
 });
 
 it('a renewal without an increment repeats the last TTL', async () => {

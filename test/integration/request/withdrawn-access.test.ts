@@ -2,11 +2,11 @@ import { generateKeyPairSync, randomUUID, sign } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
-import { startDirectory } from '@lockstep/auth/ldap/slapd.fixture';
+import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import type { JsonObject } from '@lockstep/contract/json';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { openRealNode, type RealCall, type RealNode } from '../../support/real-node.fixture.ts';
+import { openRealNode, type TestCallOptions, type RealNode } from '../../support/real-node.fixture.ts';
 
 let node: RealNode;
 const issuerKeys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -32,22 +32,23 @@ interface Result {
   readonly num_uses: number;
 }
 
-async function succeed(method: string, path: string, call: RealCall = {}): Promise<Result> {
+async function succeed(method: string, path: string, call: TestCallOptions = {}): Promise<Result> {
   const { status, text, body } = await node.call(method, path, call);
   expect(status, text).toBeLessThan(300);
   return (body['auth'] ?? body['data']) as Result;
 }
 
 const write = (path: string, body: JsonObject = {}) => succeed('POST', path, { body });
-const statusOf = async (method: string, path: string, call: RealCall) => (await node.call(method, path, call)).status;
+const fetchStatus = async (method: string, path: string, call: TestCallOptions) =>
+  (await node.call(method, path, call)).status;
 const renew = ({ client_token: token }: Result) => write('auth/token/renew', { token });
 
 /** Returns the distinct statuses of all renewal routes. */
 async function renewalStatuses({ client_token: token, accessor }: Result): Promise<readonly number[]> {
   const statuses = [
-    await statusOf('POST', 'auth/token/renew-self', { token }),
-    await statusOf('POST', 'auth/token/renew', { body: { token } }),
-    await statusOf('POST', 'auth/token/renew-accessor', { body: { accessor } }),
+    await fetchStatus('POST', 'auth/token/renew-self', { token }),
+    await fetchStatus('POST', 'auth/token/renew', { body: { token } }),
+    await fetchStatus('POST', 'auth/token/renew-accessor', { body: { accessor } }),
   ];
   return [...new Set(statuses)];
 }
@@ -112,7 +113,7 @@ describe('renewal', () => {
   });
 
   test('by LDAP fails after the user or a group loses a policy', async ({ skip }) => {
-    const directory = (await startDirectory()) ?? skip('slapd is not installed');
+    const directory = (await startLdapServer()) ?? skip('slapd is not installed');
     onTestFinished(() => directory.stop());
     const people = { userdn: 'ou=people,dc=example,dc=com', userattr: 'uid' };
     await write('sys/auth/ldap', { type: 'ldap' });
@@ -248,7 +249,7 @@ describe.each(['userpass', 'approle', 'jwt'] as const)('%s, with the name in ano
   test('deletes the role', async () => {
     const { path, login, body } = await createRole(method);
     await succeed('DELETE', respell(path));
-    expect(await statusOf('POST', login, { body })).toBe(400);
+    expect(await fetchStatus('POST', login, { body })).toBe(400);
   });
 
   test('updates the role', async () => {
@@ -270,7 +271,8 @@ describe('membership of an external group', () => {
     expect(await hasAccess(auth)).toBe(true);
     return { mount, alias, aliasPath, logIn, auth };
   }
-  const hasAccess = async ({ client_token: token }: Result) => (await statusOf('GET', 'sys/mounts', { token })) === 200;
+  const hasAccess = async ({ client_token: token }: Result) =>
+    (await fetchStatus('GET', 'sys/mounts', { token })) === 200;
 
   test.each(['deleted', 'renamed', 'replaced', 'moved'])('ends when the alias is %s', async (change) => {
     const { alias, aliasPath, logIn, auth } = await createMember();
@@ -354,7 +356,7 @@ describe("other groups do not displace a group's deny rule", () => {
     };
     await addGroup('banned', 'banned');
     const { client_token: token } = await logIn([...names(128), 'banned']);
-    expect(await statusOf('GET', 'sys/mounts', { token })).toBe(403);
+    expect(await fetchStatus('GET', 'sys/mounts', { token })).toBe(403);
     await Promise.all(names(128).map((name) => addGroup(name, '')));
     await expect(logIn([...names(128), 'banned'])).rejects.toThrow('at most 128 group aliases');
   });
@@ -362,10 +364,10 @@ describe("other groups do not displace a group's deny rule", () => {
   test('among inherited groups', async () => {
     const { client_token: token, entity_id } = await (await createMount()).logIn([]);
     const groups = await Promise.all(names(128).map(() => write('identity/group', { member_entity_ids: entity_id })));
-    expect(await statusOf('GET', 'sys/mounts', { token })).toBe(200);
+    expect(await fetchStatus('GET', 'sys/mounts', { token })).toBe(200);
     await write('identity/group', { policies: 'banned', member_group_ids: groups.map(({ id }) => id) });
-    expect(await statusOf('GET', 'sys/mounts', { token })).toBe(403);
-    expect(await statusOf('GET', 'auth/token/lookup-self', { token })).toBe(200);
+    expect(await fetchStatus('GET', 'sys/mounts', { token })).toBe(403);
+    expect(await fetchStatus('GET', 'auth/token/lookup-self', { token })).toBe(200);
     for (const _round of names(3))
       await Promise.all(groups.map(({ id }) => write('identity/group', { member_group_ids: id })));
     expect((await node.call('GET', 'auth/token/lookup-self', { token })).text).toContain('more than 512 groups');
@@ -379,7 +381,7 @@ test.each([
   ['userpass', '127.0.0.0/8', 200],
 ] as const)('a %s login with token_bound_cidrs=%s returns %i', async (method, token_bound_cidrs, status) => {
   const { login, body } = await createRole(method, { token_bound_cidrs });
-  expect(await statusOf('POST', login, { token: '', body })).toBe(status);
+  expect(await fetchStatus('POST', login, { token: '', body })).toBe(status);
 });
 
 describe('num_uses', () => {
@@ -394,14 +396,14 @@ describe('num_uses', () => {
     ['GET', 'sys/internal/ui/mounts/absent', 'default', 403, 0],
   ])('%s %s with the policy %s returns %i and spends %i', async (method, path, policy, status, spent) => {
     const { client_token: token } = await write('auth/token/create', { policies: [policy], num_uses: 5 });
-    expect(await statusOf(method, path, { token })).toBe(status);
+    expect(await fetchStatus(method, path, { token })).toBe(status);
     expect((await write('auth/token/lookup', { token })).num_uses).toBe(5 - spent);
   });
 
   test('limits concurrent failing requests', async () => {
     const { client_token: token } = await write('auth/token/create', { num_uses: 2 });
     const statuses = await Promise.all(
-      Array.from({ length: 5 }, () => statusOf('GET', 'auth/token/roles/absent', { token })),
+      Array.from({ length: 5 }, () => fetchStatus('GET', 'auth/token/roles/absent', { token })),
     );
     expect(statuses.sort((a, b) => a - b)).toEqual([403, 403, 403, 404, 404]);
   });
@@ -413,7 +415,7 @@ describe('a repeated Idempotency-Key', () => {
   test('fails again if the login failed', async () => {
     const { login } = await createRole('userpass');
     const call = { token: '', headers, body: { password: 'wrong' } };
-    expect([await statusOf('POST', login, call), await statusOf('POST', login, call)]).toEqual([400, 400]);
+    expect([await fetchStatus('POST', login, call), await fetchStatus('POST', login, call)]).toEqual([400, 400]);
   });
 
   test.each([
@@ -426,14 +428,14 @@ describe('a repeated Idempotency-Key', () => {
     await succeed('POST', login, call);
     const { client_token: token } = await succeed('POST', login, call);
     await succeed(method, `auth/token/${path}`, { token });
-    expect(await statusOf('POST', login, call)).toBe(400);
+    expect(await fetchStatus('POST', login, call)).toBe(400);
   });
 
   test('does not revive a revoked token with a chosen ID', async () => {
     const call = { headers, body: { id: 'chosen' } };
     await succeed('POST', 'auth/token/create', call);
     await write('auth/token/revoke', { token: 'chosen' });
-    expect(await statusOf('POST', 'auth/token/create', call)).toBe(400);
+    expect(await fetchStatus('POST', 'auth/token/create', call)).toBe(400);
   });
 
   test.each(['destroyed', 'used'])('does not register a %s custom secret ID again', async (change) => {
@@ -441,14 +443,14 @@ describe('a repeated Idempotency-Key', () => {
     const call = { headers, body: { secret_id: 'custom' } };
     await succeed('POST', `${path}/custom-secret-id`, call);
     await write(change === 'used' ? login : `${path}/secret-id/destroy`, { ...body, ...call.body });
-    expect(await statusOf('POST', `${path}/custom-secret-id`, call)).toBe(400);
+    expect(await fetchStatus('POST', `${path}/custom-secret-id`, call)).toBe(400);
   });
 });
 
 describe('a one-time password is accepted once, even under the same Idempotency-Key', () => {
   async function verifyTwice(path: string, body: JsonObject): Promise<readonly number[]> {
     const call = { headers: { 'Idempotency-Key': 'repeated' }, body };
-    return [await statusOf('POST', path, call), await statusOf('POST', path, call)];
+    return [await fetchStatus('POST', path, call), await fetchStatus('POST', path, call)];
   }
 
   test('SSH', async () => {

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readConfig } from '@lockstep/server/node/config';
 import { readTestConfig } from '@lockstep/server/node/config.fixture';
-import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 const option = 'disable_unauthed_generate_root_endpoints';
 const attempt = 'sys/generate-root/attempt';
@@ -45,11 +45,11 @@ test('an operator without any token restarts a node with the option and generate
   writeFileSync(configFile, JSON.stringify({ ...config, http: { ...config.http, [option]: false } }));
   Object.assign(node.config, readConfig(configFile));
   await node.open();
-  await until(async () => (await node.call('GET', attempt, { token: '' })).status === 200);
+  await waitUntil(async () => (await node.call('GET', attempt, { token: '' })).status === 200);
   expect(node.logged).toContain('unauthenticated-generate-root');
 
   const { nonce, otp } = (await node.call('PUT', attempt, { token: '', body: {} })).body;
-  const [key] = Object(node.initialised['recovery_keys']);
+  const [key] = Object(node.initResponse['recovery_keys']);
   const { body } = await node.call('PUT', update, { token: '', body: { nonce, key } });
   const encoded = Buffer.from(String(body['encoded_token']), 'base64');
   const token = Buffer.from(encoded.map((byte, at) => byte ^ String(otp).charCodeAt(at))).toString();

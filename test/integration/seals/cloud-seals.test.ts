@@ -1,28 +1,28 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findMoto, type Moto, startMoto } from '@lockstep/seal/aws-kms/moto.fixture';
-import { type AzureOfTests, startAzure } from '@lockstep/seal/azure-key-vault/azure.fixture';
+import { findMoto, type MotoServer, startMoto } from '@lockstep/seal/aws-kms/moto.fixture';
+import { type FakeAzure, startFakeAzure } from '@lockstep/seal/azure-key-vault/azure.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type AdminAnswer, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // Three node processes auto-unseal with AWS KMS and Azure Key Vault, which are shut down in turn. The tests share state
 // and run in order.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-clouds-'));
-const startWithinMs = 240_000;
-const choice = { directory, nodes: 3, basePort: anyBasePort(), plainHttp: false };
-let azure: AzureOfTests;
+const startTimeoutMs = 240_000;
+const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: false };
+let azure: FakeAzure;
 /** The AWS emulator. If it is not installed, only Azure is tested. */
-let moto: Moto | undefined;
+let moto: MotoServer | undefined;
 let cluster: DevCluster;
 
 beforeAll(async () => {
   const program = findMoto();
   moto = program === undefined ? undefined : await startMoto(program);
-  azure = await startAzure();
+  azure = await startFakeAzure();
   const seal = [...(moto === undefined ? [] : [await awsSeal(moto)]), azureSeal()];
   for (const { configFile } of (await openClusterFiles(choice)).nodes) {
     const { dev: _, ...config } = JSON.parse(readFileSync(configFile, 'utf8'));
@@ -30,15 +30,15 @@ beforeAll(async () => {
   }
   const init = { recovery_shares: 5, recovery_threshold: 3 };
   cluster = await DevCluster.start(choice, { report: () => undefined, init });
-}, startWithinMs);
+}, startTimeoutMs);
 
 afterAll(async () => {
   await cluster?.stop();
   await Promise.all([moto?.close(), azure?.close()]);
   rmSync(directory, { recursive: true, force: true });
-}, startWithinMs);
+}, startTimeoutMs);
 
-async function awsSeal({ endpoint, createKey }: Moto): Promise<object> {
+async function awsSeal({ endpoint, createKey }: MotoServer): Promise<object> {
   const keys = { access_key: 'test', secret_key: 'canary-secret-key' };
   return { type: 'awskms', region: 'eu-central-1', endpoint, kms_key_id: await createKey(), ...keys };
 }
@@ -73,8 +73,8 @@ async function startAll(): Promise<void> {
 }
 
 test('init returns recovery keys, and seal-status reports the seal type', async () => {
-  expect(cluster.initialised).toMatchObject({ keys: [], keys_base64: [] });
-  expect(cluster.initialised['recovery_keys']).toHaveLength(5);
+  expect(cluster.initResponse).toMatchObject({ keys: [], keys_base64: [] });
+  expect(cluster.initResponse['recovery_keys']).toHaveLength(5);
   expect((await cluster.call(anyNode(), 'GET', 'sys/seal-status')).body).toMatchObject({
     type: moto === undefined ? 'azurekeyvault' : 'awskms',
     sealed: false,
@@ -95,7 +95,7 @@ test(
       data: { data: { a: '1' } },
     });
   },
-  startWithinMs,
+  startTimeoutMs,
 );
 
 test(
@@ -106,33 +106,33 @@ test(
     await moto.close();
     await startAll();
     expect((await cluster.call(anyNode(), 'GET', 'secret/data/kept')).status).toBe(200);
-    await ask('DELETE', 'sys/seals/awskms');
-    expect(await ask('GET', 'sys/seals')).toMatchObject({ data: { keys: ['azurekeyvault', 'shamir'] } });
+    await callOk('DELETE', 'sys/seals/awskms');
+    expect(await callOk('GET', 'sys/seals')).toMatchObject({ data: { keys: ['azurekeyvault', 'shamir'] } });
   },
-  startWithinMs,
+  startTimeoutMs,
 );
 
 /** Sends a request, asserts that it succeeds and returns the body. */
-async function ask(
+async function callOk(
   method: string,
   path: string,
   body?: { readonly [name: string]: unknown },
-): Promise<AdminAnswer['body']> {
+): Promise<AdminResponse['body']> {
   // Any node can serve the request, so use them round-robin.
-  const node = cluster.nodes[asked++ % cluster.nodes.length] ?? expect.unreachable();
-  const { status, text, body: answer } = await cluster.call(node, method, path, body);
+  const node = cluster.nodes[requestCount++ % cluster.nodes.length] ?? expect.unreachable();
+  const { status, text, body: response } = await cluster.call(node, method, path, body);
   expect([path, status < 300 ? text.slice(0, 0) : text]).toEqual([path, '']);
-  return answer;
+  return response;
 }
-let asked = 0;
+let requestCount = 0;
 
 test(
   'the keyring rotates ten times under load without failing a request',
   async () => {
-    const isOver = new AbortController();
+    const controller = new AbortController();
     const statuses = new Map<number, number>();
     const load = cluster.nodes.map(async (node) => {
-      for (let at = 0; !isOver.signal.aborted; at++) {
+      for (let at = 0; !controller.signal.aborted; at++) {
         const path = `secret/data/load/${node.name}-${at % 50}`;
         for (const [method, body] of [
           ['POST', { data: { at } }],
@@ -143,23 +143,23 @@ test(
         }
       }
     });
-    for (let turn = 0; turn < 10; turn++) await ask('PUT', 'sys/rotate');
-    isOver.abort();
+    for (let rotation = 0; rotation < 10; rotation++) await callOk('PUT', 'sys/rotate');
+    controller.abort();
     await Promise.all(load);
     expect([...statuses.keys()]).toEqual([200]);
     expect(statuses.get(200)).toBeGreaterThan(20);
-    expect(await ask('GET', 'sys/key-status')).toMatchObject({ data: { term: 11 } });
-    expect(await ask('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
+    expect(await callOk('GET', 'sys/key-status')).toMatchObject({ data: { term: 11 } });
+    expect(await callOk('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
   },
-  startWithinMs,
+  startTimeoutMs,
 );
 
 test('a quorum of recovery keys generates a root token through any node', async () => {
-  const keys: readonly string[] = Object(cluster.initialised)['recovery_keys'];
-  const { nonce, otp } = await ask('PUT', 'sys/generate-root/attempt', {});
-  await ask('PUT', 'sys/generate-root/update', { nonce, key: keys[4] });
-  await ask('PUT', 'sys/generate-root/update', { nonce, key: keys[0] });
-  const done = await ask('PUT', 'sys/generate-root/update', { nonce, key: keys[2] });
+  const keys: readonly string[] = Object(cluster.initResponse)['recovery_keys'];
+  const { nonce, otp } = await callOk('PUT', 'sys/generate-root/attempt', {});
+  await callOk('PUT', 'sys/generate-root/update', { nonce, key: keys[4] });
+  await callOk('PUT', 'sys/generate-root/update', { nonce, key: keys[0] });
+  const done = await callOk('PUT', 'sys/generate-root/update', { nonce, key: keys[2] });
   expect(done).toMatchObject({ complete: true, progress: 3, required: 3 });
   const encoded = Buffer.from(String(done['encoded_token']), 'base64');
   const token = Buffer.from(encoded.map((byte, at) => byte ^ String(otp).charCodeAt(at))).toString();
@@ -171,24 +171,24 @@ test('a quorum of recovery keys generates a root token through any node', async 
 test(
   'a quorum of recovery keys rekeys the cluster after verification',
   async () => {
-    const old: readonly string[] = Object(cluster.initialised)['recovery_keys'];
-    const wanted = { secret_shares: 3, secret_threshold: 2, require_verification: true };
-    const { nonce } = await ask('PUT', 'sys/rekey-recovery-key/init', wanted);
-    for (const key of old.slice(0, 2)) await ask('PUT', 'sys/rekey-recovery-key/update', { nonce, key });
-    const made = await ask('PUT', 'sys/rekey-recovery-key/update', { nonce, key: old[2] });
+    const old: readonly string[] = Object(cluster.initResponse)['recovery_keys'];
+    const settings = { secret_shares: 3, secret_threshold: 2, require_verification: true };
+    const { nonce } = await callOk('PUT', 'sys/rekey-recovery-key/init', settings);
+    for (const key of old.slice(0, 2)) await callOk('PUT', 'sys/rekey-recovery-key/update', { nonce, key });
+    const made = await callOk('PUT', 'sys/rekey-recovery-key/update', { nonce, key: old[2] });
     const keys: readonly string[] = Object(made)['keys'];
     const verification = made['verification_nonce'];
-    await ask('PUT', 'sys/rekey-recovery-key/verify', { nonce: verification, key: keys[2] });
-    expect(await ask('PUT', 'sys/rekey-recovery-key/verify', { nonce: verification, key: keys[0] })).toMatchObject({
+    await callOk('PUT', 'sys/rekey-recovery-key/verify', { nonce: verification, key: keys[2] });
+    expect(await callOk('PUT', 'sys/rekey-recovery-key/verify', { nonce: verification, key: keys[0] })).toMatchObject({
       complete: true,
     });
-    expect(await ask('GET', 'sys/seal-status')).toMatchObject({ sealed: false, n: 3, t: 2 });
+    expect(await callOk('GET', 'sys/seal-status')).toMatchObject({ sealed: false, n: 3, t: 2 });
     // Every node has the new keys and can decrypt the other nodes' writes.
-    for (const _ of cluster.nodes) await ask('POST', 'secret/data/after', { data: { a: '2' } });
-    expect(await ask('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
+    for (const _ of cluster.nodes) await callOk('POST', 'secret/data/after', { data: { a: '2' } });
+    expect(await callOk('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
     newKeys = keys;
   },
-  startWithinMs,
+  startTimeoutMs,
 );
 let newKeys: readonly string[] = [];
 
@@ -199,15 +199,15 @@ test(
     await killAll();
     for (const { process } of cluster.nodes) process.start();
     for (const node of cluster.nodes) {
-      await cluster.waitUntilAnswers(node);
+      await cluster.waitUntilResponding(node);
       for (const key of [newKeys[1], newKeys[2]])
         expect((await cluster.call(node, 'PUT', 'sys/unseal', { key })).status).toBe(200);
       await cluster.waitUntilReady(node);
     }
     await cluster.waitForLeader();
-    expect(await ask('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
+    expect(await callOk('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
   },
-  startWithinMs,
+  startTimeoutMs,
 );
 
 test('seal secrets never appear in logs', () => {

@@ -1,31 +1,31 @@
 import { type Gpg, openGpg } from '@lockstep/seal/gpg.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
+import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 // Tests PGP-encrypted key shares and root tokens by decrypting them with GnuPG. The tests share state and run in order.
-const startWithinMs = 60_000;
+const startTimeoutMs = 60_000;
 const gpg: Gpg | undefined = openGpg();
 let publicKeys: readonly string[] = [];
 let node: RealNode;
 /** Decrypted key shares, in hex. */
 let shares: readonly string[];
 
-const textsIn = (body: AdminAnswer['body'], name: string): readonly string[] => {
+const getStrings = (body: AdminResponse['body'], name: string): readonly string[] => {
   const value = body[name];
   return Array.isArray(value) ? value.map(String) : [];
 };
-const decrypted = (encoded: string, encoding: 'hex' | 'base64' = 'base64'): string =>
+const decrypt = (encoded: string, encoding: 'hex' | 'base64' = 'base64'): string =>
   gpg?.decrypt(Buffer.from(encoded, encoding)) ?? '';
 
-async function ask(
+async function callOk(
   method: string,
   path: string,
   body?: { readonly [name: string]: unknown },
-): Promise<AdminAnswer['body']> {
-  const answer = await node.call(method, path, body === undefined ? {} : { body });
-  if (answer.status > 204) throw new Error(`${method} ${path}: ${answer.status} ${answer.text}`);
-  return answer.body;
+): Promise<AdminResponse['body']> {
+  const response = await node.call(method, path, body === undefined ? {} : { body });
+  if (response.status > 204) throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
+  return response.body;
 }
 
 beforeAll(async () => {
@@ -33,14 +33,14 @@ beforeAll(async () => {
   publicKeys = [gpg.createKey('ann'), gpg.createKey('rsa-bob')];
   const [ann = ''] = publicKeys;
   const init = { recovery_shares: 2, recovery_threshold: 2, recovery_pgp_keys: publicKeys, root_token_pgp_key: ann };
-  node = await openRealNode({ init, readToken: decrypted });
-  shares = textsIn(node.initialised, 'recovery_keys').map((share) => decrypted(share, 'hex'));
-}, startWithinMs);
+  node = await openRealNode({ init, readToken: decrypt });
+  shares = getStrings(node.initResponse, 'recovery_keys').map((share) => decrypt(share, 'hex'));
+}, startTimeoutMs);
 
 afterAll(async () => {
   await node?.close();
   gpg?.close();
-}, startWithinMs);
+}, startTimeoutMs);
 
 beforeEach((context) => {
   if (gpg === undefined) context.skip('gpg is not installed');
@@ -48,43 +48,43 @@ beforeEach((context) => {
 
 test('init returns PGP-encrypted shares and root token', async () => {
   expect(shares).toEqual([expect.stringMatching(/^[0-9a-f]{74}$/), expect.stringMatching(/^[0-9a-f]{74}$/)]);
-  expect(await ask('GET', 'auth/token/lookup-self')).toMatchObject({ data: { policies: ['root'] } });
+  expect(await callOk('GET', 'auth/token/lookup-self')).toMatchObject({ data: { policies: ['root'] } });
 });
 
 test('rekey encrypts a share for each PGP key and stores a backup on request', async () => {
-  const wanted = { secret_shares: 2, secret_threshold: 2, pgp_keys: publicKeys, backup: true };
-  const begun = await ask('PUT', 'sys/rekey/init', wanted);
-  const fingerprints = textsIn(begun, 'pgp_fingerprints');
+  const settings = { secret_shares: 2, secret_threshold: 2, pgp_keys: publicKeys, backup: true };
+  const started = await callOk('PUT', 'sys/rekey/init', settings);
+  const fingerprints = getStrings(started, 'pgp_fingerprints');
   expect(fingerprints).toEqual([expect.stringMatching(/^[0-9a-f]{40}$/), expect.stringMatching(/^[0-9a-f]{40}$/)]);
-  const { nonce } = begun;
-  await ask('PUT', 'sys/rekey/update', { nonce, key: shares[0] });
-  const done = await ask('PUT', 'sys/rekey/update', { nonce, key: shares[1] });
+  const { nonce } = started;
+  await callOk('PUT', 'sys/rekey/update', { nonce, key: shares[0] });
+  const done = await callOk('PUT', 'sys/rekey/update', { nonce, key: shares[1] });
   expect(done).toMatchObject({ complete: true, backup: true, pgp_fingerprints: fingerprints });
-  shares = textsIn(done, 'keys_base64').map((share) => decrypted(share));
-  const keys = textsIn(done, 'keys');
-  const kept = { nonce, keys: Object.fromEntries(fingerprints.map((name, at) => [name, [keys[at]]])) };
-  expect(await ask('GET', 'sys/rekey/backup')).toMatchObject({ data: kept });
-  await ask('DELETE', 'sys/rekey/backup');
+  shares = getStrings(done, 'keys_base64').map((share) => decrypt(share));
+  const keys = getStrings(done, 'keys');
+  const backup = { nonce, keys: Object.fromEntries(fingerprints.map((name, at) => [name, [keys[at]]])) };
+  expect(await callOk('GET', 'sys/rekey/backup')).toMatchObject({ data: backup });
+  await callOk('DELETE', 'sys/rekey/backup');
   const gone = await node.call('GET', 'sys/rekey/backup');
   expect([gone.status, gone.body['errors']]).toEqual([400, ['no backed-up keys found']]);
 });
 
 test('generate-root encrypts the token for a PGP key', async () => {
-  const { nonce, otp } = await ask('PUT', 'sys/generate-root/attempt', { pgp_key: publicKeys[1] });
+  const { nonce, otp } = await callOk('PUT', 'sys/generate-root/attempt', { pgp_key: publicKeys[1] });
   expect(otp).toBe('');
-  await ask('PUT', 'sys/generate-root/update', { nonce, key: shares[0] });
-  const done = await ask('PUT', 'sys/generate-root/update', { nonce, key: shares[1] });
-  const token = decrypted(String(done['encoded_token']));
+  await callOk('PUT', 'sys/generate-root/update', { nonce, key: shares[0] });
+  const done = await callOk('PUT', 'sys/generate-root/update', { nonce, key: shares[1] });
+  const token = decrypt(String(done['encoded_token']));
   expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(200);
 });
 
-test('OpenBao\'s rotate paths perform a rekey and use the response envelope', async () => {
-  const begun = await ask('PUT', 'sys/rotate/root/init', { secret_shares: 1, secret_threshold: 1 });
-  const { nonce } = begun['data'] as { readonly nonce: string };
-  await ask('PUT', 'sys/rotate/root/update', { nonce, key: shares[0] });
-  const done = await ask('PUT', 'sys/rotate/root/update', { nonce, key: shares[1] });
+test("OpenBao's rotate paths perform a rekey and use the response envelope", async () => {
+  const started = await callOk('PUT', 'sys/rotate/root/init', { secret_shares: 1, secret_threshold: 1 });
+  const { nonce } = started['data'] as { readonly nonce: string };
+  await callOk('PUT', 'sys/rotate/root/update', { nonce, key: shares[0] });
+  const done = await callOk('PUT', 'sys/rotate/root/update', { nonce, key: shares[1] });
   expect(done).toMatchObject({ data: { complete: true, keys: [expect.any(String)] } });
-  expect(await ask('GET', 'sys/seal-status')).toMatchObject({ n: 1, t: 1 });
+  expect(await callOk('GET', 'sys/seal-status')).toMatchObject({ n: 1, t: 1 });
 });
 
 test('rotates the root key without shares if only auto-unseal seals protect it', async () => {
@@ -93,9 +93,9 @@ test('rotates the root key without shares if only auto-unseal seals protect it',
     400,
     expect.stringContaining('key shares also protect the root key'),
   ]);
-  await ask('DELETE', 'sys/seals/shamir');
-  await ask('POST', 'sys/rotate/root');
+  await callOk('DELETE', 'sys/seals/shamir');
+  await callOk('POST', 'sys/rotate/root');
   await node.stop();
   await node.start();
-  expect(await ask('GET', 'sys/seals')).toMatchObject({ data: { keys: ['static'] } });
+  expect(await callOk('GET', 'sys/seals')).toMatchObject({ data: { keys: ['static'] } });
 }, 60_000);

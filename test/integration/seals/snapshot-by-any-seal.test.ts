@@ -1,22 +1,22 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
-import { openVaultSealedNode, type VaultSealedNode } from '../../support/vault-sealed-node.fixture.ts';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { openAzureSealedNode, type AzureSealedNode } from '../../support/vault-sealed-node.fixture.ts';
 
 // Restores a snapshot protected by a key file, Azure Key Vault and key shares into a cluster that lacks the key file.
-const withinMs = 120_000;
+const timeoutMs = 120_000;
 const snapshot = 'sys/storage/raft/snapshot';
-let saved: VaultSealedNode;
+let saved: AzureSealedNode;
 let other: RealNode;
 
 beforeAll(async () => {
-  saved = await openVaultSealedNode({ recovery_shares: 3, recovery_threshold: 2 });
+  saved = await openAzureSealedNode({ recovery_shares: 3, recovery_threshold: 2 });
   const seals = saved.node.config.seals.filter(({ name }) => name === 'azure');
   other = await openRealNode({ change: (config) => ({ ...config, seals }) });
-}, withinMs);
+}, timeoutMs);
 afterAll(async () => {
   await other?.close();
   await saved?.close();
-}, withinMs);
+}, timeoutMs);
 
 async function exchange(
   node: RealNode,
@@ -25,10 +25,10 @@ async function exchange(
 ): Promise<Uint8Array<ArrayBuffer>> {
   const headers = { 'X-Vault-Token': node.rootToken };
   const sent = body === undefined ? {} : { method: 'POST', body };
-  const answer = await fetch(`${node.files.http}/v1/${path}`, { headers, ...sent });
-  const content = await answer.arrayBuffer();
-  expect([answer.status, answer.ok ? '' : Buffer.from(content).toString()]).toEqual([
-    answer.ok ? answer.status : 200,
+  const response = await fetch(`${node.files.http}/v1/${path}`, { headers, ...sent });
+  const content = await response.arrayBuffer();
+  expect([response.status, response.ok ? '' : Buffer.from(content).toString()]).toEqual([
+    response.ok ? response.status : 200,
     '',
   ]);
   return new Uint8Array(content);
@@ -41,19 +41,19 @@ test(
     await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
     await node.call('POST', 'secret/data/a', { body: { data: { value: 'kept' } } });
     // Concurrent writes are encrypted with the old keys but may follow the restore in the log.
-    const isOver = new AbortController();
+    const controller = new AbortController();
     const writers = Array.from({ length: 4 }, async (_, writer) => {
-      while (!isOver.signal.aborted) await other.call('POST', `cubbyhole/${writer}`, { body: { a: 1 } });
+      while (!controller.signal.aborted) await other.call('POST', `cubbyhole/${writer}`, { body: { a: 1 } });
     });
     await exchange(other, `${snapshot}-force`, await exchange(node, snapshot));
-    isOver.abort();
+    controller.abort();
     await Promise.all(writers);
     const read = { token: node.rootToken };
-    await until(async () => (await other.call('GET', 'secret/data/a', read)).status === 200);
+    await waitUntil(async () => (await other.call('GET', 'secret/data/a', read)).status === 200);
     expect((await other.call('GET', 'secret/data/a', read)).body).toMatchObject({ data: { data: { value: 'kept' } } });
     expect((await other.call('GET', 'sys/seals', read)).body).toMatchObject({
       data: { keys: ['static', 'azure', 'shamir'] },
     });
   },
-  withinMs,
+  timeoutMs,
 );

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { Secret } from '@lockstep/contract/secret';
-import { envelopeSeal } from '@lockstep/seal/envelope-seal';
-import { transit } from '@lockstep/seal/transit/transit';
+import { createEnvelopeSeal } from '@lockstep/seal/envelope-seal';
+import { createTransitKeyService } from '@lockstep/seal/transit/transit';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 const { signal } = new AbortController();
-const place = Buffer.from('cluster and set');
+const associatedData = Buffer.from('cluster and set');
 const rootKey = new Secret(Buffer.alloc(32, 7));
 let other: RealNode;
 
@@ -17,9 +17,9 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(async () => await other?.close(), 60_000);
 
-const sealOf = (token: string) =>
-  envelopeSeal(
-    transit({
+const createSeal = (token: string) =>
+  createEnvelopeSeal(
+    createTransitKeyService({
       name: 'transit',
       address: other.files.http,
       token: Secret.fromText(token),
@@ -31,28 +31,28 @@ const sealOf = (token: string) =>
     randomBytes,
   );
 
-test('another cluster\'s transit engine wraps the root key and unwraps it after a key rotation', async () => {
-  const seal = sealOf(other.rootToken);
-  const wrapped = await seal.wrap(rootKey, place, signal);
+test("another cluster's transit engine wraps the root key and unwraps it after a key rotation", async () => {
+  const seal = createSeal(other.rootToken);
+  const wrapped = await seal.wrap(rootKey, associatedData, signal);
   expect((await other.call('POST', 'transit/keys/unseal/rotate', { body: {} })).status).toBeLessThan(300);
-  expect((await seal.unwrap(wrapped, place, signal)).equals(rootKey)).toBe(true);
+  expect((await seal.unwrap(wrapped, associatedData, signal)).equals(rootKey)).toBe(true);
 });
 
 test('a periodic token stays valid while the seal is used regularly', async () => {
   const { body } = await other.call('POST', 'auth/token/create', { body: { policies: ['root'], period: '1h' } });
-  const seal = sealOf((body['auth'] as { readonly client_token: string }).client_token);
-  const wrapped = await seal.wrap(rootKey, place, signal);
+  const seal = createSeal((body['auth'] as { readonly client_token: string }).client_token);
+  const wrapped = await seal.wrap(rootKey, associatedData, signal);
   for (let round = 0; round < 3; round++) {
     other.advance(40 * 60_000);
-    expect((await seal.unwrap(wrapped, place, signal)).equals(rootKey)).toBe(true);
+    expect((await seal.unwrap(wrapped, associatedData, signal)).equals(rootKey)).toBe(true);
   }
   other.advance(70 * 60_000);
-  await expect(seal.unwrap(wrapped, place, signal)).rejects.toMatchObject({ fault: 'forbidden' });
+  await expect(seal.unwrap(wrapped, associatedData, signal)).rejects.toMatchObject({ fault: 'forbidden' });
 });
 
 test('rejects an unauthorized token without leaking it', async () => {
-  const error: unknown = await sealOf('hvs.canary')
-    .wrap(rootKey, place, signal)
+  const error: unknown = await createSeal('hvs.canary')
+    .wrap(rootKey, associatedData, signal)
     .catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({
     fault: 'forbidden',

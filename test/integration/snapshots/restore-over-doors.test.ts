@@ -1,12 +1,12 @@
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
+import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 const path = 'sys/storage/raft/snapshot';
-const sys = serviceOf(loadProtos(), 'lockstep.sys.v1.SysService');
+const sys = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService');
 let node: RealNode;
-let weak: string;
+let noSudoToken: string;
 let file: Buffer;
 
 beforeAll(async () => {
@@ -15,7 +15,7 @@ beforeAll(async () => {
   const policy = `path "${path}" { capabilities = ["read", "update"] }`;
   await node.call('PUT', 'sys/policies/acl/no-sudo', { body: { policy } });
   const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['no-sudo'] } });
-  weak = (body as { auth: { client_token: string } }).auth.client_token;
+  noSudoToken = (body as { auth: { client_token: string } }).auth.client_token;
   await write('saved');
   file = Buffer.from(await (await overHttp('GET')).arrayBuffer());
   await write('later');
@@ -59,21 +59,23 @@ function overGrpc(messages: readonly object[], token = node.rootToken): Promise<
   });
 }
 
-const pieces = (of: Buffer): readonly object[] =>
-  Array.from({ length: Math.ceil(of.length / 1000) }, (_, at) => ({ data: of.subarray(at * 1000, at * 1000 + 1000) }));
+const toMessages = (data: Buffer): readonly object[] =>
+  Array.from({ length: Math.ceil(data.length / 1000) }, (_, at) => ({
+    data: data.subarray(at * 1000, at * 1000 + 1000),
+  }));
 
 describe('rejects a restore', () => {
   test('without sudo', async () => {
-    expect((await overHttp('POST', { token: weak, body: file })).status).toBe(403);
-    expect(await overGrpc(pieces(file), weak)).toMatchObject({ code: status.PERMISSION_DENIED });
+    expect((await overHttp('POST', { token: noSudoToken, body: file })).status).toBe(403);
+    expect(await overGrpc(toMessages(file), noSudoToken)).toMatchObject({ code: status.PERMISSION_DENIED });
     expect(await value()).toBe('later');
   });
 
   test('of a truncated file over HTTP and gRPC', async () => {
     const half = file.subarray(0, file.length / 2);
-    const got = await overHttp('POST', { body: half });
-    expect([got.status, await got.json()]).toEqual([400, { errors: ['the file is truncated'] }]);
-    expect(await overGrpc(pieces(half))).toMatchObject({
+    const response = await overHttp('POST', { body: half });
+    expect([response.status, await response.json()]).toEqual([400, { errors: ['the file is truncated'] }]);
+    expect(await overGrpc(toMessages(half))).toMatchObject({
       code: status.INVALID_ARGUMENT,
       details: 'the file is truncated',
     });
@@ -81,7 +83,7 @@ describe('rejects a restore', () => {
   });
 
   test('sent as a unary gRPC call', async () => {
-    const { body } = await node.call('PUT', 'sys/storage/raft/snapshot-force', { token: weak });
+    const { body } = await node.call('PUT', 'sys/storage/raft/snapshot-force', { token: noSudoToken });
     expect(body).toEqual({ errors: [expect.stringMatching(/^permission denied\n\* to see why/)] });
     const call = sys['Call'] ?? expect.unreachable();
     const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
@@ -98,8 +100,8 @@ describe('rejects a restore', () => {
 
 test.each([
   ['HTTP', async () => await (await overHttp('POST', { body: file })).json()],
-  ['gRPC', async () => ({ data: await overGrpc(pieces(file)) })],
-])('a restore over %s brings back the saved data and returns its log index', async (_door, restore) => {
+  ['gRPC', async () => ({ data: await overGrpc(toMessages(file)) })],
+])('a restore over %s brings back the saved data and returns its log index', async (_transport, restore) => {
   await write('later');
   const appliedIndex = async (): Promise<number> =>
     Number((await node.call('GET', 'sys/leader')).body['raft_applied_index']);

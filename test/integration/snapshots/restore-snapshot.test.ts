@@ -5,48 +5,53 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { NodeId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
-import { initialise } from '@lockstep/seal/initialise';
+import { initialiseSeals } from '@lockstep/seal/initialise';
 import { Keyring, openKeyring } from '@lockstep/seal/keyring';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
 import { afterEach, describe, expect, test } from 'vitest';
 import { rootMounts } from '@lockstep/storage/mounts';
 import { until } from '../../support/recorded-node.fixture.ts';
-import { chunkPlace, SavedFileParser, savedHead, sha256 } from '@lockstep/storage/snapshot-archive/saved-file';
+import {
+  buildChunkAssociatedData,
+  SavedSnapshotParser,
+  encodeSavedSnapshotHeader,
+  sha256,
+} from '@lockstep/storage/snapshot-archive/saved-file';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import { policyFacts } from '@lockstep/policy/facts.generated';
-import { verifyWithShares } from '@lockstep/storage/snapshot-archive/verify-with-shares';
+import { verifySnapshotWithShares } from '@lockstep/storage/snapshot-archive/verify-with-shares';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { restoreReserveBytes } from '@lockstep/server/features/snapshots/restore/limits';
-import { openRestoringNode, recordedClusterId, type RestoringNode } from '../../support/restoring-node.fixture.ts';
+import { openRestoreTestNode, recordedClusterId, type RestoreTestNode } from '../../support/restoring-node.fixture.ts';
 
-let restoring: RestoringNode;
+let restoring: RestoreTestNode;
 afterEach(() => restoring.close());
 
-const open = async (of?: Parameters<typeof openRestoringNode>[0]): Promise<RestoringNode> => {
-  restoring = await openRestoringNode(of);
+const open = async (options?: Parameters<typeof openRestoreTestNode>[0]): Promise<RestoreTestNode> => {
+  restoring = await openRestoreTestNode(options);
   return restoring;
 };
 
 /** Parses a snapshot file and returns its header. */
-function headOf(file: Uint8Array): SavedSnapshot {
-  const parser = new SavedFileParser({ onHead: () => undefined });
+function readHeader(file: Uint8Array): SavedSnapshot {
+  const parser = new SavedSnapshotParser({ onHeader: () => undefined });
   parser.push(file);
   return parser.finish().saved;
 }
 
 /** Returns the file with a modified header and a recomputed checksum. */
-function withHead(file: Buffer, change: Partial<SavedSnapshot>): Buffer {
-  const saved = headOf(file);
-  const chunks = file.subarray(savedHead(saved).length, -32);
-  const body = Buffer.concat([savedHead({ ...saved, ...change }), chunks]);
+function withHeader(file: Buffer, change: Partial<SavedSnapshot>): Buffer {
+  const saved = readHeader(file);
+  const chunks = file.subarray(encodeSavedSnapshotHeader(saved).length, -32);
+  const body = Buffer.concat([encodeSavedSnapshotHeader({ ...saved, ...change }), chunks]);
   return Buffer.concat([body, sha256(body)]);
 }
 
 /** Builds a complete snapshot file, encrypted with the given sealer. */
-function sealedFile(snapshot: Uint8Array, saved: SavedSnapshot, sealer: RecordSealer): Buffer {
-  const head = savedHead({ ...saved, bytes: snapshot.length });
-  const sealed = sealer.startBatch().seal(chunkPlace(sha256(head), 0, true), snapshot);
+function buildEncryptedFile(snapshot: Uint8Array, saved: SavedSnapshot, sealer: RecordSealer): Buffer {
+  const head = encodeSavedSnapshotHeader({ ...saved, bytes: snapshot.length });
+  const sealed = sealer.startBatch().seal(buildChunkAssociatedData(sha256(head), 0, true), snapshot);
   const length = Buffer.alloc(4);
   length.writeUInt32BE(sealed.length);
   const body = Buffer.concat([head, length, sealed, Buffer.alloc(4)]);
@@ -54,15 +59,15 @@ function sealedFile(snapshot: Uint8Array, saved: SavedSnapshot, sealer: RecordSe
 }
 
 /** Decrypts a file's chunks and returns the snapshot. */
-function openedChunks(file: Uint8Array, sealer: RecordSealer | undefined): Buffer {
+function decryptFile(file: Uint8Array, sealer: RecordSealer | undefined): Buffer {
   const pieces: Buffer[] = [];
   let headHash: Uint8Array = new Uint8Array(0);
-  const parser = new SavedFileParser({
-    onHead: (_saved, hash) => {
+  const parser = new SavedSnapshotParser({
+    onHeader: (_saved, hash) => {
       headHash = hash;
     },
     onChunk: (sealed, { number, isLast }) => {
-      pieces.push((sealer ?? expect.unreachable()).open(chunkPlace(headHash, number, isLast), sealed));
+      pieces.push((sealer ?? expect.unreachable()).open(buildChunkAssociatedData(headHash, number, isLast), sealed));
     },
   });
   parser.push(file);
@@ -70,14 +75,14 @@ function openedChunks(file: Uint8Array, sealer: RecordSealer | undefined): Buffe
   return Buffer.concat(pieces);
 }
 
-const flipped = (file: Buffer, at: number): Buffer => {
+const flipBit = (file: Buffer, at: number): Buffer => {
   const copy = Buffer.from(file);
   copy[at] = (copy[at] ?? 0) ^ 1;
   return copy;
 };
 
 /** Captures the data, indexes and files that a restore would change. */
-async function fingerprint({ node, ask, directory }: RestoringNode): Promise<unknown> {
+async function captureState({ node, ask, directory }: RestoreTestNode): Promise<unknown> {
   const { data } = await ask({ operation: 'read', path: 'secret/data/app/db' });
   const left = readdirSync(join(directory, 'restores'));
   return { data, applied: node.state.appliedIndex, restored: node.state.restored, left };
@@ -87,25 +92,29 @@ describe('a restore is rejected without changes', () => {
   const refusals: readonly (readonly [string, (file: Buffer) => Buffer, object])[] = [
     ['for a truncated file', (file) => file.subarray(0, -40), { code: 'invalid-input', message: /truncated/ }],
     ['for an empty file', () => Buffer.alloc(0), { code: 'invalid-input', message: /truncated/ }],
-    ['for a flipped bit', (file) => flipped(file, 500), { code: 'invalid-input' }],
-    ['for a file that is not a snapshot', () => Buffer.from('PK something'), { code: 'invalid-input', message: /not a saved snapshot/ }],
-    ['for an unknown format version', (file) => flipped(file, 4), { code: 'invalid-input', message: /has format 0/ }],
+    ['for a flipped bit', (file) => flipBit(file, 500), { code: 'invalid-input' }],
+    [
+      'for a file that is not a snapshot',
+      () => Buffer.from('PK something'),
+      { code: 'invalid-input', message: /not a saved snapshot/ },
+    ],
+    ['for an unknown format version', (file) => flipBit(file, 4), { code: 'invalid-input', message: /has format 0/ }],
     [
       'for a newer fact version',
-      (file) => withHead(file, { factVersion: newestFactVersion + 1, program: '9.0.0' }),
+      (file) => withHeader(file, { factVersion: newestFactVersion + 1, program: '9.0.0' }),
       {
         code: 'failed-precondition',
         message: /saved by version 9\.0\.0, with facts of version \d+; this version knows \d+/,
       },
     ],
     [
-      'for another cluster\'s file',
-      (file) => withHead(file, { clusterId: 'other' }),
+      "for another cluster's file",
+      (file) => withHeader(file, { clusterId: 'other' }),
       { code: 'failed-precondition', message: /belongs to cluster other, not recorded-v1: restore it by force/ },
     ],
     [
       'for a modified header with a valid checksum',
-      (file) => withHead(file, { index: 3 }),
+      (file) => withHeader(file, { index: 3 }),
       { code: 'failed-precondition', message: /not encrypted with this cluster's keys, or was modified/ },
     ],
   ];
@@ -113,13 +122,13 @@ describe('a restore is rejected without changes', () => {
   test.each(refusals)('%s', async (_what, change, refusal) => {
     const { save, restore } = await open();
     const file = await save();
-    const before = await fingerprint(restoring);
+    const before = await captureState(restoring);
     const { code, message } = refusal as { code: string; message?: RegExp };
     await expect(restore(change(file))).rejects.toMatchObject({
       code,
       ...(message === undefined ? {} : { message: expect.stringMatching(message) }),
     });
-    expect(await fingerprint(restoring)).toEqual(before);
+    expect(await captureState(restoring)).toEqual(before);
   });
 
   test('for a file encrypted with other keys', async () => {
@@ -129,23 +138,23 @@ describe('a restore is rejected without changes', () => {
       { version: 1, key: new Secret(Buffer.alloc(32, 7)), createdMs: 1 },
     ]);
     const foreign = new RecordSealer({ keyring, use: 'snapshot', random: randomBytes });
-    const before = await fingerprint(restoring);
-    await expect(restore(sealedFile(Buffer.alloc(100), headOf(file), foreign))).rejects.toMatchObject({
+    const before = await captureState(restoring);
+    await expect(restore(buildEncryptedFile(Buffer.alloc(100), readHeader(file), foreign))).rejects.toMatchObject({
       code: 'failed-precondition',
       message: expect.stringMatching(/not encrypted with this cluster's keys/),
     });
-    expect(await fingerprint(restoring)).toEqual(before);
+    expect(await captureState(restoring)).toEqual(before);
   });
 
   test('for correctly encrypted data that is not a snapshot', async () => {
     const { node, save, restore } = await open();
     const file = await save();
-    const before = await fingerprint(restoring);
-    const own = node.keeper.barrier.snapshots() ?? expect.unreachable();
-    await expect(restore(sealedFile(randomBytes(100), headOf(file), own))).rejects.toMatchObject({
+    const before = await captureState(restoring);
+    const localSealer = node.sealController.barrier.snapshots() ?? expect.unreachable();
+    await expect(restore(buildEncryptedFile(randomBytes(100), readHeader(file), localSealer))).rejects.toMatchObject({
       code: 'invalid-input',
     });
-    expect(await fingerprint(restoring)).toEqual(before);
+    expect(await captureState(restoring)).toEqual(before);
   });
 
   test('while the membership is being changed', async () => {
@@ -166,23 +175,23 @@ describe('a restore is rejected without changes', () => {
   test('while the node is sealed', async () => {
     const { node, save, restore } = await open();
     const file = await save();
-    node.keeper.sealByHand();
+    node.sealController.sealManually();
     await expect(restore(file)).rejects.toMatchObject({ code: 'sealed' });
-    node.keeper.allowOpening();
-    await node.keeper.openByItself(new AbortController().signal);
+    node.sealController.allowAutoUnseal();
+    await node.sealController.autoUnseal(new AbortController().signal);
   });
 
   test('if it would fill the disk', async () => {
     let free = Number.MAX_SAFE_INTEGER;
     const { save, restore } = await open({ freeBytes: async () => free });
     const file = await save();
-    const { bytes } = headOf(file);
-    const before = await fingerprint(restoring);
+    const { bytes } = readHeader(file);
+    const before = await captureState(restoring);
     free = restoreReserveBytes - 1;
     await expect(restore(file)).rejects.toMatchObject({ code: 'disk-full' });
     free = restoreReserveBytes + 3 * bytes - 1;
     await expect(restore(file)).rejects.toMatchObject({ code: 'disk-full' });
-    expect(await fingerprint(restoring)).toEqual(before);
+    expect(await captureState(restoring)).toEqual(before);
     free += 1;
     await expect(restore(file)).resolves.toMatchObject({ isSealed: false });
   });
@@ -199,34 +208,36 @@ describe('a restore is rejected without changes', () => {
     'when forced with a modified, Shamir-sealed file of cluster %s',
     async (clusterId) => {
       const { node, save, restore } = await open();
-      const { configuration } = await initialise({
+      const { configuration } = await initialiseSeals({
         clusterId,
         seals: [{ kind: 'shamir', shares: 1, threshold: 1 }],
         signal: new AbortController().signal,
         nowMs: 1,
         random: randomBytes,
       });
-      const tampered = withHead(await save(), { clusterId, seal: encodeSealConfiguration(configuration) });
-      const before = await fingerprint(restoring);
+      const tampered = withHeader(await save(), { clusterId, seal: encodeSealConfiguration(configuration) });
+      const before = await captureState(restoring);
       await expect(restore(tampered, { force: true })).rejects.toThrow(/-force -verify/);
-      expect(node.keeper.isSealed).toBe(false);
-      expect(await fingerprint(restoring)).toEqual(before);
+      expect(node.sealController.isSealed).toBe(false);
+      expect(await captureState(restoring)).toEqual(before);
     },
   );
 
   test('when forced with a file whose seal the node lacks', async () => {
     const { node, save, restore } = await open();
     const file = await save();
-    const own = node.keeper.barrier.snapshots() ?? expect.unreachable();
-    const inForce = node.keeper.configuration ?? expect.unreachable();
-    const seals = inForce.seals.map((seal) => ({ ...seal, name: 'other' }));
-    const head = { ...headOf(file), seal: encodeSealConfiguration({ ...inForce, seals }) };
-    const before = await fingerprint(restoring);
-    await expect(restore(sealedFile(openedChunks(file, own), head, own), { force: true })).rejects.toMatchObject({
+    const localSealer = node.sealController.barrier.snapshots() ?? expect.unreachable();
+    const current = node.sealController.configuration ?? expect.unreachable();
+    const seals = current.seals.map((seal) => ({ ...seal, name: 'other' }));
+    const head = { ...readHeader(file), seal: encodeSealConfiguration({ ...current, seals }) };
+    const before = await captureState(restoring);
+    await expect(
+      restore(buildEncryptedFile(decryptFile(file, localSealer), head, localSealer), { force: true }),
+    ).rejects.toMatchObject({
       code: 'failed-precondition',
       message: expect.stringMatching(/protected by seals that this node can't open \(other\)/),
     });
-    expect(await fingerprint(restoring)).toEqual(before);
+    expect(await captureState(restoring)).toEqual(before);
   });
 });
 
@@ -234,7 +245,7 @@ describe('a restore', () => {
   test('brings back saved data, discards later writes and continues the log', async () => {
     const { node, ask, save, restore } = await open();
     const file = await save();
-    const { index: savedAt } = headOf(file);
+    const { index: savedAt } = readHeader(file);
     const at = { operation: 'read', path: 'secret/data/app/db' } as const;
     const before = await ask(at);
     await ask({ operation: 'write', path: 'secret/data/app/db', data: { data: { password: 'changed' } } });
@@ -285,23 +296,23 @@ describe('a restore', () => {
     const { node, save, restore, ask } = await open();
     // Simulate a snapshot at index 1,000,000. Re-encrypt it, because the chunks are bound to the header.
     const file = await save();
-    const saved = headOf(file);
-    const own = node.keeper.barrier.snapshots() ?? expect.unreachable();
-    const plain = openedChunks(file, own);
-    await restore(sealedFile(plain, { ...saved, index: 1_000_000 }, own));
+    const saved = readHeader(file);
+    const localSealer = node.sealController.barrier.snapshots() ?? expect.unreachable();
+    const plain = decryptFile(file, localSealer);
+    await restore(buildEncryptedFile(plain, { ...saved, index: 1_000_000 }, localSealer));
     expect(node.state.restored).toMatchObject({ versionOffset: 1_000_000 });
     await ask({ operation: 'write', path: 'secret/data/later', data: { data: { a: 1 } } });
-    const again = headOf(await save());
+    const again = readHeader(await save());
     expect([again.versionOffset, again.index]).toEqual([1_000_000, node.state.appliedIndex]);
   });
 
-  test('adopts the file\'s seal when forced, and the node unseals with the file\'s key shares', async () => {
+  test("adopts the file's seal when forced, and the node unseals with the file's key shares", async () => {
     const { node, save, restore } = await open();
     const file = await save();
-    const plain = openedChunks(file, node.keeper.barrier.snapshots());
+    const plain = decryptFile(file, node.sealController.barrier.snapshots());
 
     // Create the keys of another cluster with a 2-of-3 Shamir seal. Its data is irrelevant here.
-    const other = await initialise({
+    const other = await initialiseSeals({
       clusterId: 'other',
       seals: [{ kind: 'shamir', shares: 3, threshold: 2 }],
       signal: new AbortController().signal,
@@ -314,13 +325,13 @@ describe('a restore', () => {
       clusterId: 'other',
     });
     const foreign = new RecordSealer({ keyring, use: 'snapshot', random: randomBytes });
-    const head = { ...headOf(file), clusterId: 'other', seal: encodeSealConfiguration(other.configuration) };
-    const genuine = sealedFile(plain, head, foreign);
-    const tampered = withHead(genuine, { savedMs: 1 });
+    const head = { ...readHeader(file), clusterId: 'other', seal: encodeSealConfiguration(other.configuration) };
+    const genuine = buildEncryptedFile(plain, head, foreign);
+    const tampered = withHeader(genuine, { savedMs: 1 });
     const verify = async (snapshot: Buffer): Promise<string> =>
-      await verifyWithShares(
+      await verifySnapshotWithShares(
         () => Readable.from([snapshot]),
-        async (given) => other.shares[given]!.reveal().toString('hex'),
+        async (submitted) => other.shares[submitted]!.reveal().toString('hex'),
       );
     const verifiedId = await verify(genuine);
     await expect(verify(tampered)).rejects.toThrow(/was modified/);
@@ -328,11 +339,11 @@ describe('a restore', () => {
     await expect(restore(tampered, { force: true, verifiedId })).rejects.toThrow(/-force -verify/);
 
     const { isSealed, index } = await restore(genuine, { force: true, verifiedId });
-    expect([isSealed, node.keeper.isSealed]).toEqual([true, true]);
+    expect([isSealed, node.sealController.isSealed]).toEqual([true, true]);
     expect(node.state.appliedIndex).toBeLessThan(index);
-    node.keeper.giveShare(other.shares[0]!.reveal().toString('hex'));
-    node.keeper.giveShare(other.shares[2]!.reveal().toString('hex'));
-    expect(node.keeper.isSealed).toBe(false);
+    node.sealController.submitShare(other.shares[0]!.reveal().toString('hex'));
+    node.sealController.submitShare(other.shares[2]!.reveal().toString('hex'));
+    expect(node.sealController.isSealed).toBe(false);
     await until('the state is restored', () => node.state.appliedIndex >= index);
     expect(node.state.restored).toMatchObject({ index });
   });

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type AdminAnswer, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { unarchived } from '@lockstep/storage/snapshot-archive/archive';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // Tests snapshot restores on a cluster of three node processes.
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-restored-'));
@@ -29,77 +29,77 @@ const start = (name: string, basePort: number): Promise<DevCluster> =>
     { report: () => undefined },
   );
 
-interface Got {
+interface RawResponse {
   readonly status: number;
   readonly body: Buffer;
 }
 
 function exchange(
-  of: DevCluster,
+  target: DevCluster,
   node: DevNode,
   sent: { method: string; path: string; body?: Buffer },
-  caFile = of.files.caFile,
-): Promise<Got> {
+  caFile = target.files.caFile,
+): Promise<RawResponse> {
   return new Promise((resolve, reject) => {
-    const headers = { 'X-Vault-Token': of.rootToken };
+    const headers = { 'X-Vault-Token': target.rootToken };
     const ca = readFileSync(caFile);
     const { method, path, body } = sent;
-    const asked = request(`${node.http}/v1/${path}`, { method, headers, ca, agent: false }, (response) => {
+    const input = request(`${node.http}/v1/${path}`, { method, headers, ca, agent: false }, (response) => {
       const pieces: Buffer[] = [];
       response.on('data', (piece: Buffer) => pieces.push(piece));
       response.on('end', () => resolve({ status: response.statusCode ?? 0, body: Buffer.concat(pieces) }));
     });
-    asked.on('error', reject);
-    asked.end(body);
+    input.on('error', reject);
+    input.end(body);
   });
 }
 
-async function save(of: DevCluster, node: DevNode): Promise<Buffer> {
-  const { status, body } = await exchange(of, node, { method: 'GET', path: 'sys/storage/raft/snapshot' });
+async function save(target: DevCluster, node: DevNode): Promise<Buffer> {
+  const { status, body } = await exchange(target, node, { method: 'GET', path: 'sys/storage/raft/snapshot' });
   expect(status).toBe(200);
   return body;
 }
 
 /** Returns the id of the snapshot file in an archive, which is its trailing hash. */
-async function savedIdOf(archive: Buffer): Promise<string> {
+async function readSavedId(archive: Buffer): Promise<string> {
   const pieces: Uint8Array[] = [];
-  for await (const piece of unarchived(Readable.from([archive]))) pieces.push(piece);
+  for await (const piece of extractSnapshotArchive(Readable.from([archive]))) pieces.push(piece);
   return Buffer.concat(pieces).subarray(-32).toString('hex');
 }
 
-async function restore(of: DevCluster, file: Buffer, force = false): Promise<{ status: number; text: string }> {
+async function restore(target: DevCluster, file: Buffer, force = false): Promise<{ status: number; text: string }> {
   const path = `sys/storage/raft/snapshot${force ? '-force' : ''}`;
-  const { status, body } = await exchange(of, await of.waitForLeader(), { method: 'POST', path, body: file });
+  const { status, body } = await exchange(target, await target.waitForLeader(), { method: 'POST', path, body: file });
   return { status, text: body.toString() };
 }
 
 /** Sends a request with the given token, to the leader by default. */
-async function as(
+async function callWithToken(
   token: string,
   { node, method, path, headers }: { node?: DevNode; method: string; path: string; headers?: Record<string, string> },
-): Promise<AdminAnswer> {
+): Promise<AdminResponse> {
   const { http: address } = node ?? (await cluster.waitForLeader());
   return await adminCall({ address, caFile: cluster.files.caFile, method, path, token, ...(headers && { headers }) });
 }
 
-async function put(of: DevCluster, path: string, value: string): Promise<void> {
-  const answer = await of.call(await of.waitForLeader(), 'POST', `secret/data/${path}`, { data: { value } });
-  expect(answer.status).toBe(200);
+async function put(target: DevCluster, path: string, value: string): Promise<void> {
+  const response = await target.call(await target.waitForLeader(), 'POST', `secret/data/${path}`, { data: { value } });
+  expect(response.status).toBe(200);
 }
 
-async function valueAt(of: DevCluster, node: DevNode, path: string): Promise<unknown> {
-  const { status, body } = await of.call(node, 'GET', `secret/data/${path}`);
+async function readValue(target: DevCluster, node: DevNode, path: string): Promise<unknown> {
+  const { status, body } = await target.call(node, 'GET', `secret/data/${path}`);
   if (status === 404) return undefined;
   expect(status).toBe(200);
   return (body as { data: { data: { value: unknown } } }).data.data.value;
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  await expect.poll(holds, { timeout: timeoutMs, interval: 1 }).toBe(true);
+async function until(condition: () => boolean): Promise<void> {
+  await expect.poll(condition, { timeout: timeoutMs, interval: 1 }).toBe(true);
 }
 
-const everywhere = async (path: string): Promise<readonly unknown[]> =>
-  await Promise.all(cluster.nodes.map((node) => valueAt(cluster, node, path)));
+const readFromAllNodes = async (path: string): Promise<readonly unknown[]> =>
+  await Promise.all(cluster.nodes.map((node) => readValue(cluster, node, path)));
 
 describe('a cluster', () => {
   let saved: Buffer;
@@ -127,12 +127,12 @@ describe('a cluster', () => {
       const { status, text } = await restore(cluster, saved);
       expect(text).toContain('"sealed":false');
       expect(status).toBe(200);
-      expect(await everywhere('kept')).toEqual(['old', 'old', 'old']);
-      expect(await everywhere('later')).toEqual([undefined, undefined, undefined]);
+      expect(await readFromAllNodes('kept')).toEqual(['old', 'old', 'old']);
+      expect(await readFromAllNodes('later')).toEqual([undefined, undefined, undefined]);
       await put(cluster, 'after', '1');
       await put(cluster, 'kept', 'newer');
-      expect(await everywhere('after')).toEqual(['1', '1', '1']);
-      expect(await everywhere('kept')).toEqual(['newer', 'newer', 'newer']);
+      expect(await readFromAllNodes('after')).toEqual(['1', '1', '1']);
+      expect(await readFromAllNodes('kept')).toEqual(['newer', 'newer', 'newer']);
     },
     timeoutMs,
   );
@@ -141,26 +141,30 @@ describe('a cluster', () => {
     'treats limited-use and wrapping tokens as spent after a restore',
     async () => {
       const leader = await cluster.waitForLeader();
-      const made = async (asked: object): Promise<string> => {
-        const { body } = await cluster.call(leader, 'POST', 'auth/token/create', { policies: ['default'], ...asked });
+      const createToken = async (input: object): Promise<string> => {
+        const { body } = await cluster.call(leader, 'POST', 'auth/token/create', { policies: ['default'], ...input });
         return (body as { auth: { client_token: string } }).auth.client_token;
       };
-      const [twice, often] = [await made({ num_uses: 2 }), await made({})];
+      const [twoUseToken, unlimitedToken] = [await createToken({ num_uses: 2 }), await createToken({})];
       const wrap = { 'X-Vault-Wrap-TTL': '5m' };
-      const { body } = await as(cluster.rootToken, { method: 'GET', path: 'secret/data/kept', headers: wrap });
+      const { body } = await callWithToken(cluster.rootToken, {
+        method: 'GET',
+        path: 'secret/data/kept',
+        headers: wrap,
+      });
       const { token: wrapping } = (body as { wrap_info: { token: string } }).wrap_info;
       const unwrap = { method: 'POST', path: 'sys/wrapping/unwrap' };
-      const look = { method: 'GET', path: 'auth/token/lookup-self' };
+      const lookup = { method: 'GET', path: 'auth/token/lookup-self' };
       const before = await save(cluster, leader);
-      expect((await as(wrapping, unwrap)).status).toBe(200);
-      for (const status of [200, 200, 403]) expect((await as(twice, look)).status).toBe(status);
+      expect((await callWithToken(wrapping, unwrap)).status).toBe(200);
+      for (const status of [200, 200, 403]) expect((await callWithToken(twoUseToken, lookup)).status).toBe(status);
       expect((await restore(cluster, before)).status).toBe(200);
       for (const node of cluster.nodes) {
-        expect((await as(wrapping, { ...unwrap, node })).status).toBe(400);
-        expect((await as(twice, { ...look, node })).status).toBe(403);
-        expect((await as(often, { ...look, node })).status).toBe(200);
+        expect((await callWithToken(wrapping, { ...unwrap, node })).status).toBe(400);
+        expect((await callWithToken(twoUseToken, { ...lookup, node })).status).toBe(403);
+        expect((await callWithToken(unlimitedToken, { ...lookup, node })).status).toBe(200);
       }
-      expect((await as(await made({ num_uses: 1 }), look)).status).toBe(200);
+      expect((await callWithToken(await createToken({ num_uses: 1 }), lookup)).status).toBe(200);
     },
     timeoutMs,
   );
@@ -176,9 +180,9 @@ describe('a cluster', () => {
       await put(cluster, 'since', 'there');
       down.process.start({ nodeArguments: [] });
       await cluster.waitUntilReady(down);
-      expect(await everywhere('while-down')).toEqual([undefined, undefined, undefined]);
-      expect(await everywhere('since')).toEqual(['there', 'there', 'there']);
-      expect(await everywhere('kept')).toEqual(['old', 'old', 'old']);
+      expect(await readFromAllNodes('while-down')).toEqual([undefined, undefined, undefined]);
+      expect(await readFromAllNodes('since')).toEqual(['there', 'there', 'there']);
+      expect(await readFromAllNodes('kept')).toEqual(['old', 'old', 'old']);
     },
     timeoutMs,
   );
@@ -195,13 +199,13 @@ describe('a cluster', () => {
       );
       // Kill the leader as soon as a follower has the file, when the restore is about to be proposed.
       const other = cluster.nodes.find((node) => node !== leader)!;
-      const id = await savedIdOf(file);
+      const id = await readSavedId(file);
       await until(() => existsSync(join(folder, 'own', other.name, 'data', 'restores', `${id}.saved`)));
       await leader.process.kill();
       const status = await restoring;
       leader.process.start({ nodeArguments: [] });
       await Promise.all(cluster.nodes.map((node) => cluster.waitUntilReady(node)));
-      const values = await everywhere('kept');
+      const values = await readFromAllNodes('kept');
       expect(new Set(values).size).toBe(1);
       expect(status === 200 ? ['old'] : ['old', 'before the restore']).toContain(values[0]);
       await put(cluster, 'since', 'there');
@@ -215,19 +219,19 @@ describe('a cluster', () => {
       await Promise.all(cluster.nodes.map((node) => node.process.kill()));
       for (const node of cluster.nodes) node.process.start({ nodeArguments: [] });
       await Promise.all(cluster.nodes.map((node) => cluster.waitUntilReady(node)));
-      expect(await everywhere('since')).toEqual(['there', 'there', 'there']);
-      expect(new Set(await everywhere('kept')).size).toBe(1);
+      expect(await readFromAllNodes('since')).toEqual(['there', 'there', 'there']);
+      expect(new Set(await readFromAllNodes('kept')).size).toBe(1);
     },
     timeoutMs,
   );
 });
 
 test(
-  'another cluster\'s snapshot requires force, and unseals with its original seal',
+  "another cluster's snapshot requires force, and unseals with its original seal",
   async () => {
     await put(cluster, 'moved', 'along');
     const file = await save(cluster, await cluster.waitForLeader());
-    const choice = { directory: join(folder, 'other'), nodes: 1, basePort: anyBasePort(), plainHttp: false };
+    const choice = { directory: join(folder, 'other'), nodes: 1, basePort: nextBasePort(), plainHttp: false };
     const other = await DevCluster.start(choice, { report: () => undefined });
     await put(other, 'own', 'of the other');
     const refused = await restore(other, file);
@@ -237,27 +241,27 @@ test(
       400,
       expect.stringMatching(/seals that this node can't open \(static\)/),
     ]);
-    expect(await valueAt(other, other.nodes[0]!, 'own')).toBe('of the other');
+    expect(await readValue(other, other.nodes[0]!, 'own')).toBe('of the other');
     await other.stop();
 
     // Give the new cluster the same seal key, as if both used one KMS key.
     const sharing = { ...choice, directory: join(folder, 'sharing') };
     await openClusterFiles(sharing);
     copyFileSync(join(folder, 'own', 'seal.key'), join(sharing.directory, 'seal.key'));
-    const taker = await DevCluster.start(sharing, { report: () => undefined });
+    const destination = await DevCluster.start(sharing, { report: () => undefined });
     try {
-      const taken = await restore(taker, file, true);
-      expect([taken.status, taken.text]).toEqual([200, expect.stringMatching(/"sealed":true/)]);
+      const accepted = await restore(destination, file, true);
+      expect([accepted.status, accepted.text]).toEqual([200, expect.stringMatching(/"sealed":true/)]);
       // The restore replaced the destination's root token with that of the source cluster.
-      const [node] = taker.nodes;
+      const [node] = destination.nodes;
       await expect
-        .poll(() => exchange(cluster, node!, { method: 'GET', path: 'secret/data/moved' }, taker.files.caFile), {
+        .poll(() => exchange(cluster, node!, { method: 'GET', path: 'secret/data/moved' }, destination.files.caFile), {
           timeout: timeoutMs,
         })
         .toMatchObject({ status: 200 });
-      expect((await taker.call(node!, 'GET', 'secret/data/own')).status).toBe(403);
+      expect((await destination.call(node!, 'GET', 'secret/data/own')).status).toBe(403);
     } finally {
-      await taker.stop();
+      await destination.stop();
     }
   },
   timeoutMs,

@@ -9,7 +9,7 @@ import { takeSnapshot } from '../recordings/record.fixture.ts';
 import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
 import { openState } from '@lockstep/storage/state-db';
 import { snapshotsDirectory } from '@lockstep/storage/state-directory';
-import { saveToMemory } from '../../support/save-to-memory.fixture.ts';
+import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
 
 const recording = join(recordingsFolder, 'v1');
 const { clusterId, rootToken, staticKey, endMs } = readRecording(recording);
@@ -20,32 +20,32 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-async function begin(): Promise<void> {
+async function startNode(): Promise<void> {
   directory = mkdtempSync(join(tmpdir(), 'lockstep-restores-'));
   node = await playRecording(recording, { directory, from: 'the first entry' });
 }
 
-const place = () => ({ directory, clusterId, staticKey: Buffer.from(staticKey, 'hex'), startMs: endMs });
+const nodeOptions = () => ({ directory, clusterId, staticKey: Buffer.from(staticKey, 'hex'), startMs: endMs });
 
 /** Simulates a process restart. */
 async function restart(): Promise<void> {
   const image = node.image();
   await node.close();
-  node = await openRecordedNode({ ...place(), image });
+  node = await openRecordedNode({ ...nodeOptions(), image });
 }
 
-const save = (): Promise<Buffer> => saveToMemory(node);
+const save = (): Promise<Buffer> => saveSnapshotToBuffer(node);
 
-const idOf = (file: Buffer): string => file.subarray(-32).toString('hex');
+const getFileId = (file: Buffer): string => file.subarray(-32).toString('hex');
 
-function order(savedId: string, timeMs = node.clock.wallMs()): void {
+function proposeRestore(savedId: string, timeMs = node.clock.wallMs()): void {
   const restore = { savedId, timeMs, versionOffset: 0 };
   const data = encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore });
   node.consensus.proposeControl(data, () => undefined);
 }
 
 function rotate(): void {
-  const seal = node.keeper.barrier.rotated({ nowMs: node.clock.wallMs(), lastIndex: 0 });
+  const seal = node.sealController.barrier.prepareRotation({ nowMs: node.clock.wallMs(), lastIndex: 0 });
   node.consensus.proposeControl(
     encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore: undefined }),
     () => undefined,
@@ -53,45 +53,45 @@ function rotate(): void {
 }
 
 const keyVersion = (): number => {
-  const { state } = node.keeper.barrier;
+  const { state } = node.sealController.barrier;
   return state.state === 'unsealed' ? state.keyring.activeVersion : 0;
 };
 
 const write = (n: number): Promise<unknown> =>
-  node.ask({ operation: 'write', path: 'secret/data/n', data: { data: { n } }, token: rootToken });
+  node.send({ operation: 'write', path: 'secret/data/n', data: { data: { n } }, token: rootToken });
 const read = async (): Promise<unknown> =>
-  (await node.ask({ operation: 'read', path: 'secret/data/n', token: rootToken })).data?.['data'];
+  (await node.send({ operation: 'read', path: 'secret/data/n', token: rootToken })).data?.['data'];
 
 async function* once(file: Uint8Array): AsyncGenerator<Uint8Array> {
   yield file;
 }
 
 /** Stores the file on the node, as if a peer had sent it. */
-const give = (file: Buffer): Promise<unknown> => node.folder.write(once(file), () => undefined);
+const deliverFile = (file: Buffer): Promise<unknown> => node.folder.write(once(file), () => undefined);
 const isPending = (): boolean => node.restores.pending !== undefined;
 
 describe('a restore whose file is not available yet', () => {
   test('blocks all later entries, across restarts, until the file arrives', async () => {
-    await begin();
+    await startNode();
     await write(1);
     const file = await save();
     await write(2);
     const before = node.state.appliedIndex;
     const versionBefore = keyVersion();
-    order(idOf(file));
+    proposeRestore(getFileId(file));
     rotate();
     await until('the restore is committed', isPending);
-    const ordered = node.restores.pending?.index ?? expect.unreachable();
-    await until('the next entry is committed', () => node.consensus.status().raft.commit > ordered);
+    const restoreIndex = node.restores.pending?.index ?? expect.unreachable();
+    await until('the next entry is committed', () => node.consensus.status().raft.commit > restoreIndex);
     expect([node.state.appliedIndex, keyVersion()]).toEqual([before, versionBefore]);
 
     await restart();
     await until('the restore is found in the log again', isPending);
-    expect(node.state.appliedIndex).toBeLessThan(ordered);
+    expect(node.state.appliedIndex).toBeLessThan(restoreIndex);
     expect(keyVersion()).toBe(versionBefore);
-    await give(file);
-    await until('the restore is installed', () => node.state.appliedIndex > ordered);
-    expect(node.state.restored).toMatchObject({ index: ordered, savedId: idOf(file) });
+    await deliverFile(file);
+    await until('the restore is installed', () => node.state.appliedIndex > restoreIndex);
+    expect(node.state.restored).toMatchObject({ index: restoreIndex, savedId: getFileId(file) });
     await until('the next control entry takes effect', () => keyVersion() === versionBefore + 1);
     expect(await read()).toEqual({ n: 1 });
     await write(3);
@@ -102,27 +102,27 @@ describe('a restore whose file is not available yet', () => {
   });
 
   test('is superseded by a later restore', async () => {
-    await begin();
+    await startNode();
     await write(1);
     const file = await save();
-    order('ab'.repeat(32));
+    proposeRestore('ab'.repeat(32));
     await until('the first is committed', isPending);
-    order(idOf(file));
-    await give(file);
-    await until('the second restore is installed', () => node.state.restored?.savedId === idOf(file));
+    proposeRestore(getFileId(file));
+    await deliverFile(file);
+    await until('the second restore is installed', () => node.state.restored?.savedId === getFileId(file));
     await write(4);
     expect(await read()).toEqual({ n: 4 });
   });
 });
 
 test('repeats a restore if the state predates it but the control record is newer', async () => {
-  await begin();
+  await startNode();
   await write(1);
   const file = await save();
-  await give(file);
+  await deliverFile(file);
   await write(2);
   const earlier = await takeSnapshot(node.state);
-  order(idOf(file));
+  proposeRestore(getFileId(file));
   await until('the restore is installed', () => node.state.restored !== undefined && !isPending());
   const { controlIndex, controlRecord, appliedIndex } = node.state;
   const image = node.image();
@@ -145,18 +145,18 @@ test('repeats a restore if the state predates it but the control record is newer
   state.writeControl(controlIndex, controlRecord ?? expect.unreachable());
   await state.close();
 
-  node = await openRecordedNode({ ...place(), image });
+  node = await openRecordedNode({ ...nodeOptions(), image });
   await until('the log is applied', () => node.state.appliedIndex >= appliedIndex);
   expect(node.state.restored).toMatchObject({ index: appliedIndex });
   expect(await read()).toEqual({ n: 1 });
 });
 
-test('advances the log time to the restore\'s time, also after a restart', async () => {
-  await begin();
+test("advances the log time to the restore's time, also after a restart", async () => {
+  await startNode();
   const file = await save();
-  await give(file);
+  await deliverFile(file);
   const later = node.clock.wallMs() + 3_600_000;
-  order(idOf(file), later);
+  proposeRestore(getFileId(file), later);
   await until('the restore is installed', () => node.state.restored !== undefined && !isPending());
   expect(node.machine.lastTimeMs()).toBe(later);
   await restart();
@@ -164,34 +164,34 @@ test('advances the log time to the restore\'s time, also after a restart', async
 });
 
 test('drops a pending restore that a newer Raft snapshot covers', async () => {
-  await begin();
-  order('cd'.repeat(32));
+  await startNode();
+  proposeRestore('cd'.repeat(32));
   await until('it is committed', isPending);
   const { index } = node.restores.pending ?? expect.unreachable();
-  node.restores.overtaken(node.state.appliedIndex);
+  node.restores.onSnapshotInstalled(node.state.appliedIndex);
   expect(isPending()).toBe(true);
-  node.restores.overtaken(index);
+  node.restores.onSnapshotInstalled(index);
   expect(isPending()).toBe(false);
 });
 
 describe('serving restore files to peers', () => {
   test('returns any range of a file, and a receipt only if the file is stored', async () => {
-    await begin();
+    await startNode();
     const file = await save();
-    const id = idOf(file);
+    const id = getFileId(file);
     const receipt = { kind: 'receipt', id } as const;
     expect(await node.restores.read(receipt, { offset: 0, bytesMax: 1 })).toBeUndefined();
-    await give(file);
+    await deliverFile(file);
     expect(await node.restores.read(receipt, { offset: 0, bytesMax: 1 })).toEqual({ data: Uint8Array.of(1), total: 1 });
     expect(await node.restores.read(receipt, { offset: 1, bytesMax: 1 })).toEqual({
       data: new Uint8Array(0),
       total: 1,
     });
-    const asked = { kind: 'file', id } as const;
-    const chunk = await node.restores.read(asked, { offset: 10, bytesMax: 100 });
+    const request = { kind: 'file', id } as const;
+    const chunk = await node.restores.read(request, { offset: 10, bytesMax: 100 });
     expect(chunk?.total).toBe(file.length);
     expect(Buffer.from(chunk?.data ?? []).equals(file.subarray(10, 110))).toBe(true);
-    expect(await node.restores.read(asked, { offset: file.length + 1, bytesMax: 1 })).toBeUndefined();
+    expect(await node.restores.read(request, { offset: file.length + 1, bytesMax: 1 })).toBeUndefined();
     expect(await node.restores.read({ kind: 'file', id: '00'.repeat(32) }, { offset: 0, bytesMax: 1 })).toBeUndefined();
   });
 });

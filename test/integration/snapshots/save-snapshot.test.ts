@@ -6,16 +6,16 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { ChannelCredentials, Client, Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
+import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { unarchived } from '@lockstep/storage/snapshot-archive/archive';
-import { inspectSaved } from '@lockstep/storage/snapshot-archive/inspect-saved';
-import { savedChunkBytes } from '@lockstep/storage/snapshot-archive/limits';
+import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
+import { inspectSnapshotFile } from '@lockstep/storage/snapshot-archive/inspect-saved';
+import { savedSnapshotChunkBytes } from '@lockstep/storage/snapshot-archive/limits';
 
 const path = 'sys/storage/raft/snapshot';
 const canary = 'canary-7d1f-in-a-secret';
 let node: RealNode;
-let weak: string;
+let noSudoToken: string;
 
 beforeAll(async () => {
   node = await openRealNode();
@@ -25,7 +25,7 @@ beforeAll(async () => {
   await node.call('PUT', 'sys/policies/acl/no-sudo', { body: { policy } });
   const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['no-sudo'] } });
   const { auth } = body as { auth: { client_token: string } };
-  weak = auth.client_token;
+  noSudoToken = auth.client_token;
 });
 afterAll(() => node.close());
 
@@ -34,7 +34,8 @@ async function overHttp(token = node.rootToken): Promise<Response> {
 }
 
 async function overGrpc(token = node.rootToken): Promise<Buffer> {
-  const method = serviceOf(loadProtos(), 'lockstep.sys.v1.SysService')['SaveSnapshot'] ?? expect.unreachable();
+  const method =
+    getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService')['SaveSnapshot'] ?? expect.unreachable();
   const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
   const metadata = new Metadata();
   metadata.set('x-vault-token', token);
@@ -58,8 +59,8 @@ async function overGrpc(token = node.rootToken): Promise<Buffer> {
 describe('rejects a snapshot request', () => {
   test('without a token or without sudo', async () => {
     expect((await overHttp('')).status).toBe(403);
-    expect((await overHttp(weak)).status).toBe(403);
-    await expect(overGrpc(weak)).rejects.toMatchObject({ code: status.PERMISSION_DENIED });
+    expect((await overHttp(noSudoToken)).status).toBe(403);
+    await expect(overGrpc(noSudoToken)).rejects.toMatchObject({ code: status.PERMISSION_DENIED });
   });
 });
 
@@ -67,14 +68,14 @@ describe('a saved snapshot', () => {
   test.each([
     ['HTTP', async () => Buffer.from(await (await overHttp()).arrayBuffer())],
     ['gRPC', () => overGrpc()],
-  ])('over %s is a complete file with correct metadata', async (_door, save) => {
+  ])('over %s is a complete file with correct metadata', async (_transport, save) => {
     const before = Date.now();
     const bytes = await save();
     const file = join(node.config.dataDirectory, 'saved');
     writeFileSync(file, bytes);
-    const found = await inspectSaved(file);
-    const inner = await buffer(Readable.from(unarchived(Readable.from([bytes]))));
-    expect(found).toMatchObject({
+    const metadata = await inspectSnapshotFile(file);
+    const inner = await buffer(Readable.from(extractSnapshotArchive(Readable.from([bytes]))));
+    expect(metadata).toMatchObject({
       clusterId: node.config.clusterId,
       node: node.files.name,
       fileBytes: bytes.length,
@@ -83,11 +84,11 @@ describe('a saved snapshot', () => {
       sealKinds: ['static'],
       unsealShares: 0,
     });
-    expect(found.index).toBeGreaterThan(5);
-    expect(found.term).toBeGreaterThan(0);
-    expect(found.records).toBeGreaterThan(10);
-    expect(found.savedMs).toBeGreaterThanOrEqual(before);
-    expect(Math.abs(found.logTimeMs - before)).toBeLessThan(60_000);
+    expect(metadata.index).toBeGreaterThan(5);
+    expect(metadata.term).toBeGreaterThan(0);
+    expect(metadata.records).toBeGreaterThan(10);
+    expect(metadata.savedMs).toBeGreaterThanOrEqual(before);
+    expect(Math.abs(metadata.logTimeMs - before)).toBeLessThan(60_000);
   });
 
   test('contains no plaintext keys or values', async () => {
@@ -100,13 +101,13 @@ describe('a saved snapshot', () => {
   test('includes every acknowledged write and can span several chunks', async () => {
     const file = join(node.config.dataDirectory, 'saved');
     for (let n = 1; n <= 4; n++) {
-      const body = { data: { blob: 'x'.repeat(savedChunkBytes / 3) } };
+      const body = { data: { blob: 'x'.repeat(savedSnapshotChunkBytes / 3) } };
       expect((await node.call('POST', `secret/data/large/${n}`, { body })).status).toBe(200);
       const { body: leader } = await node.call('GET', 'sys/leader');
       writeFileSync(file, await overGrpc());
-      const { index, bytes } = await inspectSaved(file);
+      const { index, bytes } = await inspectSnapshotFile(file);
       expect(index).toBeGreaterThanOrEqual(Number(leader['raft_applied_index']));
-      expect(bytes).toBeGreaterThan((n * savedChunkBytes) / 3);
+      expect(bytes).toBeGreaterThan((n * savedSnapshotChunkBytes) / 3);
     }
   });
 
@@ -116,8 +117,8 @@ describe('a saved snapshot', () => {
       .filter((line) => line.includes(`"${path}"`))
       .map((line) => JSON.parse(line));
     expect(lines.filter((line) => line.error?.startsWith('denied'))).toHaveLength(3);
-    const given = lines.filter((line) => line.error === undefined);
-    expect(given.filter((line) => line.type === 'request')).toHaveLength(given.length / 2);
-    expect(given.length).toBeGreaterThan(10);
+    const successful = lines.filter((line) => line.error === undefined);
+    expect(successful.filter((line) => line.type === 'request')).toHaveLength(successful.length / 2);
+    expect(successful.length).toBeGreaterThan(10);
   });
 });

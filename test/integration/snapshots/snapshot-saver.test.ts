@@ -5,9 +5,9 @@ import { afterEach, expect, test } from 'vitest';
 import { playRecording } from '../../support/play-recording.fixture.ts';
 import type { RecordedNode } from '../../support/recorded-node.fixture.ts';
 import { recordingsFolder } from '../../support/recording.fixture.ts';
-import { savesAtOnceMax } from '@lockstep/storage/snapshot-archive/limits';
+import { concurrentSnapshotSavesMax } from '@lockstep/storage/snapshot-archive/limits';
 import type { SnapshotSaver } from '@lockstep/server/features/snapshots/save-snapshot';
-import { saverOf } from '../../support/save-to-memory.fixture.ts';
+import { createTestSnapshotSaver } from '../../support/save-to-memory.fixture.ts';
 
 let node: RecordedNode;
 let directory: string;
@@ -19,22 +19,22 @@ afterEach(async () => {
 async function openSaver(): Promise<SnapshotSaver> {
   directory = mkdtempSync(join(tmpdir(), 'lockstep-saver-'));
   node = await playRecording(join(recordingsFolder, 'v1'), { directory, from: 'the first entry' });
-  return saverOf(node);
+  return createTestSnapshotSaver(node);
 }
 
 test('limits concurrent saves, and closing a stream twice frees only one slot', async () => {
   const saver = await openSaver();
-  const begun = [];
-  for (let n = 0; n < savesAtOnceMax; n++) begun.push(await saver.save());
+  const streams = [];
+  for (let n = 0; n < concurrentSnapshotSavesMax; n++) streams.push(await saver.save());
   await expect(saver.save()).rejects.toMatchObject({
     code: 'rate-limited',
-    message: `${savesAtOnceMax} snapshots are being saved from this node already`,
+    message: `${concurrentSnapshotSavesMax} snapshots are being saved from this node already`,
   });
-  await begun[0]?.close();
-  await begun[0]?.close();
-  begun.push(await saver.save());
+  await streams[0]?.close();
+  await streams[0]?.close();
+  streams.push(await saver.save());
   await expect(saver.save()).rejects.toMatchObject({ code: 'rate-limited' });
-  for (const stream of begun) await stream.close();
+  for (const stream of streams) await stream.close();
 });
 
 test('sealing the node aborts a running save and rejects new ones', async () => {
@@ -42,7 +42,7 @@ test('sealing the node aborts a running save and rejects new ones', async () => 
   const { chunks, close } = await saver.save();
   const read = chunks[Symbol.asyncIterator]();
   expect((await read.next()).done).toBe(false);
-  node.keeper.sealByHand();
+  node.sealController.sealManually();
   await expect(read.next()).rejects.toMatchObject({ code: 'sealed' });
   await close();
   await expect(saver.save()).rejects.toMatchObject({ code: 'sealed' });

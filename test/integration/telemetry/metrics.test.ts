@@ -12,13 +12,13 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-async function scraped(token = node.metricsToken): Promise<string> {
-  const answer = await node.call('GET', 'sys/metrics?format=prometheus', { token });
-  expect(answer.status).toBe(200);
-  return answer.text;
+async function scrape(token = node.metricsToken): Promise<string> {
+  const response = await node.call('GET', 'sys/metrics?format=prometheus', { token });
+  expect(response.status).toBe(200);
+  return response.text;
 }
 
-function valueOf(text: string, name: string): number {
+function getMetricValue(text: string, name: string): number {
   const found = new RegExp(`^${name.replace(/[{}+]/g, '\\$&')} ([-+.e0-9]+)$`, 'm').exec(text);
   return found === null ? Number.NaN : Number(found[1]);
 }
@@ -32,8 +32,8 @@ describe('invalid requests', () => {
   });
 
   test('rejects an unknown format and lists the valid ones', async () => {
-    const answer = await node.call('GET', 'sys/metrics?format=xml');
-    expect([answer.status, answer.text]).toEqual([400, '{"errors":["format must be one of prometheus, json"]}']);
+    const response = await node.call('GET', 'sys/metrics?format=xml');
+    expect([response.status, response.text]).toEqual([400, '{"errors":["format must be one of prometheus, json"]}']);
   });
 });
 
@@ -63,7 +63,7 @@ describe('reports', () => {
     'vault_raft_storage_stats_commit_index',
     'vault_raft_storage_stats_applied_index',
   ])('a positive %s', async (name) => {
-    expect(valueOf(await scraped(), name)).toBeGreaterThan(0);
+    expect(getMetricValue(await scrape(), name)).toBeGreaterThan(0);
   });
 
   test.each([
@@ -79,18 +79,18 @@ describe('reports', () => {
     'vault_audit_log_request_failure',
     'vault_audit_log_response_failure',
   ])('%s', async (name) => {
-    expect(valueOf(await scraped(), name)).toBeGreaterThanOrEqual(0);
+    expect(getMetricValue(await scrape(), name)).toBeGreaterThanOrEqual(0);
   });
 
   test('every commit and fsync', async () => {
-    const before = await scraped();
+    const before = await scrape();
     for (let n = 0; n < 5; n++) await node.call('POST', 'secret/data/a', { body: { data: { n } } });
-    const after = await scraped();
-    const grown = (name: string): number => valueOf(after, name) - valueOf(before, name);
-    expect(grown('lockstep_raft_committed_entries_total')).toBeGreaterThanOrEqual(5);
-    expect(grown('lockstep_log_sync_seconds_count')).toBe(grown('lockstep_log_syncs_total'));
-    expect(grown('lockstep_log_sync_seconds_bucket{le="+Inf"}')).toBe(grown('lockstep_log_syncs_total'));
-    expect(grown('lockstep_requests_total{operation="write",door="http",code="ok"}')).toBe(5);
+    const after = await scrape();
+    const getIncrease = (name: string): number => getMetricValue(after, name) - getMetricValue(before, name);
+    expect(getIncrease('lockstep_raft_committed_entries_total')).toBeGreaterThanOrEqual(5);
+    expect(getIncrease('lockstep_log_sync_seconds_count')).toBe(getIncrease('lockstep_log_syncs_total'));
+    expect(getIncrease('lockstep_log_sync_seconds_bucket{le="+Inf"}')).toBe(getIncrease('lockstep_log_syncs_total'));
+    expect(getIncrease('lockstep_requests_total{operation="write",door="http",code="ok"}')).toBe(5);
   });
 });
 
@@ -125,20 +125,20 @@ test('counts expiring certificates across all mounts', async () => {
     await node.call('POST', `${mount}/root/generate/internal`, {
       body: { common_name: 'x', key_type: 'ec', ttl: '20h' },
     });
-  expect(valueOf(await scraped(), 'lockstep_pki_certificates_expiring{within="24h"}')).toBe(2);
+  expect(getMetricValue(await scrape(), 'lockstep_pki_certificates_expiring{within="24h"}')).toBe(2);
 });
 
 test('metrics have help text and a type, counters end in _total, and no label is client-controlled', async () => {
   const labels = new Set<string>();
   const types = new Map<string, string>();
-  let helped = '';
-  for (const line of (await scraped()).split('\n').filter((one) => one !== '')) {
+  let currentMetric = '';
+  for (const line of (await scrape()).split('\n').filter((one) => one !== '')) {
     const [, kind, name = '', type = ''] = /^# (HELP|TYPE) (\S+) (.+)$/.exec(line) ?? [];
-    if (kind === 'HELP') helped = name;
+    if (kind === 'HELP') currentMetric = name;
     else if (kind === 'TYPE') types.set(name, type);
     else {
       const [, metric = '', inBraces = ''] = /^(\w+)(?:\{(.*)\})? \S+$/.exec(line) ?? [];
-      expect(metric.startsWith(helped), line).toBe(true);
+      expect(metric.startsWith(currentMetric), line).toBe(true);
       for (const [, label = ''] of inBraces.matchAll(/(\w+)="/g)) if (metric.startsWith('lockstep_')) labels.add(label);
     }
   }
@@ -149,7 +149,7 @@ test('metrics have help text and a type, counters end in _total, and no label is
       expect([name, type]).toEqual([name, name.endsWith('_total') ? 'counter' : expect.not.stringMatching('counter')]);
 });
 
-test('returns JSON in Vault\'s format', async () => {
+test("returns JSON in Vault's format", async () => {
   const { status, body } = await node.call('GET', 'sys/metrics?format=json', { token: node.metricsToken });
   expect(status).toBe(200);
   expect(body).toMatchObject({
@@ -180,7 +180,7 @@ test('a sealed node accepts only its configured metrics token', async () => {
   expect((await node.call('POST', 'sys/seal', { body: {} })).status).toBe(204);
   expect((await node.call('GET', 'sys/metrics')).status).toBe(503);
   expect((await node.call('GET', 'sys/metrics', { token: '' })).status).toBe(503);
-  const text = await scraped();
-  expect([valueOf(text, 'vault_core_unsealed'), valueOf(text, 'lockstep_unsealed')]).toEqual([0, 0]);
-  expect(valueOf(text, 'lockstep_raft_commit_index')).toBeGreaterThan(0);
+  const text = await scrape();
+  expect([getMetricValue(text, 'vault_core_unsealed'), getMetricValue(text, 'lockstep_unsealed')]).toEqual([0, 0]);
+  expect(getMetricValue(text, 'lockstep_raft_commit_index')).toBeGreaterThan(0);
 });

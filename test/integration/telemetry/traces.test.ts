@@ -8,12 +8,12 @@ import { text } from 'node:stream/consumers';
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
+import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { parseConfig, section } from '@lockstep/server/config-reader';
-import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
-import { tracesWaitingMax } from '@lockstep/server/telemetry/tracing/limits';
-import { readTraceParent } from '@lockstep/server/telemetry/tracing/trace-parent';
-import { Traces, type TracesConfig } from '@lockstep/server/telemetry/tracing/traces';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { queuedTracesMax } from '@lockstep/server/telemetry/tracing/limits';
+import { parseTraceParent } from '@lockstep/server/telemetry/tracing/trace-parent';
+import { TraceExporter, type TracesConfig } from '@lockstep/server/telemetry/tracing/traces';
 import { tracesSchema } from '@lockstep/server/telemetry/tracing/traces-config';
 
 const [traceId, spanId] = ['0af7651916cd43dd8448eb211c80319c', 'b7ad6b7169203331'];
@@ -30,7 +30,7 @@ interface Span {
   readonly attributes?: readonly { readonly key: string; readonly value: { readonly stringValue: string } }[];
 }
 
-function spansIn(message: string): readonly Span[] {
+function parseSpans(message: string): readonly Span[] {
   const { resourceSpans } = JSON.parse(message);
   return Array.from<{ scopeSpans: { spans: Span[] }[] }>(resourceSpans).flatMap(({ scopeSpans }) =>
     scopeSpans.flatMap(({ spans }) => spans),
@@ -42,18 +42,19 @@ class Collector {
   readonly messages: string[] = [];
   readonly authorized: unknown[] = [];
   readonly #server: Server;
-  readonly #answers: (number | 'nothing')[];
+  readonly #statuses: (number | 'nothing')[];
 
-  constructor(answers: (number | 'nothing')[] = [200]) {
-    this.#answers = answers;
-    this.#server = createServer((request, response) => void this.#take(request, response)).listen(0, '127.0.0.1');
+  constructor(statuses: (number | 'nothing')[] = [200]) {
+    this.#statuses = statuses;
+    this.#server = createServer((request, response) => void this.#handle(request, response)).listen(0, '127.0.0.1');
   }
 
-  async #take(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     this.messages.push(await text(request));
     this.authorized.push(request.headers['authorization']);
-    const answer = this.#answers.length > 1 ? this.#answers.shift() : this.#answers[0];
-    if (typeof answer === 'number') response.writeHead(answer, { 'content-type': 'application/json' }).end('{}');
+    const statusCode = this.#statuses.length > 1 ? this.#statuses.shift() : this.#statuses[0];
+    if (typeof statusCode === 'number')
+      response.writeHead(statusCode, { 'content-type': 'application/json' }).end('{}');
   }
 
   async url(): Promise<string> {
@@ -63,7 +64,7 @@ class Collector {
   }
 
   get spans(): readonly Span[] {
-    return this.messages.flatMap(spansIn);
+    return this.messages.flatMap(parseSpans);
   }
 
   close(): void {
@@ -72,7 +73,7 @@ class Collector {
   }
 }
 
-const configFor = (url: string): TracesConfig => ({
+const createConfig = (url: string): TracesConfig => ({
   url,
   headers: { authorization: Secret.fromText('canary-key') },
   ca: undefined,
@@ -85,7 +86,7 @@ describe('request tracing', () => {
   const collector = new Collector();
   let node: RealNode;
   beforeAll(async () => {
-    const traces = configFor(await collector.url());
+    const traces = createConfig(await collector.url());
     node = await openRealNode({ change: (config) => ({ ...config, traces }) });
     await node.call('POST', 'sys/mounts/apps', { body: { type: 'kv' } });
   }, 60_000);
@@ -94,8 +95,8 @@ describe('request tracing', () => {
     collector.close();
   });
 
-  const overGrpc = async (parent: string): Promise<unknown> => {
-    const method = serviceOf(loadProtos(), 'lockstep.sys.v1.SysService')['Call'];
+  const callGrpc = async (parent: string): Promise<unknown> => {
+    const method = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService')['Call'];
     if (method === undefined) throw new Error('no Call');
     const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
     const metadata = new Metadata();
@@ -103,33 +104,34 @@ describe('request tracing', () => {
     metadata.set('traceparent', parent);
     const { path, requestSerialize, responseDeserialize } = method;
     const message = { operation: 'OPERATION_READ', path: 'apps/a' };
-    const fault = await new Promise<ServiceError | null>((resolve) => {
+    const error = await new Promise<ServiceError | null>((resolve) => {
       client.makeUnaryRequest(path, requestSerialize, responseDeserialize, message, metadata, resolve);
     });
     client.close();
-    return fault?.code;
+    return error?.code;
   };
 
-  const traceOf = async (id: string): Promise<readonly Span[]> => {
-    await until(async () => collector.spans.some((span) => span.traceId === id));
+  const waitForTrace = async (id: string): Promise<readonly Span[]> => {
+    await waitUntil(async () => collector.spans.some((span) => span.traceId === id));
     return collector.spans.filter((span) => span.traceId === id);
   };
 
-  test('exports a request and its steps in the client\'s trace, revealing only the mount', async () => {
+  test("exports a request and its steps in the client's trace, revealing only the mount", async () => {
     const body = { password: 'canary-value' };
     await node.call('POST', 'apps/canary-name', { body, headers: { traceparent } });
-    const [own, ...steps] = await traceOf(traceId);
-    expect(own).toMatchObject({ name: 'write apps/', kind: 2, parentSpanId: spanId });
+    const [requestSpan, ...steps] = await waitForTrace(traceId);
+    expect(requestSpan).toMatchObject({ name: 'write apps/', kind: 2, parentSpanId: spanId });
     expect(steps.map(({ name }) => name)).toEqual(['confirm-read', 'admit', 'audit', 'handle', 'record', 'tell']);
-    expect(steps.every((step) => step.parentSpanId === own?.spanId)).toBe(true);
-    for (const span of [own, ...steps])
+    expect(steps.every((step) => step.parentSpanId === requestSpan?.spanId)).toBe(true);
+    for (const span of [requestSpan, ...steps])
       expect(BigInt(span?.endTimeUnixNano ?? 0) >= BigInt(span?.startTimeUnixNano ?? 1)).toBe(true);
-    expect(Math.abs(Number(own?.endTimeUnixNano) / 1e6 - Date.now())).toBeLessThan(60_000);
-    const requestId = own?.attributes?.find(({ key }) => key === 'lockstep.request_id')?.value.stringValue ?? '';
+    expect(Math.abs(Number(requestSpan?.endTimeUnixNano) / 1e6 - Date.now())).toBeLessThan(60_000);
+    const requestId =
+      requestSpan?.attributes?.find(({ key }) => key === 'lockstep.request_id')?.value.stringValue ?? '';
     expect(node.audited).toContain(requestId);
-    const told = collector.messages.join('');
-    expect(told).not.toContain('canary');
-    expect(told).not.toContain(node.rootToken);
+    const exported = collector.messages.join('');
+    expect(exported).not.toContain('canary');
+    expect(exported).not.toContain(node.rootToken);
     expect(collector.authorized[0]).toBe('canary-key');
   });
 
@@ -137,52 +139,52 @@ describe('request tracing', () => {
     const other = traceId.replace('0af', '1af');
     await node.call('GET', 'apps/a', { token: 'wrong', headers: { traceparent: `00-${other}-${spanId}-00` } });
     const refused = traceId.replace('0af', '2af');
-    expect(await overGrpc(`00-${refused}-${spanId}-01`)).toBe(status.PERMISSION_DENIED);
-    const [own] = await traceOf(refused);
-    expect(own?.attributes).toContainEqual({ key: 'lockstep.code', value: { stringValue: 'denied' } });
+    expect(await callGrpc(`00-${refused}-${spanId}-01`)).toBe(status.PERMISSION_DENIED);
+    const [requestSpan] = await waitForTrace(refused);
+    expect(requestSpan?.attributes).toContainEqual({ key: 'lockstep.code', value: { stringValue: 'denied' } });
     expect(collector.spans.filter((span) => span.traceId === other)).toEqual([]);
-    expect(own?.attributes).toContainEqual({ key: 'lockstep.door', value: { stringValue: 'grpc' } });
+    expect(requestSpan?.attributes).toContainEqual({ key: 'lockstep.door', value: { stringValue: 'grpc' } });
   });
 });
 
 describe('trace export', () => {
   const request = { requestId: 'r', operation: 'read', transport: 'http' } as never;
-  const open = (url: string, logged: string[] = []): Traces =>
-    new Traces(configFor(url), {
+  const open = (url: string, logged: string[] = []): TraceExporter =>
+    new TraceExporter(createConfig(url), {
       node: 'a',
       random: (size) => Buffer.alloc(size, 1),
       wallMs: () => Date.now(),
       log: { info: () => undefined, error: (event, fields) => logged.push(JSON.stringify([event, fields])) },
     });
-  const tell = (traces: Traces): void => {
+  const recordTrace = (traces: TraceExporter): void => {
     const trace = traces.begin(request);
     if (trace !== undefined) traces.end(trace, 'ok');
   };
   const collectors: Collector[] = [];
   afterEach(() => collectors.splice(0).forEach((one) => one.close()));
-  const answering = (...answers: (number | 'nothing')[]): Collector => {
-    const made = new Collector(answers);
-    collectors.push(made);
-    return made;
+  const startCollector = (...statuses: (number | 'nothing')[]): Collector => {
+    const created = new Collector(statuses);
+    collectors.push(created);
+    return created;
   };
 
   test('drops and counts excess traces if the collector hangs', async () => {
-    const traces = open(await answering('nothing').url());
-    for (let at = 0; at < tracesWaitingMax + 5; at++) tell(traces);
+    const traces = open(await startCollector('nothing').url());
+    for (let at = 0; at < queuedTracesMax + 5; at++) recordTrace(traces);
     expect(traces.counts).toEqual({ sent: 0, dropped: 5 });
     await traces.close();
   });
 
   test('logs collector errors once and keeps sending new traces', async () => {
     const logged: string[] = [];
-    const traces = open(await answering(503, 400, 200).url(), logged);
+    const traces = open(await startCollector(503, 400, 200).url(), logged);
     for (const expected of [
       { sent: 0, dropped: 1 },
       { sent: 0, dropped: 2 },
       { sent: 1, dropped: 2 },
     ]) {
-      tell(traces);
-      await until(async () => traces.counts.sent + traces.counts.dropped === expected.sent + expected.dropped);
+      recordTrace(traces);
+      await waitUntil(async () => traces.counts.sent + traces.counts.dropped === expected.sent + expected.dropped);
       expect(traces.counts).toEqual(expected);
     }
     expect(logged).toEqual([expect.stringMatching(/^\["traces-not-sent".*the collector returned status 503/)]);
@@ -190,9 +192,9 @@ describe('trace export', () => {
   });
 
   test('flushes queued traces on shutdown', async () => {
-    const collector = answering(200);
+    const collector = startCollector(200);
     const traces = open(await collector.url());
-    tell(traces);
+    recordTrace(traces);
     await traces.close();
     expect(collector.spans).toHaveLength(1);
   });
@@ -209,8 +211,8 @@ test.each([
   [`00-${traceId}-${'0'.repeat(16)}-01`, undefined],
   ['', undefined],
 ])('traceparent %s', (value, expected) => {
-  expect(readTraceParent([value])).toEqual(expected);
-  expect(readTraceParent([value, value])).toBeUndefined();
+  expect(parseTraceParent([value])).toEqual(expected);
+  expect(parseTraceParent([value, value])).toBeUndefined();
 });
 
 describe('the configuration', () => {
@@ -296,23 +298,23 @@ test('the OpenTelemetry Collector accepts the exported traces', async (context) 
   writeFileSync(join(folder, 'config.yaml'), JSON.stringify(config));
   const collector: ChildProcess = spawn(program, ['--config', join(folder, 'config.yaml')], { stdio: 'ignore' });
   const url = `http://127.0.0.1:${port}/v1/traces`;
-  await until(
+  await waitUntil(
     async () =>
       await fetch(url, { method: 'POST' }).then(
         () => true,
         () => false,
       ),
   );
-  const node = await openRealNode({ change: (config) => ({ ...config, traces: configFor(url) }) });
+  const node = await openRealNode({ change: (config) => ({ ...config, traces: createConfig(url) }) });
   try {
     await node.call('GET', 'sys/mounts', { headers: { traceparent } });
-    await until(async () => readFileSync(written, 'utf8').includes(traceId));
-    const own = readFileSync(written, 'utf8')
+    await waitUntil(async () => readFileSync(written, 'utf8').includes(traceId));
+    const requestSpan = readFileSync(written, 'utf8')
       .split('\n')
       .filter((line) => line !== '')
-      .flatMap(spansIn)
+      .flatMap(parseSpans)
       .find((span) => span.traceId === traceId);
-    expect(own).toMatchObject({ name: 'read sys/', parentSpanId: spanId, kind: 2 });
+    expect(requestSpan).toMatchObject({ name: 'read sys/', parentSpanId: spanId, kind: 2 });
   } finally {
     await node.close();
     const ended = once(collector, 'exit');

@@ -12,7 +12,7 @@ registerHooks({
     if (url.endsWith('/contract/src/fact-version.ts'))
       return {
         ...loaded,
-        source: source.replace(/(newestFactVersion = )(\d+)/, (_, name, was) => name + (Number(was) + 1)),
+        source: source.replace(/(newestFactVersion = )(\d+)/, (_, name, version) => name + (Number(version) + 1)),
       };
     if (url.endsWith('/server/src/engines.ts'))
       return { ...loaded, source: `${source}\nexport { tomorrow } from ${JSON.stringify(engine.href)};\n` };

@@ -1,4 +1,4 @@
-import { defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { textField } from '@lockstep/contract/fields';
 import { type Codec, facts, message, text } from '@lockstep/contract/wire';
@@ -6,7 +6,7 @@ import { type Codec, facts, message, text } from '@lockstep/contract/wire';
 type TomorrowFact = { readonly type: 'wordSaid'; readonly word: string };
 
 const tomorrowFacts: Codec<TomorrowFact> = facts({ wordSaid: [1, message({ word: text(1) })] });
-const route = routesOf<TomorrowFact>();
+const route = createRouteFactory<TomorrowFact>();
 
 /** An engine of the simulated next release. The current build cannot apply its facts. */
 export const tomorrow: Engine = defineEngine<TomorrowFact>({

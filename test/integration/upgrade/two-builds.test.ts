@@ -9,8 +9,8 @@ import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
-import { exitOutdated } from '@lockstep/server/node/exit-codes';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { exitCodeOutdated } from '@lockstep/server/node/exit-codes';
 
 // Tests a rolling upgrade to a build that supports a newer fact version. The tests share state and run in order.
 const lockstep = fileURLToPath(new URL('../../../scripts/lockstep', import.meta.url));
@@ -21,7 +21,7 @@ const directory = mkdtempSync(join(tmpdir(), 'lockstep-two-builds-'));
 let cluster: DevCluster;
 
 beforeAll(async () => {
-  const choice = { directory, nodes: 3, basePort: anyBasePort(), plainHttp: true };
+  const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
   cluster = await DevCluster.start(choice, { report: () => undefined });
 }, timeoutMs);
 afterAll(async () => {
@@ -29,7 +29,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 }, timeoutMs);
 
-const nodeAt = (at: number): DevNode => cluster.nodes[at] ?? expect.unreachable();
+const nodeAt = (index: number): DevNode => cluster.nodes[index] ?? expect.unreachable();
 
 async function restart(node: DevNode, nodeArguments: readonly string[]): Promise<void> {
   await node.process.stop();
@@ -37,7 +37,7 @@ async function restart(node: DevNode, nodeArguments: readonly string[]): Promise
   await cluster.waitUntilReady(node);
 }
 
-async function upgrade(verb: string): Promise<string> {
+async function runUpgradeCommand(verb: string): Promise<string> {
   const env = { ...process.env, LOCKSTEP_ADDR: nodeAt(0).http, LOCKSTEP_TOKEN: cluster.rootToken };
   const child = spawn(lockstep, ['upgrade', verb], { env });
   const [out, err] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')]);
@@ -45,29 +45,30 @@ async function upgrade(verb: string): Promise<string> {
 }
 
 /** Polls until the upgrade status reports the given blocker. Members report their versions once per second. */
-async function untilHindranceIs(hindrance: string): Promise<void> {
+async function waitForBlocker(blocker: string): Promise<void> {
   const deadline = performance.now() + timeoutMs / 3;
   for (;;) {
     const { data } = (await cluster.call(nodeAt(0), 'GET', 'sys/cluster/upgrade')).body;
-    if (isObject(data) && data['next_fact_version'] === newestFactVersion + 1 && data['hindrance'] === hindrance)
-      return;
-    if (performance.now() > deadline) throw new Error(`timed out waiting for upgrade blocker: ${hindrance}`);
+    if (isObject(data) && data['next_fact_version'] === newestFactVersion + 1 && data['hindrance'] === blocker) return;
+    if (performance.now() > deadline) throw new Error(`timed out waiting for upgrade blocker: ${blocker}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
 
-async function word(node: DevNode, said?: string): Promise<unknown> {
-  if (said !== undefined) return (await cluster.call(node, 'POST', 'tomorrow/word', { word: said })).status;
+async function readOrWriteWord(node: DevNode, value?: string): Promise<unknown> {
+  if (value !== undefined) return (await cluster.call(node, 'POST', 'tomorrow/word', { word: value })).status;
   return (await cluster.call(node, 'GET', 'tomorrow/word')).body['data'];
 }
 
-test('new features stay disabled and a downgrade works until every node is upgraded', { timeout: timeoutMs }, async () => {
+test('new features stay disabled and a downgrade works until every node is upgraded', {
+  timeout: timeoutMs,
+}, async () => {
   await restart(nodeAt(0), newer);
   await restart(nodeAt(1), newer);
-  const hindrance = `node node-3 runs 0.1.0, which supports fact version ${newestFactVersion}: update it`;
-  await untilHindranceIs(hindrance);
-  expect(await upgrade('status')).toContain(hindrance);
-  expect(await upgrade('finish')).toContain(hindrance);
+  const blocker = `node node-3 runs 0.1.0, which supports fact version ${newestFactVersion}: update it`;
+  await waitForBlocker(blocker);
+  expect(await runUpgradeCommand('status')).toContain(blocker);
+  expect(await runUpgradeCommand('finish')).toContain(blocker);
   const enabled = await cluster.call(nodeAt(0), 'POST', 'sys/mounts/tomorrow', { type: 'tomorrow' });
   expect([enabled.status, enabled.text]).toEqual([400, expect.stringContaining('lockstep upgrade finish')]);
   await restart(nodeAt(1), []);
@@ -78,13 +79,15 @@ test('new features stay disabled and a downgrade works until every node is upgra
 test('the new engine works on every node after the upgrade is finished', { timeout: timeoutMs }, async () => {
   await restart(nodeAt(1), newer);
   await restart(nodeAt(2), newer);
-  await untilHindranceIs('');
-  expect(await upgrade('status')).toContain('Until then you can downgrade');
-  expect(await upgrade('finish')).toContain(`uses fact version ${newestFactVersion + 1}. No upgrade is pending`);
+  await waitForBlocker('');
+  expect(await runUpgradeCommand('status')).toContain('Until then you can downgrade');
+  expect(await runUpgradeCommand('finish')).toContain(
+    `uses fact version ${newestFactVersion + 1}. No upgrade is pending`,
+  );
   const enabled = await cluster.call(nodeAt(0), 'POST', 'sys/mounts/tomorrow', { type: 'tomorrow' });
   expect([enabled.status, enabled.text]).toEqual([204, '']);
-  expect(await word(nodeAt(1), 'hello')).toBe(204);
-  expect(await word(nodeAt(2))).toEqual({ word: 'hello' });
+  expect(await readOrWriteWord(nodeAt(1), 'hello')).toBe(204);
+  expect(await readOrWriteWord(nodeAt(2))).toEqual({ word: 'hello' });
 });
 
 test('the old build exits with instructions, and the new build keeps working', { timeout: timeoutMs }, async () => {
@@ -92,10 +95,10 @@ test('the old build exits with instructions, and the new build keeps working', {
   await node.process.stop();
   const ended = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
   node.process.start();
-  expect(await ended).toBe(exitOutdated);
+  expect(await ended).toBe(exitCodeOutdated);
   expect(readFileSync(node.logFile, 'utf8')).toMatch(/too old for its cluster\. nothing is lost: install the build/);
-  expect(await word(nodeAt(0), 'again')).toBe(204);
+  expect(await readOrWriteWord(nodeAt(0), 'again')).toBe(204);
   node.process.start({ nodeArguments: newer });
   await cluster.waitUntilReady(node);
-  expect(await word(node)).toEqual({ word: 'again' });
+  expect(await readOrWriteWord(node)).toEqual({ word: 'again' });
 });

@@ -3,27 +3,30 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
-import type { OwnReport } from '@lockstep/core/members/member-reports';
-import type { Build } from '@lockstep/core/peers/node-report';
+import type { MemberStatusReport } from '@lockstep/core/members/member-reports';
+import type { BuildInfo } from '@lockstep/core/peers/node-report';
 import { expect, test } from 'vitest';
 import { playRecording } from '../../support/play-recording.fixture.ts';
 import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
-import { upgradeOf, upgradeReply } from '@lockstep/server/features/cluster/upgrade';
+import { getUpgradeStatus, buildUpgradeReply } from '@lockstep/server/features/cluster/upgrade';
 
 const next = newestFactVersion;
-const now: Build = { speaks: next, program: '2.0.0' };
-const before: Build = { speaks: next - 1, program: '1.0.0' };
+const currentBuild: BuildInfo = { speaks: next, program: '2.0.0' };
+const previousBuild: BuildInfo = { speaks: next - 1, program: '1.0.0' };
 
 /**
  * Builds the upgrade status of a cluster whose members run these builds. Undefined stands for an unreachable member.
  */
-function replyFor(inForce: number, builds: readonly (Build | undefined)[]): ReturnType<typeof upgradeReply> {
-  const nodes = builds.map((_, at) => NodeId(at + 1));
+function buildReply(
+  activeVersion: number,
+  builds: readonly (BuildInfo | undefined)[],
+): ReturnType<typeof buildUpgradeReply> {
+  const nodes = builds.map((_, index) => NodeId(index + 1));
   const [voters, learners] = [nodes.slice(0, 2), nodes.slice(2)];
   const report = { term: 1, lastIndex: 0, floor: 0, disk: 'ok', freeBytes: 0, stopBytes: 0, checkpoint: undefined };
-  const reports = new Map<NodeId, OwnReport>();
-  for (const [at, build] of builds.entries())
-    if (build !== undefined) reports.set(NodeId(at + 1), { ...report, disk: 'ok', build });
+  const reports = new Map<NodeId, MemberStatusReport>();
+  for (const [index, build] of builds.entries())
+    if (build !== undefined) reports.set(NodeId(index + 1), { ...report, disk: 'ok', build });
   const members = nodes.map((node) => ({
     node,
     name: `node-${node}`,
@@ -35,32 +38,42 @@ function replyFor(inForce: number, builds: readonly (Build | undefined)[]): Retu
   }));
   const roster = { index: LogIndex(1), epoch: 0, members, removed: [] };
   const membership = { voters, votersOutgoing: [], learners, learnersNext: [], autoLeave: false, roster };
-  return upgradeReply(upgradeOf(inForce, { membership, reports }));
+  return buildUpgradeReply(getUpgradeStatus(activeVersion, { membership, reports }));
 }
 
-test.each<readonly [string, number, readonly (Build | undefined)[], object]>([
-  ['can be finished once every member supports the next version', next - 1, [now, now, now], { can_finish: true }],
+test.each<readonly [string, number, readonly (BuildInfo | undefined)[], object]>([
+  [
+    'can be finished once every member supports the next version',
+    next - 1,
+    [currentBuild, currentBuild, currentBuild],
+    { can_finish: true },
+  ],
   [
     'waits for a voter that runs the previous build',
     next - 1,
-    [now, before],
+    [currentBuild, previousBuild],
     { can_finish: false, hindrance: `node node-2 runs 1.0.0, which supports fact version ${next - 1}: update it` },
   ],
   [
     'waits for an unreachable learner',
     next - 1,
-    [now, now, undefined],
+    [currentBuild, currentBuild, undefined],
     { can_finish: false, hindrance: 'node node-3 is unreachable: start it, or remove it' },
   ],
-  ['cannot be finished if there is no newer version', next, [now, now, undefined], { can_finish: false, hindrance: '' }],
+  [
+    'cannot be finished if there is no newer version',
+    next,
+    [currentBuild, currentBuild, undefined],
+    { can_finish: false, hindrance: '' },
+  ],
   [
     'is also reported by a node on the older build',
     next,
-    [now, { speaks: next + 1, program: '3.0.0' }],
+    [currentBuild, { speaks: next + 1, program: '3.0.0' }],
     { can_finish: false, next_fact_version: next + 1 },
   ],
-])('an upgrade %s', (_, inForce, builds, expected) => {
-  expect(replyFor(inForce, builds)).toMatchObject({ fact_version: inForce, ...expected });
+])('an upgrade %s', (_, activeVersion, builds, expected) => {
+  expect(buildReply(activeVersion, builds)).toMatchObject({ fact_version: activeVersion, ...expected });
 });
 
 test('raises the fact version only when an operator finishes the upgrade', async () => {
@@ -69,18 +82,18 @@ test('raises the fact version only when an operator finishes the upgrade', async
   const node = await playRecording(folder, { directory, from: 'the first entry' });
   try {
     const token = readRecording(folder).rootToken;
-    const ask = async (operation: 'read' | 'write', data = {}): Promise<unknown> =>
-      (await node.ask({ operation, path: 'sys/cluster/upgrade', data, token })).data;
+    const callUpgrade = async (operation: 'read' | 'write', data = {}): Promise<unknown> =>
+      (await node.send({ operation, path: 'sys/cluster/upgrade', data, token })).data;
     // The recorded log adds a member that is not running.
-    await expect(ask('write')).rejects.toThrow('node 2 is unreachable: start it, or remove it');
-    await node.ask({ operation: 'write', path: 'sys/cluster/remove', data: { node: '2' }, token });
-    expect(await ask('read')).toMatchObject({ fact_version: 1, next_fact_version: next, can_finish: true });
-    expect(await ask('write', { dry_run: true })).toMatchObject({ fact_version: 1 });
+    await expect(callUpgrade('write')).rejects.toThrow('node 2 is unreachable: start it, or remove it');
+    await node.send({ operation: 'write', path: 'sys/cluster/remove', data: { node: '2' }, token });
+    expect(await callUpgrade('read')).toMatchObject({ fact_version: 1, next_fact_version: next, can_finish: true });
+    expect(await callUpgrade('write', { dry_run: true })).toMatchObject({ fact_version: 1 });
     expect(node.host.factVersion).toBe(1);
-    expect(await ask('write')).toMatchObject({ fact_version: next, can_finish: false });
+    expect(await callUpgrade('write')).toMatchObject({ fact_version: next, can_finish: false });
     expect(node.host.factVersion).toBe(next);
     // Finishing the upgrade is idempotent.
-    expect(await ask('write')).toMatchObject({ fact_version: next });
+    expect(await callUpgrade('write')).toMatchObject({ fact_version: next });
   } finally {
     await node.close();
     rmSync(directory, { recursive: true });

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openRealNode, type RealCall, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { openRealNode, type TestCallOptions, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // A wrapped response is hidden from intermediaries and can be unwrapped only once.
 let node: RealNode;
@@ -16,26 +16,27 @@ interface WrapInfo {
   readonly creation_path: string;
 }
 
-async function wrap(method: string, path: string, call: RealCall = {}): Promise<WrapInfo> {
-  const answer = await node.call(method, path, { ...call, headers: { 'X-Vault-Wrap-TTL': '5m' } });
-  expect([answer.status, answer.text]).toEqual([200, expect.not.stringContaining('hidden')]);
-  expect(answer.body['data']).toBeNull();
-  return answer.body['wrap_info'] as WrapInfo;
+async function wrap(method: string, path: string, call: TestCallOptions = {}): Promise<WrapInfo> {
+  const response = await node.call(method, path, { ...call, headers: { 'X-Vault-Wrap-TTL': '5m' } });
+  expect([response.status, response.text]).toEqual([200, expect.not.stringContaining('hidden')]);
+  expect(response.body['data']).toBeNull();
+  return response.body['wrap_info'] as WrapInfo;
 }
 
-const unwrap = async (call: RealCall) => await node.call('POST', 'sys/wrapping/unwrap', call);
+const unwrap = async (call: TestCallOptions) => await node.call('POST', 'sys/wrapping/unwrap', call);
 
-describe.each(['as the caller', 'in the body'])('a wrapped response, with the wrapping token %s', (where) => {
-  const shown = (token: string): RealCall => (where === 'as the caller' ? { token, body: {} } : { body: { token } });
+describe.each(['as the caller', 'in the body'])('a wrapped response, with the wrapping token %s', (placement) => {
+  const present = (token: string): TestCallOptions =>
+    placement === 'as the caller' ? { token, body: {} } : { body: { token } };
 
   test('can be unwrapped only once', async () => {
     const info = await wrap('GET', 'secret/data/app');
     expect(info).toMatchObject({ ttl: 300, creation_path: 'secret/data/app' });
-    const looked = await node.call('POST', 'sys/wrapping/lookup', { token: '', body: { token: info.token } });
-    expect(looked.body['data']).toMatchObject({ creation_path: 'secret/data/app', creation_ttl: 300 });
-    const { status, body } = await unwrap(shown(info.token));
+    const lookup = await node.call('POST', 'sys/wrapping/lookup', { token: '', body: { token: info.token } });
+    expect(lookup.body['data']).toMatchObject({ creation_path: 'secret/data/app', creation_ttl: 300 });
+    const { status, body } = await unwrap(present(info.token));
     expect([status, body['data']]).toEqual([200, expect.objectContaining({ data: { password: 'hidden-one' } })]);
-    expect((await unwrap(shown(info.token))).status).toBeGreaterThanOrEqual(400);
+    expect((await unwrap(present(info.token))).status).toBeGreaterThanOrEqual(400);
   });
 });
 
@@ -46,8 +47,8 @@ test('a wrapping token can do nothing else', async () => {
 
 test('rewrapping replaces the wrapping token', async () => {
   const first = await wrap('POST', 'sys/wrapping/wrap', { body: { any: 'hidden-two' } });
-  const answer = await node.call('POST', 'sys/wrapping/rewrap', { body: { token: first.token } });
-  const second = answer.body['wrap_info'] as WrapInfo;
+  const response = await node.call('POST', 'sys/wrapping/rewrap', { body: { token: first.token } });
+  const second = response.body['wrap_info'] as WrapInfo;
   expect((await unwrap({ body: { token: first.token } })).status).toBe(400);
   expect((await unwrap({ body: { token: second.token } })).body['data']).toEqual({ any: 'hidden-two' });
 });
@@ -58,19 +59,19 @@ test('rejects wrapping without a TTL', async () => {
 });
 
 test('a cubbyhole is private to its token and is deleted with it', async () => {
-  const made = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
-  const { client_token: token } = made.body['auth'] as { readonly client_token: string };
+  const created = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
+  const { client_token: token } = created.body['auth'] as { readonly client_token: string };
   expect((await node.call('POST', 'cubbyhole/my/own', { token, body: { a: 'b' } })).status).toBe(204);
   expect((await node.call('GET', 'cubbyhole/my/own', { token })).body['data']).toEqual({ a: 'b' });
   expect((await node.call('LIST', 'cubbyhole/my', { token })).body['data']).toEqual({ keys: ['own'] });
   expect((await node.call('GET', 'cubbyhole/my/own')).status).toBe(404);
-  const swept = async (): Promise<number> => {
+  const readSweptCount = async (): Promise<number> => {
     const { text } = await node.call('GET', 'sys/metrics', { token: node.metricsToken });
     return Number(/^lockstep_swept_keys_total (\d+)$/m.exec(text)?.[1]);
   };
-  const before = await swept();
+  const before = await readSweptCount();
   await node.call('POST', 'auth/token/revoke-self', { token, body: {} });
-  await until(async () => (await swept()) > before);
+  await waitUntil(async () => (await readSweptCount()) > before);
 });
 
 // The Ruby gem's `logical.unwrap` works this way.
@@ -85,8 +86,8 @@ test('cubbyhole/response returns the wrapped response as JSON text, once', async
 });
 
 test('an ordinary token that writes cubbyhole/response does not become a wrapping token', async () => {
-  const made = await node.call('POST', 'auth/token/create', { body: { policies: ['default'], num_uses: 2 } });
-  const token = (made.body['auth'] as { client_token: string }).client_token;
+  const created = await node.call('POST', 'auth/token/create', { body: { policies: ['default'], num_uses: 2 } });
+  const token = (created.body['auth'] as { client_token: string }).client_token;
   const forged = { raw: { contentType: 'text/html', body: 'forged' } };
   expect((await node.call('POST', 'cubbyhole/response', { token, body: forged })).status).toBe(204);
   const { status, text } = await unwrap({ body: { token } });

@@ -1,13 +1,13 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { Message } from '@lockstep/core/raft/types';
-import { insist } from '../violation.ts';
-import { hasHeld, type NodeView } from './node-view.ts';
+import { assertInvariant } from '../violation.ts';
+import { wasEverDurable, type NodeView } from './node-view.ts';
 
 type Acknowledgement = Extract<Message, { type: 'append-reply' }>;
 
 /** Asserts that an outgoing vote is durable, or that the node has already persisted a later term. */
 export function checkVote({ id, durable }: NodeView, vote: { readonly term: number; readonly to: NodeId }): void {
-  insist(
+  assertInvariant(
     '10 a vote is durable before it is sent',
     durable.term > vote.term || (durable.term === vote.term && durable.vote === vote.to),
     () =>
@@ -24,16 +24,16 @@ export function checkVote({ id, durable }: NodeView, vote: { readonly term: numb
 export function checkAcknowledgement(node: NodeView, reply: Acknowledgement, leaderTerm: number | undefined): void {
   const { id, durable, log } = node;
   const { index, term } = reply;
-  insist(
+  assertInvariant(
     '10 a term is durable before it is used in a reply',
     durable.term >= term,
     () => `node ${id} answered in term ${term}; on its disk: ${durable.term}`,
   );
   if (durable.term > term) {
     // The same write also persisted a later term, so the entry only needs to have been durable at some point.
-    insist(
+    assertInvariant(
       '10 an entry is durable before it is acknowledged',
-      leaderTerm === undefined || hasHeld(node, index, leaderTerm),
+      leaderTerm === undefined || wasEverDurable(node, index, leaderTerm),
       () => `node ${id} acknowledged ${index} (term ${leaderTerm}) in term ${term}, and never had it on its disk`,
     );
     return;
@@ -43,9 +43,9 @@ export function checkAcknowledgement(node: NodeView, reply: Acknowledgement, lea
   // reply is then stale.
   const isReplaced = ownTerm !== undefined && ownTerm > term;
   const entryTerm = leaderTerm ?? (isReplaced ? undefined : ownTerm);
-  insist(
+  assertInvariant(
     '10 an entry is durable before it is acknowledged',
-    index <= durable.lastIndex && (entryTerm === undefined || durable.holds(index, entryTerm)),
+    index <= durable.lastIndex && (entryTerm === undefined || durable.contains(index, entryTerm)),
     () => `node ${id} acknowledged ${index} (term ${entryTerm}); its disk ends at ${durable.lastIndex}`,
   );
 }

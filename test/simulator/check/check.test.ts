@@ -5,13 +5,13 @@ import type { Entry, Membership, MembershipChange, Message, PersistBatch } from 
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkAcknowledgement, checkVote } from './acknowledgements.ts';
-import { Committed } from './committed.ts';
+import { CommittedHistory } from './committed.ts';
 import { checkCrashImage } from './disk-images.ts';
-import { Elections } from './elections.ts';
-import { changed, votingText } from './membership-model.ts';
-import { becameDurable, newNodeView, type NodeView } from './node-view.ts';
-import { hasQuorum, quorumsMeet } from './quorums.ts';
-import { ReadRounds } from './read-rounds.ts';
+import { ElectionHistory } from './elections.ts';
+import { applyConfigChange, formatVotingConfig } from './membership-model.ts';
+import { markDurable, createNodeView, type NodeView } from './node-view.ts';
+import { hasQuorum, quorumsIntersect } from './quorums.ts';
+import { ReadIndexChecker } from './read-rounds.ts';
 
 const [n1, n2, n3, n4] = [NodeId(1), NodeId(2), NodeId(3), NodeId(4)];
 
@@ -25,7 +25,7 @@ function entry(term: number, index: number): Entry {
   return { term: Term(term), index: LogIndex(index), type: 'noop', data: new Uint8Array([term]) };
 }
 
-function batch(of: Partial<PersistBatch>): PersistBatch {
+function batch(params: Partial<PersistBatch>): PersistBatch {
   return {
     sequence: 1,
     hardState: undefined,
@@ -33,16 +33,16 @@ function batch(of: Partial<PersistBatch>): PersistBatch {
     entries: [],
     snapshot: undefined,
     mustSync: true,
-    ...of,
+    ...params,
   };
 }
 
 /** Builds a node view with all the writes in memory and the synced ones on disk. */
 function node(...writes: readonly { readonly write: Partial<PersistBatch>; readonly isSynced: boolean }[]): NodeView {
-  const view = newNodeView({ id: n1, run: 1, applied: 0 }, emptyMemoryLogImage(three));
+  const view = createNodeView({ id: n1, run: 1, applied: 0 }, emptyMemoryLogImage(three));
   for (const { write, isSynced } of writes) {
     view.log.apply(batch(write));
-    if (isSynced) becameDurable(view, batch(write));
+    if (isSynced) markDurable(view, batch(write));
     else view.unsynced.push(batch(write));
   }
   return view;
@@ -54,7 +54,7 @@ const inTerm = (term: number, vote: NodeId = NodeId(0)): PersistBatch['hardState
   commit: LogIndex(0),
 });
 
-function acknowledges(index: number, term: number): Extract<Message, { type: 'append-reply' }> {
+function appendReply(index: number, term: number): Extract<Message, { type: 'append-reply' }> {
   const none = { hintIndex: LogIndex(0), hintTerm: Term(0), rejected: false };
   return { type: 'append-reply', from: n1, to: n2, term: Term(term), index: LogIndex(index), ...none };
 }
@@ -64,32 +64,32 @@ describe('acknowledgement check', () => {
 
   test('fails if the entry is not durable', () => {
     const view = node({ write: { hardState: inTerm(1) }, isSynced: true }, { write: first, isSynced: false });
-    expect(() => checkAcknowledgement(view, acknowledges(2, 1), 1)).toThrow('node 1 acknowledged 2');
-    expect(() => checkAcknowledgement(view, acknowledges(2, 1), undefined)).toThrow('node 1 acknowledged 2');
+    expect(() => checkAcknowledgement(view, appendReply(2, 1), 1)).toThrow('node 1 acknowledged 2');
+    expect(() => checkAcknowledgement(view, appendReply(2, 1), undefined)).toThrow('node 1 acknowledged 2');
   });
 
   test('fails if the term is not durable', () => {
     const view = node({ write: first, isSynced: true });
-    expect(() => checkAcknowledgement(view, acknowledges(2, 2), 1)).toThrow('answered in term 2');
+    expect(() => checkAcknowledgement(view, appendReply(2, 2), 1)).toThrow('answered in term 2');
   });
 
-  test('fails if the durable entry differs from the leader\'s', () => {
+  test("fails if the durable entry differs from the leader's", () => {
     const view = node({ write: first, isSynced: true }, { write: { hardState: inTerm(2) }, isSynced: true });
-    expect(() => checkAcknowledgement(view, acknowledges(2, 2), 2)).toThrow('acknowledged 2 (term 2)');
+    expect(() => checkAcknowledgement(view, appendReply(2, 2), 2)).toThrow('acknowledged 2 (term 2)');
   });
 
   test('fails if a later term is durable but the entry never was', () => {
     const view = node({ write: { hardState: inTerm(3) }, isSynced: true });
-    expect(() => checkAcknowledgement(view, acknowledges(2, 2), 2)).toThrow('never had it on its disk');
+    expect(() => checkAcknowledgement(view, appendReply(2, 2), 2)).toThrow('never had it on its disk');
   });
 
   test('passes if a later leader replaced the durable entry on disk or in memory', () => {
     const replaced = { hardState: inTerm(2), truncateFrom: LogIndex(2), entries: [entry(2, 2)] };
     const gone = node({ write: first, isSynced: true }, { write: replaced, isSynced: true });
-    expect(() => checkAcknowledgement(gone, acknowledges(2, 1), 1)).not.toThrow();
+    expect(() => checkAcknowledgement(gone, appendReply(2, 1), 1)).not.toThrow();
     const going = node({ write: first, isSynced: true }, { write: replaced, isSynced: false });
-    expect(() => checkAcknowledgement(going, acknowledges(2, 1), undefined)).not.toThrow();
-    expect(() => checkAcknowledgement(going, acknowledges(3, 1), undefined)).toThrow('acknowledged 3');
+    expect(() => checkAcknowledgement(going, appendReply(2, 1), undefined)).not.toThrow();
+    expect(() => checkAcknowledgement(going, appendReply(3, 1), undefined)).toThrow('acknowledged 3');
   });
 });
 
@@ -128,36 +128,36 @@ describe('crash check', () => {
 
 describe('election check', () => {
   test('fails if a node votes twice in a term', () => {
-    const elections = new Elections();
-    elections.voted(n1, 1, n2);
-    expect(() => elections.voted(n1, 1, n3)).toThrow('node 1 voted for 2 and for 3 in term 1');
-    expect(() => elections.voted(n1, 2, n3)).not.toThrow();
+    const elections = new ElectionHistory();
+    elections.recordVote(n1, 1, n2);
+    expect(() => elections.recordVote(n1, 1, n3)).toThrow('node 1 voted for 2 and for 3 in term 1');
+    expect(() => elections.recordVote(n1, 2, n3)).not.toThrow();
   });
 
   test('fails if a term has two leaders or two elections', () => {
-    const elections = new Elections();
-    for (const voter of [n1, n2]) elections.voted(voter, 1, n1);
-    elections.elected({ node: n1, run: 1 }, 1, three);
-    expect(() => elections.elected({ node: n1, run: 2 }, 1, three)).toThrow(
+    const elections = new ElectionHistory();
+    for (const voter of [n1, n2]) elections.recordVote(voter, 1, n1);
+    elections.recordElection({ node: n1, run: 1 }, 1, three);
+    expect(() => elections.recordElection({ node: n1, run: 2 }, 1, three)).toThrow(
       'term 1 is led by 1 (run 1) and by 1 (run 2)',
     );
-    expect(() => elections.spoke({ node: n2, run: 1 }, 1)).toThrow('node 2 acts as the leader of term 1');
+    expect(() => elections.recordLeaderMessage({ node: n2, run: 1 }, 1)).toThrow('node 2 acts as the leader of term 1');
   });
 
   test('fails if the votes come from non-voters or only half of a joint configuration', () => {
-    const elections = new Elections();
-    for (const voter of [n1, n4]) elections.voted(voter, 1, n1);
+    const elections = new ElectionHistory();
+    for (const voter of [n1, n4]) elections.recordVote(voter, 1, n1);
     const leader = { node: n1, run: 1 };
-    expect(() => elections.elected(leader, 1, three)).toThrow('node 1 leads term 1 by 1,1; 4,1');
-    for (const voter of [n1, n2]) elections.voted(voter, 2, n1);
-    expect(() => elections.elected(leader, 2, membership([n1, n2], [n3, n4]))).toThrow('leads term 2');
+    expect(() => elections.recordElection(leader, 1, three)).toThrow('node 1 leads term 1 by 1,1; 4,1');
+    for (const voter of [n1, n2]) elections.recordVote(voter, 2, n1);
+    expect(() => elections.recordElection(leader, 2, membership([n1, n2], [n3, n4]))).toThrow('leads term 2');
   });
 
   test('fails if a node enters a term that has no candidate', () => {
-    const elections = new Elections();
-    elections.began(2);
-    expect(() => elections.entered(n1, 2)).not.toThrow();
-    expect(() => elections.entered(n1, 3)).toThrow('enters term 3, which has no candidate');
+    const elections = new ElectionHistory();
+    elections.recordCampaign(2);
+    expect(() => elections.checkTerm(n1, 2)).not.toThrow();
+    expect(() => elections.checkTerm(n1, 3)).toThrow('enters term 3, which has no candidate');
   });
 });
 
@@ -170,7 +170,7 @@ describe('read confirmation check', () => {
     commit: LogIndex(0),
     readPosition,
   });
-  const echo = (term: number, readPosition: number): Message => ({
+  const heartbeatReply = (term: number, readPosition: number): Message => ({
     type: 'heartbeat-reply',
     from: n2,
     to: n1,
@@ -180,32 +180,32 @@ describe('read confirmation check', () => {
   const by = { self: n1, voting: three };
 
   test('fails if no heartbeat sent after the request was acknowledged', () => {
-    const reads = new ReadRounds();
-    reads.sent(heartbeat(1, 1));
-    reads.asked(7);
-    reads.received(echo(1, 1));
-    expect(() => reads.confirmed(7, by)).toThrow('read 7 on node 1, term 1: acknowledged by');
+    const reads = new ReadIndexChecker();
+    reads.onSend(heartbeat(1, 1));
+    reads.onRequest(7);
+    reads.onReceive(heartbeatReply(1, 1));
+    expect(() => reads.onConfirm(7, by)).toThrow('read 7 on node 1, term 1: acknowledged by');
   });
 
   test('fails if the heartbeat reply is from an earlier term', () => {
-    const reads = new ReadRounds();
-    reads.asked(7);
-    reads.sent(heartbeat(1, 1));
-    reads.sent(heartbeat(2, 1));
-    reads.received(echo(1, 1));
-    expect(() => reads.confirmed(7, by)).toThrow('read 7 on node 1');
+    const reads = new ReadIndexChecker();
+    reads.onRequest(7);
+    reads.onSend(heartbeat(1, 1));
+    reads.onSend(heartbeat(2, 1));
+    reads.onReceive(heartbeatReply(1, 1));
+    expect(() => reads.onConfirm(7, by)).toThrow('read 7 on node 1');
   });
 
   test('fails if the read was never requested', () => {
-    expect(() => new ReadRounds().confirmed(7, by)).toThrow('read 7 on node 1');
+    expect(() => new ReadIndexChecker().onConfirm(7, by)).toThrow('read 7 on node 1');
   });
 
   test('passes if a quorum acknowledged a heartbeat sent after the request', () => {
-    const reads = new ReadRounds();
-    reads.asked(7);
-    reads.sent(heartbeat(1, 1));
-    reads.received(echo(1, 1));
-    expect(() => reads.confirmed(7, by)).not.toThrow();
+    const reads = new ReadIndexChecker();
+    reads.onRequest(7);
+    reads.onSend(heartbeat(1, 1));
+    reads.onReceive(heartbeatReply(1, 1));
+    expect(() => reads.onConfirm(7, by)).not.toThrow();
   });
 });
 
@@ -221,40 +221,40 @@ describe('membership model', () => {
   });
 
   test('matches the Raft core for any sequence of changes', () => {
-    const goesTheSameWay = (changes: readonly MembershipChange[]): void => {
+    const assertMatchesCore = (changes: readonly MembershipChange[]): void => {
       let core = three;
-      let own: ReturnType<typeof changed> = three;
-      for (const one of changes) {
-        const outcome = changeMembership(core, one);
+      let own: ReturnType<typeof applyConfigChange> = three;
+      for (const item of changes) {
+        const outcome = changeMembership(core, item);
         if (outcome.kind === 'changed') core = outcome.membership;
-        own = changed(own, one);
-        expect(votingText(own)).toBe(votingText(core));
+        own = applyConfigChange(own, item);
+        expect(formatVotingConfig(own)).toBe(formatVotingConfig(core));
       }
     };
-    fc.assert(fc.property(fc.array(change, { maxLength: 12 }), goesTheSameWay), { numRuns: 300 });
+    fc.assert(fc.property(fc.array(change, { maxLength: 12 }), assertMatchesCore), { numRuns: 300 });
   });
 
   test('detects whether the quorums of two configurations intersect', () => {
-    expect(quorumsMeet(three, membership([n1, n2, n3, n4]))).toBe(true);
-    expect(quorumsMeet(three, membership([n3, n4]))).toBe(false);
-    expect(quorumsMeet(three, membership([n3, n4], [n1, n2, n3]))).toBe(true);
+    expect(quorumsIntersect(three, membership([n1, n2, n3, n4]))).toBe(true);
+    expect(quorumsIntersect(three, membership([n3, n4]))).toBe(false);
+    expect(quorumsIntersect(three, membership([n3, n4], [n1, n2, n3]))).toBe(true);
     expect(hasQuorum(membership([n1], [n2]), (voter) => voter === n1)).toBe(false);
   });
 });
 
 test('detects conflicting and non-contiguous commits', () => {
-  const committed = new Committed();
-  committed.committed(1, { term: 1, hash: 1, commitTerm: 1 }, undefined);
+  const committed = new CommittedHistory();
+  committed.recordCommit(1, { term: 1, hash: 1, commitTerm: 1 }, undefined);
   const other = { term: 2, hash: 1, commitTerm: 2 };
-  expect(() => committed.committed(1, other, undefined)).toThrow('index 1 was committed with term 1');
-  expect(() => committed.committed(3, other, undefined)).toThrow('index 3 was committed after 1');
+  expect(() => committed.recordCommit(1, other, undefined)).toThrow('index 1 was committed with term 1');
+  expect(() => committed.recordCommit(3, other, undefined)).toThrow('index 3 was committed after 1');
 });
 
 test('bases leader completeness on the term in which an entry was committed', () => {
-  const committed = new Committed();
-  committed.committed(1, { term: 1, hash: 1, commitTerm: 1 }, undefined);
-  committed.committed(2, { term: 1, hash: 1, commitTerm: 3 }, undefined);
-  expect([1, 2, 3, 4].map((term) => committed.lastBefore(term))).toEqual([0, 1, 1, 2]);
+  const committed = new CommittedHistory();
+  committed.recordCommit(1, { term: 1, hash: 1, commitTerm: 1 }, undefined);
+  committed.recordCommit(2, { term: 1, hash: 1, commitTerm: 3 }, undefined);
+  expect([1, 2, 3, 4].map((term) => committed.lastIndexBeforeTerm(term))).toEqual([0, 1, 1, 2]);
 });
 
 function missing(): never {

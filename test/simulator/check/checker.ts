@@ -3,122 +3,123 @@ import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { NodeLoad } from '@lockstep/core/driver/node-load';
 import type { Entry, HardState, Message, PersistBatch, Ready, Role, SnapshotMeta } from '@lockstep/core/raft/types';
 import type { RaftLimits } from '@lockstep/core/raft/limits';
-import type { KeyValue } from '../key-value.ts';
-import { insist } from '../violation.ts';
+import type { KeyValueState } from '../key-value.ts';
+import { assertInvariant } from '../violation.ts';
 import { checkAcknowledgement, checkVote } from './acknowledgements.ts';
 import { checkBounds } from './bounds.ts';
-import { Committed } from './committed.ts';
-import { Elections } from './elections.ts';
-import { votingText } from './membership-model.ts';
+import { CommittedHistory } from './committed.ts';
+import { ElectionHistory } from './elections.ts';
+import { formatVotingConfig } from './membership-model.ts';
 import { checkCrashImage, checkRestart, checkTermOfEntries } from './disk-images.ts';
-import { checkLease, checkLeases, type Lease } from './leases.ts';
-import { LogMatching } from './log-matching.ts';
-import { becameDurable, newNodeView, type NodeView } from './node-view.ts';
-import { checkPositions, checkProgress, noteTaken } from './positions.ts';
+import { checkLease, checkLeases, type ReadLease } from './leases.ts';
+import { LogMatchingChecker } from './log-matching.ts';
+import { markDurable, createNodeView, type NodeView } from './node-view.ts';
+import { checkLogIndexes, checkProgress, recordSnapshotAck } from './positions.ts';
 import { hasQuorum } from './quorums.ts';
 
-export interface CheckerOptions {
+export interface InvariantCheckerOptions {
   readonly nowMs: () => number;
   /** Minimum time between receiving a heartbeat and starting a campaign. */
   readonly quietMs: number;
   /** Raft limits shared by all nodes. */
   readonly limits: RaftLimits;
   /** Returns the current read leases of the running nodes. */
-  readonly leases: () => readonly Lease[];
+  readonly leases: () => readonly ReadLease[];
 }
 
 /**
  * Checks Raft's safety properties (Ongaro's thesis, figure 3.2) and implementation invariants across all nodes,
  * incrementally after every event. Rule numbers refer to the project's list of invariants.
  */
-export class Checker {
-  readonly committed: Committed = new Committed();
-  readonly elections: Elections = new Elections();
-  readonly #options: CheckerOptions;
+export class InvariantChecker {
+  readonly committed: CommittedHistory = new CommittedHistory();
+  readonly elections: ElectionHistory = new ElectionHistory();
+  readonly #options: InvariantCheckerOptions;
   readonly #nodes = new Map<NodeId, NodeView>();
-  readonly #logs = new LogMatching();
+  readonly #logs = new LogMatchingChecker();
 
-  constructor(options: CheckerOptions) {
+  constructor(options: InvariantCheckerOptions) {
     this.#options = options;
   }
 
   /** Records that a node started from the given disk image. */
-  started(
+  onStart(
     id: NodeId,
-    of: { readonly image: MemoryLogImage; readonly applied: number; readonly isJoining: boolean },
+    params: { readonly image: MemoryLogImage; readonly applied: number; readonly isJoining: boolean },
   ): void {
-    const { image, applied } = of;
-    const known = this.#nodes.get(id);
-    const view = newNodeView({ id, run: (known?.run ?? 0) + 1, applied }, image);
+    const { image, applied } = params;
+    const existing = this.#nodes.get(id);
+    const view = createNodeView({ id, run: (existing?.run ?? 0) + 1, applied }, image);
     this.#nodes.set(id, view);
     // A log without a membership implies the bootstrap membership, unless the node is joining.
-    if (image.membership.voters.length === 0 && !of.isJoining) view.voting = this.committed.votingAt(0) ?? view.voting;
+    if (image.membership.voters.length === 0 && !params.isJoining)
+      view.voting = this.committed.votingAt(0) ?? view.voting;
     checkTermOfEntries(id, view.log);
     this.#checkVoting(view, image.membership);
-    if (known !== undefined) checkRestart(known, view);
+    if (existing !== undefined) checkRestart(existing, view);
   }
 
   /** Validates and records the disk image left by a crash. */
-  crashed(id: NodeId, image: MemoryLogImage): void {
+  onCrash(id: NodeId, image: MemoryLogImage): void {
     const node = this.#node(id);
     checkCrashImage(node, image);
-    this.#nodes.set(id, newNodeView({ id, run: node.run, applied: node.applied }, image));
+    this.#nodes.set(id, createNodeView({ id, run: node.run, applied: node.applied }, image));
   }
 
   /** Records a failed log write, after which the node must send no messages. */
-  poisoned(id: NodeId): void {
+  onWriteFailure(id: NodeId): void {
     this.#node(id).isPoisoned = true;
   }
 
   /** Checks a `Ready` produced by a node's Raft core. */
-  ready(id: NodeId, ready: Ready): void {
+  onReady(id: NodeId, ready: Ready): void {
     const node = this.#node(id);
     const { persist } = ready;
-    const led = node.leads;
-    if (persist !== undefined) this.#persists(node, ready, persist);
-    if (ready.role !== 'leader') node.leads = undefined;
-    else if (node.leads !== ready.term) this.#elected(node, ready.term);
+    const previousLeaderTerm = node.leaderTerm;
+    if (persist !== undefined) this.#onPersist(node, ready, persist);
+    if (ready.role !== 'leader') node.leaderTerm = undefined;
+    else if (node.leaderTerm !== ready.term) this.#onElected(node, ready.term);
     const commit = persist?.hardState?.commit ?? 0;
-    if (commit > node.commit) this.#commits(node, ready, commit);
+    if (commit > node.commit) this.#onCommit(node, ready, commit);
     // Reads confirmed before the leader stepped down in this turn remain valid.
-    const readsOf = node.leads ?? led;
-    for (const { id: read, index } of ready.reads) this.#readConfirmed(node, { read, index, term: readsOf });
-    for (const read of ready.readsDropped) node.reads.dropped(read);
+    const readTerm = node.leaderTerm ?? previousLeaderTerm;
+    for (const { id: read, index } of ready.reads) this.#onReadConfirmed(node, { read, index, term: readTerm });
+    for (const read of ready.readsDropped) node.reads.onDrop(read);
     // The driver applies membership changes after `ready()`, so the checks above use the previous membership.
-    for (const { type, index } of ready.committed) if (type === 'membership') this.#takesEffect(node, index);
+    for (const { type, index } of ready.committed) if (type === 'membership') this.#applyMembership(node, index);
   }
 
-  readAsked(id: NodeId, read: number): void {
-    this.#node(id).reads.asked(read);
+  onReadRequest(id: NodeId, read: number): void {
+    this.#node(id).reads.onRequest(read);
   }
 
   /** Exempts the node's next campaign from the election timeout check. */
-  toldToCampaign(id: NodeId): void {
+  onForcedCampaign(id: NodeId): void {
     const node = this.#nodes.get(id);
     if (node !== undefined) node.campaign = 'forced';
   }
 
-  writing(id: NodeId, batches: readonly PersistBatch[]): void {
+  onWriteStart(id: NodeId, batches: readonly PersistBatch[]): void {
     const node = this.#node(id);
     node.unsynced.push(...batches);
     // Sequence 0 is the driver's recovery write at startup, which never appears in a `Ready`.
     for (const batch of batches) {
       if (batch.sequence !== 0) continue;
       node.log.apply(batch);
-      if (batch.snapshot !== undefined) this.#restored(node, batch.snapshot);
+      if (batch.snapshot !== undefined) this.#onRestore(node, batch.snapshot);
     }
   }
 
-  written(id: NodeId, batches: readonly PersistBatch[]): void {
+  onWriteEnd(id: NodeId, batches: readonly PersistBatch[]): void {
     const node = this.#node(id);
     if (!batches.some((batch) => batch.mustSync)) return;
-    for (const batch of node.unsynced.splice(0)) becameDurable(node, batch);
+    for (const batch of node.unsynced.splice(0)) markDurable(node, batch);
     checkTermOfEntries(id, node.durable);
   }
 
-  compacted(id: NodeId, index: number): void {
+  onCompactEnd(id: NodeId, index: number): void {
     const node = this.#node(id);
-    insist(
+    assertInvariant(
       '12 only applied entries are compacted',
       index <= node.applied,
       () => `node ${id} compacted ${index}, applied ${node.applied}`,
@@ -128,10 +129,10 @@ export class Checker {
   }
 
   /** Asserts that a leader does not compact entries that a peer will need after installing its snapshot. */
-  compacting(id: NodeId, index: number, role: Role): void {
+  onCompactStart(id: NodeId, index: number, role: Role): void {
     if (role !== 'leader') return;
-    for (const [peer, offered] of this.#node(id).offered) {
-      insist(
+    for (const [peer, offered] of this.#node(id).offeredSnapshots) {
+      assertInvariant(
         '12 compaction waits for snapshot installs',
         index <= offered,
         () => `leader ${id} compacts ${index}, node ${peer} was offered a snapshot of ${offered}`,
@@ -140,27 +141,31 @@ export class Checker {
   }
 
   /** Checks an outgoing message. */
-  sent(id: NodeId, message: Message): void {
+  onSend(id: NodeId, message: Message): void {
     const node = this.#node(id);
-    insist('24 no message is sent after a failed write', !node.isPoisoned, () => `node ${id} sent ${message.type}`);
-    node.reads.sent(message);
+    assertInvariant(
+      '24 no message is sent after a failed write',
+      !node.isPoisoned,
+      () => `node ${id} sent ${message.type}`,
+    );
+    node.reads.onSend(message);
     switch (message.type) {
       case 'vote-reply':
         if (message.rejected) return;
-        this.elections.voted(id, message.term, message.to);
+        this.elections.recordVote(id, message.term, message.to);
         return checkVote(node, message);
       case 'append-reply':
         if (!message.rejected) checkAcknowledgement(node, message, this.#leadersTermAt(message.term, message.index));
         return;
       case 'snapshot':
-        node.offered.set(message.to, message.meta.index);
-        return this.elections.spoke({ node: id, run: node.run }, message.term);
+        node.offeredSnapshots.set(message.to, message.meta.index);
+        return this.elections.recordLeaderMessage({ node: id, run: node.run }, message.term);
       case 'append':
       case 'heartbeat':
       case 'timeout-now':
-        return this.elections.spoke({ node: id, run: node.run }, message.term);
+        return this.elections.recordLeaderMessage({ node: id, run: node.run }, message.term);
       case 'pre-vote':
-        return this.#campaigns(node);
+        return this.#onCampaign(node);
       case 'vote':
       case 'pre-vote-reply':
       case 'heartbeat-reply':
@@ -171,89 +176,89 @@ export class Checker {
   }
 
   /** Records an incoming message. */
-  received(id: NodeId, message: Message): void {
+  onReceive(id: NodeId, message: Message): void {
     const node = this.#node(id);
-    node.reads.received(message);
-    node.shown.received(message);
-    noteTaken(node, message);
+    node.reads.onReceive(message);
+    node.commitBound.onReceive(message);
+    recordSnapshotAck(node, message);
     // Count only heartbeats as leader contact: snapshots are deferred, and a node with a full disk drops appends.
     if (message.type !== 'heartbeat' || message.term < (node.last?.term ?? 0)) return;
-    node.heardMs = this.#options.nowMs();
+    node.lastHeartbeatMs = this.#options.nowMs();
     if (node.campaign === 'done') node.campaign = 'own';
   }
 
   /** Checks an entry that a node applied to its state machine. */
-  applied(id: NodeId, entry: Entry, state: KeyValue): void {
+  applied(id: NodeId, entry: Entry, state: KeyValueState): void {
     const node = this.#node(id);
-    insist(
+    assertInvariant(
       '6 entries are applied in order, once',
       entry.index === node.applied + 1,
       () => `node ${id} applied ${entry.index} after ${node.applied}`,
     );
-    insist(
+    assertInvariant(
       '12 only locally durable entries are applied',
-      node.durable.holds(entry.index, entry.term),
+      node.durable.contains(entry.index, entry.term),
       () => `node ${id} applied ${entry.index}; its disk ends at ${node.durable.lastIndex}`,
     );
     node.applied = entry.index;
-    this.committed.applied(entry);
-    insist(
+    this.committed.recordApply(entry);
+    assertInvariant(
       '6 the same entries produce the same state',
-      this.committed.isState(entry.index, state),
+      this.committed.matchesState(entry.index, state),
       () => `the state of node ${id} at ${entry.index} does not match the log`,
     );
   }
 
-  installed(id: NodeId, state: KeyValue): void {
+  onSnapshotInstall(id: NodeId, state: KeyValueState): void {
     const node = this.#node(id);
-    insist(
+    assertInvariant(
       '11 the state index never decreases',
       state.index >= node.applied,
       () => `node ${id} installed a snapshot at ${state.index} after applying ${node.applied}`,
     );
-    insist(
+    assertInvariant(
       '23 a snapshot matches the log',
-      this.committed.isState(state.index, state),
+      this.committed.matchesState(state.index, state),
       () => `node ${id} installed a divergent snapshot at ${state.index}`,
     );
     node.applied = state.index;
   }
 
   /** Checks a node's status at the end of an event loop turn. */
-  turned(id: NodeId, load: NodeLoad): void {
+  onTurnEnd(id: NodeId, load: NodeLoad): void {
     const node = this.#node(id);
     const status = load.raft;
     checkLease({ node: id, index: status.leaseIndex }, this.committed.lastIndex);
     checkBounds(load, this.#options.limits);
-    checkPositions(node, load);
+    checkLogIndexes(node, load);
     node.last = status;
     if (status.role === 'leader') checkProgress(node, status, (peer) => this.#nodes.get(peer));
   }
 
-  #persists(node: NodeView, ready: Ready, persist: PersistBatch): void {
+  #onPersist(node: NodeView, ready: Ready, persist: PersistBatch): void {
     const { id } = node;
     const { hardState, snapshot } = persist;
-    const isLeading = ready.role === 'leader' && node.leads === ready.term;
-    insist(
+    const isLeading = ready.role === 'leader' && node.leaderTerm === ready.term;
+    assertInvariant(
       '4 a leader only appends',
       !isLeading || (persist.truncateFrom === undefined && snapshot === undefined),
       () => `leader ${id} of term ${ready.term} truncated its log from ${persist.truncateFrom ?? snapshot?.index}`,
     );
     node.log.apply(persist);
-    if (snapshot !== undefined) this.#restored(node, snapshot);
-    for (const entry of persist.entries) this.#logs.has(node, entry);
-    if (isLeading) this.#onePending(node, persist.entries);
-    if (hardState !== undefined) this.#enters(id, hardState);
+    if (snapshot !== undefined) this.#onRestore(node, snapshot);
+    for (const entry of persist.entries) this.#logs.checkEntry(node, entry);
+    if (isLeading) this.#checkSinglePendingChange(node, persist.entries);
+    if (hardState !== undefined) this.#onHardState(id, hardState);
   }
 
-  #enters(id: NodeId, { term, vote }: HardState): void {
-    if (vote === id) this.elections.began(term);
-    this.elections.entered(id, term);
+  #onHardState(id: NodeId, { term, vote }: HardState): void {
+    if (vote === id) this.elections.recordCampaign(term);
+    this.elections.checkTerm(id, term);
   }
 
-  #restored(node: NodeView, snapshot: SnapshotMeta): void {
+  #onRestore(node: NodeView, snapshot: SnapshotMeta): void {
     const { index, term, membership } = snapshot;
-    insist(
+    assertInvariant(
       '7 committed entries never change',
       this.committed.termAt(index) === term,
       () =>
@@ -270,55 +275,56 @@ export class Checker {
     const expected = this.committed.votingAt(votingIndex);
     // A node that has not joined yet has an empty membership.
     if (membership.voters.length === 0 || expected === undefined) return;
-    insist(
+    assertInvariant(
       '17 the membership matches the log',
-      votingText(membership) === votingText(expected),
-      () => `node ${id} has ${votingText(membership)} at ${votingIndex}, expected ${votingText(expected)}`,
+      formatVotingConfig(membership) === formatVotingConfig(expected),
+      () =>
+        `node ${id} has ${formatVotingConfig(membership)} at ${votingIndex}, expected ${formatVotingConfig(expected)}`,
     );
   }
 
-  #takesEffect(node: NodeView, index: number): void {
+  #applyMembership(node: NodeView, index: number): void {
     if (index <= node.votingIndex) return;
     node.votingIndex = index;
     node.voting = this.committed.votingAt(index) ?? node.voting;
   }
 
   /** Asserts that a leader appends a membership change only after all earlier ones have taken effect. */
-  #onePending(node: NodeView, entries: readonly Entry[]): void {
+  #checkSinglePendingChange(node: NodeView, entries: readonly Entry[]): void {
     const change = entries.find(({ type }) => type === 'membership');
     if (change === undefined) return;
     const pending = node.log.changesAfter(node.votingIndex);
-    insist(
+    assertInvariant(
       '16 one membership change at a time',
       pending.length === 1,
       () => `leader ${node.id} has changes at ${pending.join(', ')} that have not taken effect`,
     );
   }
 
-  #elected(node: NodeView, term: number): void {
+  #onElected(node: NodeView, term: number): void {
     const { id, run, log, durable } = node;
-    node.leads = term;
+    node.leaderTerm = term;
     node.match.clear();
-    node.offered.clear();
-    this.elections.elected({ node: id, run }, term, node.voting);
-    insist(
+    node.offeredSnapshots.clear();
+    this.elections.recordElection({ node: id, run }, term, node.voting);
+    assertInvariant(
       '10 a vote is durable before it counts',
       durable.term === term && durable.vote === id,
       () => `node ${id} leads term ${term}; on its disk: term ${durable.term}, vote ${durable.vote}`,
     );
-    const last = this.committed.lastBefore(term);
-    insist(
+    const last = this.committed.lastIndexBeforeTerm(term);
+    assertInvariant(
       '5 a leader has all committed entries',
-      last <= log.begin || log.termAt(last) === this.committed.termAt(last),
+      last <= log.snapshotIndex || log.termAt(last) === this.committed.termAt(last),
       () =>
         `node ${id} leads term ${term} without entry ${last} of term ${this.committed.termAt(last)}; its log ends at ${log.lastIndex}`,
     );
   }
 
-  #commits(node: NodeView, ready: Ready, commit: number): void {
+  #onCommit(node: NodeView, ready: Ready, commit: number): void {
     const { id, log, last } = node;
     const lastTerm = log.termAt(commit);
-    insist(
+    assertInvariant(
       '12 commit is in the log',
       lastTerm !== undefined,
       () => `node ${id} committed ${commit}; its log ends at ${log.lastIndex}`,
@@ -326,43 +332,45 @@ export class Checker {
     // In the turn of its election, a node may have advanced its commit index while still a follower.
     const hasLed = last?.role === 'leader' && last.term === ready.term && ready.role === 'leader';
     if (hasLed)
-      insist(
+      assertInvariant(
         '9 a leader commits its own term',
         lastTerm === ready.term,
         () => `leader ${id} of term ${ready.term} committed ${commit} of term ${lastTerm}`,
       );
-    if (last?.role !== 'leader') node.shown.requireShown(id, { role: ready.role, commit, begin: log.begin });
+    if (last?.role !== 'leader')
+      node.commitBound.checkCommit(id, { role: ready.role, commit, snapshotIndex: log.snapshotIndex });
     let isFirst = false;
-    for (let index = Math.max(node.commit, log.begin) + 1; index <= commit; index++) {
-      const fact = { term: log.termAt(index) ?? 0, hash: log.hashAt(index) ?? 0, countedIn: ready.term };
-      if (this.committed.committed(index, fact, log.changeAt(index))) isFirst = true;
+    for (let index = Math.max(node.commit, log.snapshotIndex) + 1; index <= commit; index++) {
+      const fact = { term: log.termAt(index) ?? 0, hash: log.hashAt(index) ?? 0, commitTerm: ready.term };
+      if (this.committed.recordCommit(index, fact, log.changeAt(index))) isFirst = true;
     }
     node.commit = commit;
-    if (isFirst) this.#commitsFirst(node, ready, { commit, term: lastTerm ?? 0 });
+    if (isFirst) this.#checkFirstCommit(node, ready, { commit, term: lastTerm ?? 0 });
   }
 
-  #commitsFirst(node: NodeView, ready: Ready, of: { readonly commit: number; readonly term: number }): void {
+  #checkFirstCommit(node: NodeView, ready: Ready, params: { readonly commit: number; readonly term: number }): void {
     const { id, voting } = node;
     // A leader may commit and then step down in the same turn.
-    insist(
+    assertInvariant(
       '13 a follower commits no more than its leader',
       ready.role === 'leader' || node.last?.role === 'leader',
-      () => `node ${id}, ${ready.role} in term ${ready.term}, is the first to commit ${of.commit}`,
+      () => `node ${id}, ${ready.role} in term ${ready.term}, is the first to commit ${params.commit}`,
     );
-    checkLeases({ node: id, commit: of.commit }, this.#options.leases());
-    const isDurableAt = (voter: NodeId): boolean => this.#nodes.get(voter)?.durable.holds(of.commit, of.term) ?? false;
-    insist(
+    checkLeases({ node: id, commit: params.commit }, this.#options.leases());
+    const isDurableAt = (voter: NodeId): boolean =>
+      this.#nodes.get(voter)?.durable.contains(params.commit, params.term) ?? false;
+    assertInvariant(
       '8 committed entries are durable on a quorum of voters',
       hasQuorum(voting, isDurableAt),
       () =>
-        `${id} committed ${of.commit}, durable only at ${[...this.#nodes.keys()].filter(isDurableAt).join(', ')} of ${votingText(voting)}`,
+        `${id} committed ${params.commit}, durable only at ${[...this.#nodes.keys()].filter(isDurableAt).join(', ')} of ${formatVotingConfig(voting)}`,
     );
   }
 
   /** Asserts that a pre-vote is not sent before the election timeout. Leadership transfers skip the pre-vote. */
-  #campaigns(node: NodeView): void {
-    const quietMs = this.#options.nowMs() - (node.heardMs ?? Number.NEGATIVE_INFINITY);
-    insist(
+  #onCampaign(node: NodeView): void {
+    const quietMs = this.#options.nowMs() - (node.lastHeartbeatMs ?? Number.NEGATIVE_INFINITY);
+    assertInvariant(
       'a follower does not campaign while it receives heartbeats',
       node.campaign !== 'own' || quietMs >= this.#options.quietMs,
       () => `node ${node.id} campaigned ${quietMs} ms after a heartbeat`,
@@ -370,13 +378,13 @@ export class Checker {
     if (node.campaign === 'forced') node.campaign = 'done';
   }
 
-  #readConfirmed(
+  #onReadConfirmed(
     node: NodeView,
     { read, index, term }: { readonly read: number; readonly index: number; readonly term: number | undefined },
   ): void {
-    node.reads.confirmed(read, { self: node.id, voting: node.voting });
+    node.reads.onConfirm(read, { self: node.id, voting: node.voting });
     const committedIn = this.committed.termAt(index);
-    insist(
+    assertInvariant(
       '21 a leader confirms reads once it has committed in its term',
       committedIn === term,
       () =>
@@ -389,9 +397,9 @@ export class Checker {
    * entry.
    */
   #leadersTermAt(term: number, index: number): number | undefined {
-    const leader = this.elections.leaderOf(term);
+    const leader = this.elections.getLeader(term);
     const view = leader === undefined ? undefined : this.#nodes.get(leader.node);
-    if (view === undefined || view.run !== leader?.run || view.leads !== term) return undefined;
+    if (view === undefined || view.run !== leader?.run || view.leaderTerm !== term) return undefined;
     return view.log.termAt(index);
   }
 

@@ -1,11 +1,11 @@
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
-import { insist } from '../violation.ts';
+import { assertInvariant } from '../violation.ts';
 import { LogView } from './log-view.ts';
 import type { NodeView } from './node-view.ts';
 
 /** Asserts that no log entry has a term greater than the persisted current term. */
 export function checkTermOfEntries(id: number, { lastTerm, term }: LogView): void {
-  insist(
+  assertInvariant(
     '14 no entry has a term above the persisted term',
     lastTerm <= term,
     () => `node ${id}: on its disk term ${term}, and an entry of term ${lastTerm}`,
@@ -14,22 +14,22 @@ export function checkTermOfEntries(id: number, { lastTerm, term }: LogView): voi
 
 /** Asserts that a crash preserved exactly the fsynced writes plus a prefix of the unsynced ones. */
 export function checkCrashImage(node: NodeView, image: MemoryLogImage): void {
-  const after = LogView.of(image);
+  const after = LogView.fromImage(image);
   checkTermOfEntries(node.id, after);
   const { durable, unsynced } = node;
-  const isAfter = (): boolean =>
+  const matchesImage = (): boolean =>
     durable.term === after.term &&
     durable.vote === after.vote &&
     durable.lastIndex === after.lastIndex &&
     durable.lastTerm === after.lastTerm;
   const fsynced = `term ${durable.term}, vote ${durable.vote}, up to ${durable.lastTerm}/${durable.lastIndex}`;
-  let isFound = isAfter();
+  let isFound = matchesImage();
   for (const batch of unsynced) {
     if (isFound) break;
     durable.apply(batch);
-    isFound = isAfter();
+    isFound = matchesImage();
   }
-  insist(
+  assertInvariant(
     '10 durable writes survive a crash',
     isFound,
     () =>
@@ -40,7 +40,7 @@ export function checkCrashImage(node: NodeView, image: MemoryLogImage): void {
 /** Asserts that a node restarts with its persisted term and vote. */
 export function checkRestart(node: NodeView, { log, id }: NodeView): void {
   const { durable } = node;
-  insist(
+  assertInvariant(
     '11 the term never decreases',
     log.term === durable.term && log.vote === durable.vote,
     () => `node ${id} starts in term ${log.term} with vote ${log.vote}; its disk had ${durable.term}, ${durable.vote}`,

@@ -1,21 +1,24 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { insist } from '../violation.ts';
+import { assertInvariant } from '../violation.ts';
 
 const rule = '22 no lease while another leads';
 
 /** The index at which a node would serve a lease-based read. */
-export interface Lease {
+export interface ReadLease {
   readonly node: NodeId;
   readonly index: number;
 }
 
 /** Asserts that no other node holds a read lease that misses a newly committed index. */
-export function checkLeases(by: { readonly node: NodeId; readonly commit: number }, leases: readonly Lease[]): void {
+export function checkLeases(
+  committer: { readonly node: NodeId; readonly commit: number },
+  leases: readonly ReadLease[],
+): void {
   for (const { node, index } of leases) {
-    insist(
+    assertInvariant(
       rule,
-      node === by.node || index >= by.commit,
-      () => `node ${by.node} commits ${by.commit}, node ${node} would read at ${index} by its lease`,
+      node === committer.node || index >= committer.commit,
+      () => `node ${committer.node} commits ${committer.commit}, node ${node} would read at ${index} by its lease`,
     );
   }
 }
@@ -25,7 +28,7 @@ export function checkLease(
   { node, index }: { readonly node: NodeId; readonly index: number | undefined },
   committed: number,
 ): void {
-  insist(
+  assertInvariant(
     rule,
     index === undefined || index >= committed,
     () => `node ${node} would read at ${index} by its lease, committed is ${committed}`,

@@ -12,7 +12,7 @@ export class LogView {
   term = 0;
   vote = 0;
 
-  static of(image: MemoryLogImage): LogView {
+  static fromImage(image: MemoryLogImage): LogView {
     const view = new LogView();
     view.#reset(image.snapshot);
     for (const entry of image.entries) view.#append(entry);
@@ -21,7 +21,7 @@ export class LogView {
     return view;
   }
 
-  get begin(): number {
+  get snapshotIndex(): number {
     return this.#begin;
   }
 
@@ -53,7 +53,7 @@ export class LogView {
   }
 
   /** Returns true if the log has this entry or was compacted past it. */
-  holds(index: number, term: number): boolean {
+  contains(index: number, term: number): boolean {
     return index < this.#begin || this.termAt(index) === term;
   }
 

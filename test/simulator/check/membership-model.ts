@@ -2,25 +2,25 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { Membership, MembershipChange, MembershipStep } from '@lockstep/core/raft/types';
 
 /** The voter and learner IDs of a membership, without member metadata. */
-export type Voting = Pick<Membership, 'voters' | 'votersOutgoing' | 'learners' | 'learnersNext' | 'autoLeave'>;
+export type VotingConfig = Pick<Membership, 'voters' | 'votersOutgoing' | 'learners' | 'learnersNext' | 'autoLeave'>;
 
 /**
  * Returns the configuration after a committed change; invalid changes have no effect. Reimplements Ongaro's thesis §4.3
  * and etcd's learners, so that the checker is independent of the code under test.
  */
-export function changed(before: Voting, { steps, transition }: MembershipChange): Voting {
+export function applyConfigChange(before: VotingConfig, { steps, transition }: MembershipChange): VotingConfig {
   const isJoint = before.votersOutgoing.length > 0;
-  if (steps.length === 0) return isJoint ? left(before) : before;
+  if (steps.length === 0) return isJoint ? leaveJoint(before) : before;
   if (isJoint) return before;
   const isSimple = transition === 'auto' && steps.length === 1;
   const outgoing = isSimple ? [] : before.voters;
-  const after = steps.reduce(stepped, { ...before, votersOutgoing: outgoing });
+  const after = steps.reduce(applyStep, { ...before, votersOutgoing: outgoing });
   if (after.voters.length === 0) return before;
   return isSimple ? after : { ...after, autoLeave: transition !== 'joint-explicit' };
 }
 
 /** Leaves joint consensus: drops the outgoing voters and turns `learnersNext` into learners. */
-function left({ voters, learners, learnersNext }: Voting): Voting {
+function leaveJoint({ voters, learners, learnersNext }: VotingConfig): VotingConfig {
   return {
     voters,
     votersOutgoing: [],
@@ -30,7 +30,7 @@ function left({ voters, learners, learnersNext }: Voting): Voting {
   };
 }
 
-function stepped(before: Voting, { kind, node }: MembershipStep): Voting {
+function applyStep(before: VotingConfig, { kind, node }: MembershipStep): VotingConfig {
   if (kind === 'update') return before;
   const after = {
     ...before,
@@ -54,7 +54,13 @@ function including(nodes: readonly NodeId[], ...added: readonly NodeId[]): reado
 }
 
 /** Formats a configuration canonically, for comparisons and messages. */
-export function votingText({ voters, votersOutgoing, learners, learnersNext, autoLeave }: Voting): string {
+export function formatVotingConfig({
+  voters,
+  votersOutgoing,
+  learners,
+  learnersNext,
+  autoLeave,
+}: VotingConfig): string {
   const lists = [voters, votersOutgoing, learners, learnersNext].map((nodes) => nodes.join(' '));
   return `voters=(${lists[0]}) outgoing=(${lists[1]}) learners=(${lists[2]}) next=(${lists[3]}) autoLeave=${autoLeave}`;
 }

@@ -3,8 +3,8 @@ import type { Ready } from '@lockstep/core/raft/types';
 
 /** Callbacks for observing Raft cores. */
 export interface CoreObserver {
-  readonly ready: (ready: Ready) => void;
-  readonly readAsked: (id: number) => void;
+  readonly onReady: (ready: Ready) => void;
+  readonly onReadRequest: (id: number) => void;
 }
 
 /**
@@ -17,11 +17,11 @@ export function observeCores(observer: CoreObserver): () => void {
   const { ready: originalReady, readIndex: originalRead } = Raft.prototype;
   Raft.prototype.ready = function observed(this: Raft): Ready {
     const ready = originalReady.call(this);
-    observer.ready(ready);
+    observer.onReady(ready);
     return ready;
   };
   Raft.prototype.readIndex = function observed(this: Raft, id: number): void {
-    observer.readAsked(id);
+    observer.onReadRequest(id);
     originalRead.call(this, id);
   };
   return () => {

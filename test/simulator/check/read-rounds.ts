@@ -1,62 +1,67 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { Message } from '@lockstep/core/raft/types';
-import { insist } from '../violation.ts';
-import type { Voting } from './membership-model.ts';
+import { assertInvariant } from '../violation.ts';
+import type { VotingConfig } from './membership-model.ts';
 import { hasQuorum } from './quorums.ts';
 
 /**
  * Checks that a node confirms a read only after a quorum acknowledges a heartbeat sent after the request. Uses an event
  * counter as a logical clock.
  */
-export class ReadRounds {
+export class ReadIndexChecker {
   #now = 0;
   #term = 0;
-  readonly #takenUp = new Map<number, number>();
+  readonly #requestedAt = new Map<number, number>();
   /** Logical time at which each read position was first sent in a heartbeat of this term. */
   readonly #sent = new Map<number, number>();
   /** Send time of the latest heartbeat that each peer acknowledged. */
-  readonly #heard = new Map<NodeId, number>();
+  readonly #acknowledged = new Map<NodeId, number>();
 
   /** Records a ReadIndex request. */
-  asked(id: number): void {
-    this.#takenUp.set(id, this.#now++);
+  onRequest(id: number): void {
+    this.#requestedAt.set(id, this.#now++);
   }
 
-  sent(message: Message): void {
+  onSend(message: Message): void {
     if (message.type !== 'heartbeat') return;
-    this.#inTerm(message.term);
+    this.#enterTerm(message.term);
     if (!this.#sent.has(message.readPosition)) this.#sent.set(message.readPosition, this.#now++);
   }
 
-  received(message: Message): void {
+  onReceive(message: Message): void {
     if (message.type !== 'heartbeat-reply' || message.term !== this.#term) return;
     const sent = this.#sent.get(message.readPosition);
     if (sent === undefined) return;
-    this.#heard.set(message.from, Math.max(sent, this.#heard.get(message.from) ?? 0));
+    this.#acknowledged.set(message.from, Math.max(sent, this.#acknowledged.get(message.from) ?? 0));
   }
 
   /** Asserts that a read confirmed by the core was acknowledged by a quorum. */
-  confirmed(id: number, by: { readonly self: NodeId; readonly voting: Voting }): void {
-    const takenUp = this.#takenUp.get(id);
-    this.#takenUp.delete(id);
-    insist('21 only requested reads are confirmed', takenUp !== undefined, () => `read ${id} on node ${by.self}`);
-    const hasHeard = (voter: NodeId): boolean => voter === by.self || (this.#heard.get(voter) ?? -1) > (takenUp ?? 0);
-    insist(
+  onConfirm(id: number, leader: { readonly self: NodeId; readonly voting: VotingConfig }): void {
+    const requestedAt = this.#requestedAt.get(id);
+    this.#requestedAt.delete(id);
+    assertInvariant(
+      '21 only requested reads are confirmed',
+      requestedAt !== undefined,
+      () => `read ${id} on node ${leader.self}`,
+    );
+    const hasAcknowledged = (voter: NodeId): boolean =>
+      voter === leader.self || (this.#acknowledged.get(voter) ?? -1) > (requestedAt ?? 0);
+    assertInvariant(
       '21 a quorum acknowledged the leader after the read was requested',
-      hasQuorum(by.voting, hasHeard),
+      hasQuorum(leader.voting, hasAcknowledged),
       () =>
-        `read ${id} on node ${by.self}, term ${this.#term}: acknowledged by ${[...this.#heard.keys()].filter(hasHeard).join(', ')}`,
+        `read ${id} on node ${leader.self}, term ${this.#term}: acknowledged by ${[...this.#acknowledged.keys()].filter(hasAcknowledged).join(', ')}`,
     );
   }
 
-  dropped(id: number): void {
-    this.#takenUp.delete(id);
+  onDrop(id: number): void {
+    this.#requestedAt.delete(id);
   }
 
-  #inTerm(term: number): void {
+  #enterTerm(term: number): void {
     if (term === this.#term) return;
     this.#term = term;
     this.#sent.clear();
-    this.#heard.clear();
+    this.#acknowledged.clear();
   }
 }

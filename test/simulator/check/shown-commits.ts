@@ -1,34 +1,37 @@
 import type { Message, Role } from '@lockstep/core/raft/types';
-import { insist } from '../violation.ts';
+import { assertInvariant } from '../violation.ts';
 
 /**
  * Tracks the highest index that received messages allow a follower to commit: the minimum of the leader's commit index
  * and the last new entry (Raft figure 2). Committing further is a bug even if the entries happen to match.
  */
-export class ShownCommits {
-  #most: number;
+export class FollowerCommitBound {
+  #indexMax: number;
 
   /** @param initialCommit - Commit index recovered from disk at startup. */
-  constructor(most: number) {
-    this.#most = most;
+  constructor(initialCommit: number) {
+    this.#indexMax = initialCommit;
   }
 
-  received(message: Message): void {
-    this.#most = Math.max(this.#most, shownBy(message));
+  onReceive(message: Message): void {
+    this.#indexMax = Math.max(this.#indexMax, getCommitBound(message));
   }
 
   /** Asserts that a follower's commit index is justified by a received message or by its snapshot. */
-  requireShown(node: number, of: { readonly role: Role; readonly commit: number; readonly begin: number }): void {
-    const { role, commit, begin } = of;
-    insist(
+  checkCommit(
+    node: number,
+    params: { readonly role: Role; readonly commit: number; readonly snapshotIndex: number },
+  ): void {
+    const { role, commit, snapshotIndex } = params;
+    assertInvariant(
       '13 a follower commits only entries known to match the leader',
-      role === 'leader' || commit <= Math.max(this.#most, begin),
-      () => `node ${node} committed ${commit}, but received messages allow only ${this.#most}`,
+      role === 'leader' || commit <= Math.max(this.#indexMax, snapshotIndex),
+      () => `node ${node} committed ${commit}, but received messages allow only ${this.#indexMax}`,
     );
   }
 }
 
-function shownBy(message: Message): number {
+function getCommitBound(message: Message): number {
   switch (message.type) {
     case 'append':
       return Math.min(message.commit, message.prevIndex + message.entries.length);

@@ -1,9 +1,9 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import { type Core, createCore } from '@lockstep/core/raft/core';
+import { type RaftState, createRaftState } from '@lockstep/core/raft/core';
 import { defaultRaftLimits } from '@lockstep/core/raft/limits';
 import { decodeMembershipChange, encodeMembershipChange } from '@lockstep/core/raft/membership-codec';
 import { Raft } from '@lockstep/core/raft/raft';
-import { appendOwn, whyNoProposal } from '@lockstep/core/raft/replication';
+import { appendAsLeader, getProposalDropReason } from '@lockstep/core/raft/replication';
 import type {
   Entry,
   HardState,
@@ -11,13 +11,13 @@ import type {
   MembershipChange,
   Message,
   PersistBatch,
-  Proposed,
+  ProposeResult,
   SnapshotMeta,
 } from '@lockstep/core/raft/types';
-import { unreadable } from './arguments.ts';
+import { createCaseFileError } from './arguments.ts';
 import * as text from './observation.ts';
 
-export interface CaseNodeOptions {
+export interface EtcdTestNodeOptions {
   readonly id: number;
   /** The node's initial snapshot; index 0 for an empty node. */
   readonly snapshot: SnapshotMeta;
@@ -35,20 +35,20 @@ export interface CaseNodeOptions {
 }
 
 /** A request that a follower forwards to the leader. Unlike etcd, our Raft core leaves forwarding to the caller. */
-export type Request =
+export type LeaderRequest =
   | { readonly kind: 'propose'; readonly data: Uint8Array }
   | { readonly kind: 'change'; readonly change: MembershipChange }
   | { readonly kind: 'transfer'; readonly transferee: number };
 
 /** A message in transit between nodes, or a response from a node's asynchronous storage. */
-export type Envelope =
+export type MessageEnvelope =
   | { readonly kind: 'raft'; readonly to: number; readonly message: Message }
-  | { readonly kind: 'request'; readonly to: number; readonly request: Request }
+  | { readonly kind: 'request'; readonly to: number; readonly request: LeaderRequest }
   | { readonly kind: 'persisted'; readonly to: number; readonly term: number; readonly sequence: number }
   | { readonly kind: 'applied'; readonly to: number; readonly index: LogIndex; readonly bytes: number };
 
 /** etcd's error message for a dropped proposal. */
-export const droppedText = 'raft proposal dropped';
+export const proposalDroppedMessage = 'raft proposal dropped';
 
 interface AppendWork {
   readonly batches: readonly PersistBatch[];
@@ -58,38 +58,38 @@ interface AppendWork {
 }
 
 /** Output accumulated since the last handled Ready. It corresponds to a single Ready in etcd. */
-interface Pending {
+interface PendingReady {
   readonly batches: PersistBatch[];
   readonly replies: Message[];
-  readonly messages: Envelope[];
+  readonly messages: MessageEnvelope[];
 }
 
-function nothingPending(): Pending {
+function createPendingReady(): PendingReady {
   return { batches: [], replies: [], messages: [] };
 }
 
 /** Emulates etcd's test node: a Raft core with in-memory storage and state machine, driven one Ready at a time. */
-export class CaseNode {
+export class EtcdTestNode {
   readonly raft: Raft;
-  readonly core: Core;
-  readonly options: CaseNodeOptions;
-  observation: text.Observation = text.newObservation();
+  readonly core: RaftState;
+  readonly options: EtcdTestNodeOptions;
+  observation: text.NodeObservation = text.createObservation();
   stored: Entry[] = [];
   readonly appendWork: AppendWork[] = [];
   readonly applyWork: (readonly Entry[])[] = [];
   /** Snapshot of the state machine at the last applied entry. */
   snapshot: SnapshotMeta;
   #firstStored: LogIndex;
-  #pending: Pending = nothingPending();
+  #pending: PendingReady = createPendingReady();
   #committed: Entry[] = [];
   /** Size of the entries currently being applied, in etcd's encoding. */
   #applyingBytes = 0;
   /** True if further committed entries are withheld until some outstanding ones have been applied. */
   #isApplyPaused = false;
-  #soft: string;
+  #softState: string;
   #hardState: string;
 
-  constructor(options: CaseNodeOptions) {
+  constructor(options: EtcdTestNodeOptions) {
     const { snapshot } = options;
     const hardState: HardState = { term: Term(0), vote: NodeId(0), commit: snapshot.index };
     const settings = {
@@ -108,12 +108,12 @@ export class CaseNode {
       stepDownOnRemoval: options.stepDownOnRemoval,
     };
     this.options = options;
-    this.core = createCore(settings);
+    this.core = createRaftState(settings);
     this.raft = new Raft(settings, this.core);
     this.snapshot = snapshot;
     this.#firstStored = LogIndex(snapshot.index + 1);
-    this.#soft = this.#softText();
-    this.#hardState = text.hardStateText(hardState);
+    this.#softState = this.#formatSoftState();
+    this.#hardState = text.formatHardState(hardState);
   }
 
   get id(): number {
@@ -121,13 +121,13 @@ export class CaseNode {
   }
 
   /** Collects all output of the Raft core, so that each event takes effect immediately, as in etcd. */
-  pump(): void {
+  drainReady(): void {
     while (this.raft.hasReady()) {
       const ready = this.raft.ready();
       if (ready.persist !== undefined) this.#pending.batches.push(ready.persist);
       const installed = ready.persist?.snapshot;
-      if (installed !== undefined) this.#switchedTo(installed.membership);
-      this.#pending.messages.push(...ready.messages.map(onWire));
+      if (installed !== undefined) this.#recordConfiguration(installed.membership);
+      this.#pending.messages.push(...ready.messages.map(toEnvelope));
       this.#pending.replies.push(...ready.messagesAfterPersist);
       this.#committed.push(...ready.committed);
       for (const { to } of ready.snapshotsWanted) this.raft.snapshotOffered(to, this.snapshot);
@@ -136,15 +136,17 @@ export class CaseNode {
   }
 
   get hasReady(): boolean {
-    this.pump();
+    this.drainReady();
     const { batches, replies, messages } = this.#pending;
-    const isNews = this.#soft !== this.#softText() || batches.length > 0;
-    return isNews || replies.length > 0 || messages.length > 0 || (this.#committed.length > 0 && !this.#isApplyPaused);
+    const hasChanges = this.#softState !== this.#formatSoftState() || batches.length > 0;
+    return (
+      hasChanges || replies.length > 0 || messages.length > 0 || (this.#committed.length > 0 && !this.#isApplyPaused)
+    );
   }
 
   /** Handles all pending work as one Ready and returns the messages to send. */
-  handleReady(): readonly Envelope[] {
-    this.pump();
+  handleReady(): readonly MessageEnvelope[] {
+    this.drainReady();
     const pending = this.#takePending();
     // Capture the commit index now. Entries committed by this Ready's own writes belong to the next Ready.
     const commit = this.raft.commit;
@@ -159,24 +161,24 @@ export class CaseNode {
     for (const entry of this.#takeCommitted(commit)) this.apply(entry);
     const sequence = pending.batches.at(-1)?.sequence;
     if (sequence !== undefined) this.raft.persisted(sequence);
-    this.pump();
+    this.drainReady();
     for (const entry of this.#takeCommitted(commit)) this.apply(entry);
     this.applied(this.snapshot.index, this.#applyingBytes);
-    this.pump();
-    return [...pending.messages, ...pending.replies.map(onWire)];
+    this.drainReady();
+    return [...pending.messages, ...pending.replies.map(toEnvelope)];
   }
 
   /**
    * Handles a request as etcd does: a leader accepts it, a follower forwards it, and a node without a leader drops it.
    * Returns the output line, if any.
    */
-  request(request: Request): string | undefined {
-    if (this.raft.role === 'leader') return this.#lead(request);
+  request(request: LeaderRequest): string | undefined {
+    if (this.raft.role === 'leader') return this.#handleAsLeader(request);
     if (this.raft.role === 'follower' && this.raft.leader !== 0) {
       this.#pending.messages.push({ kind: 'request', to: this.raft.leader, request });
       return undefined;
     }
-    return request.kind === 'transfer' ? undefined : droppedText;
+    return request.kind === 'transfer' ? undefined : proposalDroppedMessage;
   }
 
   forgetLeader(): void {
@@ -212,7 +214,7 @@ export class CaseNode {
     let { membership } = this.snapshot;
     if (entry.type === 'membership') {
       membership = this.raft.applyMembership(decodeMembershipChange(entry.data), entry.index);
-      this.#switchedTo(membership);
+      this.#recordConfiguration(membership);
     }
     this.snapshot = { id: '', index: entry.index, term: entry.term, membership };
   }
@@ -222,7 +224,7 @@ export class CaseNode {
     let bytes = 0;
     for (const entry of entries) {
       this.apply(entry);
-      bytes += text.etcdBytesOf(entry);
+      bytes += text.getEtcdEntrySize(entry);
     }
     return { index: this.snapshot.index, bytes };
   }
@@ -230,23 +232,23 @@ export class CaseNode {
   /** Discards the log up to and including `index`. */
   compact(index: LogIndex): void {
     const entry = this.stored.find((stored) => stored.index === index);
-    if (entry === undefined) throw unreadable(`there is no entry ${index} to compact at`);
+    if (entry === undefined) throw createCaseFileError(`there is no entry ${index} to compact at`);
     this.stored = this.stored.filter((stored) => stored.index > index);
     this.#firstStored = LogIndex(index + 1);
     this.raft.compacted({ ...this.snapshot, index, term: entry.term });
   }
 
   logLines(): readonly string[] {
-    if (this.stored.length > 0) return this.stored.map(text.entryText);
+    if (this.stored.length > 0) return this.stored.map(text.formatEntry);
     return [`log is empty: first index=${this.#firstStored}, last index=${this.#firstStored - 1}`];
   }
 
-  #lead(request: Request): string | undefined {
+  #handleAsLeader(request: LeaderRequest): string | undefined {
     switch (request.kind) {
       case 'propose':
-        return printed(this.raft.propose([request.data]));
+        return formatProposalResult(this.raft.propose([request.data]));
       case 'change':
-        return this.#leadChange(request.change);
+        return this.#proposeChange(request.change);
       case 'transfer':
         this.raft.transferLeader(NodeId(request.transferee));
         return undefined;
@@ -256,33 +258,33 @@ export class CaseNode {
   }
 
   /** Proposes a membership change. If the core rejects it, appends an empty entry instead, as etcd does. */
-  #leadChange(change: MembershipChange): string | undefined {
-    if (this.options.isChangeUnchecked) return this.#leadUnchecked(change);
+  #proposeChange(change: MembershipChange): string | undefined {
+    if (this.options.isChangeUnchecked) return this.#proposeUnchecked(change);
     const proposed = this.raft.proposeMembership(change);
     if (proposed.kind === 'dropped' && proposed.reason.startsWith('membership-'))
-      return printed(this.raft.propose([new Uint8Array(0)]));
-    return printed(proposed);
+      return formatProposalResult(this.raft.propose([new Uint8Array(0)]));
+    return formatProposalResult(proposed);
   }
 
-  #leadUnchecked(change: MembershipChange): string | undefined {
-    if (whyNoProposal(this.core) !== undefined) return droppedText;
-    this.core.pendingMembershipIndex = appendOwn(this.core, [encodeMembershipChange(change)], 'membership');
+  #proposeUnchecked(change: MembershipChange): string | undefined {
+    if (getProposalDropReason(this.core) !== undefined) return proposalDroppedMessage;
+    this.core.pendingMembershipIndex = appendAsLeader(this.core, [encodeMembershipChange(change)], 'membership');
     return undefined;
   }
 
-  #takePending(): Pending {
+  #takePending(): PendingReady {
     const pending = this.#pending;
-    this.#pending = nothingPending();
-    const soft = this.#softText();
-    if (soft !== this.#soft) this.observation.soft = soft;
-    this.#soft = soft;
+    this.#pending = createPendingReady();
+    const soft = this.#formatSoftState();
+    if (soft !== this.#softState) this.observation.softState = soft;
+    this.#softState = soft;
     for (const { hardState, entries, snapshot } of pending.batches) {
       if (hardState !== undefined) {
-        this.#hardState = text.hardStateText(hardState);
+        this.#hardState = text.formatHardState(hardState);
         this.observation.hardState = this.#hardState;
       }
-      this.observation.entries.push(...entries.map(text.entryText));
-      if (snapshot !== undefined) this.observation.snapshot = text.snapshotText(snapshot);
+      this.observation.entries.push(...entries.map(text.formatEntry));
+      if (snapshot !== undefined) this.observation.snapshot = text.formatSnapshot(snapshot);
     }
     return pending;
   }
@@ -291,7 +293,7 @@ export class CaseNode {
     if (this.#isApplyPaused) return [];
     let count = 0;
     for (const entry of this.#committed) {
-      const bytes = text.etcdBytesOf(entry);
+      const bytes = text.getEtcdEntrySize(entry);
       const isFull = this.#applyingBytes > 0 && this.#applyingBytes + bytes > this.options.committedBytesMax;
       if (isFull || entry.index > until) break;
       this.#applyingBytes += bytes;
@@ -300,27 +302,27 @@ export class CaseNode {
     const taken = this.#committed.splice(0, count);
     this.#isApplyPaused =
       this.#applyingBytes >= this.options.committedBytesMax || (count > 0 && this.#committed.length > 0);
-    this.observation.committed.push(...taken.map(text.entryText));
+    this.observation.committed.push(...taken.map(text.formatEntry));
     return taken;
   }
 
-  #switchedTo(membership: Membership): void {
-    this.observation.configurations.push(text.membershipText(membership));
+  #recordConfiguration(membership: Membership): void {
+    this.observation.configurations.push(text.formatMembership(membership));
   }
 
-  #softText(): string {
-    return `Lead:${this.raft.leader} State:${text.roleText(this.raft.role)}`;
+  #formatSoftState(): string {
+    return `Lead:${this.raft.leader} State:${text.formatRole(this.raft.role)}`;
   }
 }
 
 /** Wraps a message for delivery. Strips the commit index from vote replies, because etcd does not send it. */
-export function onWire(message: Message): Envelope {
+export function toEnvelope(message: Message): MessageEnvelope {
   const { to } = message;
   if (message.type !== 'vote-reply' && message.type !== 'pre-vote-reply') return { kind: 'raft', to, message };
   const { type, from, term, rejected } = message;
   return { kind: 'raft', to, message: { type, from, to, term, rejected } };
 }
 
-function printed(proposed: Proposed): string | undefined {
-  return proposed.kind === 'dropped' ? droppedText : undefined;
+function formatProposalResult(proposed: ProposeResult): string | undefined {
+  return proposed.kind === 'dropped' ? proposalDroppedMessage : undefined;
 }

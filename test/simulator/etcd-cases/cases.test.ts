@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { runCaseFile } from './run-file.ts';
 
 /** Overrides the location of etcd's test data (Apache-2.0), which defaults to a folder beside the repository. */
-const named = process.env['LOCKSTEP_ETCD_RAFT_TESTDATA'];
-const folder = named ?? join(import.meta.dirname, '../../../../shared/etcd-raft-testdata');
+const configuredFolder = process.env['LOCKSTEP_ETCD_RAFT_TESTDATA'];
+const folder = configuredFolder ?? join(import.meta.dirname, '../../../../shared/etcd-raft-testdata');
 
 // Vitest evaluates a `describe` body even if the suite is skipped, so a missing folder must give an empty list.
 const files = existsSync(folder)
@@ -19,7 +19,7 @@ describe.runIf(files.length > 0)('etcd’s cases', () => {
 
 // Report missing test data as a skipped test, or as a failure if the folder was configured explicitly.
 if (!existsSync(folder)) {
-  if (named === undefined)
+  if (configuredFolder === undefined)
     test.skip('etcd’s cases: not found beside the repository, LOCKSTEP_ETCD_RAFT_TESTDATA may name their folder', () => {});
   else test('LOCKSTEP_ETCD_RAFT_TESTDATA names a folder', () => expect.fail(`no folder at ${folder}`));
 }
@@ -38,16 +38,28 @@ describe('rejects a test file with', () => {
     ['an invalid boolean', 'add-nodes 1 prevote=perhaps\n----\nok\n', 'prevote must be true or false, is "perhaps"'],
     ['an index of 1', 'add-nodes 1 voters=(1) index=1\n----\nok\n', 'index must be more than 1'],
     ['an unknown log level', file('log-level loud'), 'unknown log level "loud"'],
-    ['an unknown stabilize option', file('stabilize 1 speed=2'), 'unknown option "speed"; supported options: log-level'],
+    [
+      'an unknown stabilize option',
+      file('stabilize 1 speed=2'),
+      'unknown option "speed"; supported options: log-level',
+    ],
     ['an unknown message type', file('deliver-msgs 1 type=MsgJump'), 'unknown message type "MsgJump"'],
     ['a compaction at a missing entry', file('compact 1 17'), 'there is no entry 17 to compact at'],
     ['an unknown transition', file('propose-conf-change 1 transition=slow\nv2'), 'unknown transition "slow"'],
     ['an unknown step', file('propose-conf-change 1\nx2'), 'unknown step "x"'],
     ['an invalid vote', 'vote cfg=(1) votes=(x)\n----\nVoteWon\n', 'a vote is y, n or _, not "x"'],
-    ['an interaction command after a quorum command', 'vote cfg=(1) votes=(y)\n----\nVoteWon\n\ncampaign 1\n----\nok\n', 'line 5'],
-    ['an unknown membership command', 'simple\nv1\n----\nvoters=(1)\n1: StateProbe match=0 next=1\n\nleap\n----\n', 'leap'],
-  ])('%s', (_name, text, why) => {
-    expect(runCaseFile(text)).toEqual({ kind: 'unreadable', why: expect.stringContaining(why) as string });
+    [
+      'an interaction command after a quorum command',
+      'vote cfg=(1) votes=(y)\n----\nVoteWon\n\ncampaign 1\n----\nok\n',
+      'line 5',
+    ],
+    [
+      'an unknown membership command',
+      'simple\nv1\n----\nvoters=(1)\n1: StateProbe match=0 next=1\n\nleap\n----\n',
+      'leap',
+    ],
+  ])('%s', (_name, text, reason) => {
+    expect(runCaseFile(text)).toEqual({ kind: 'unreadable', why: expect.stringContaining(reason) as string });
   });
 });
 
@@ -59,22 +71,24 @@ describe('reports the line of a mismatch in', () => {
     ['a quorum', 'vote cfg=(1,2) votes=(y,n)\n----\nVoteWon\n', 1, 'VoteLost'],
     ['a configuration', 'simple\nv1\n----\nvoters=(2)\n', 1, 'voters=(1)'],
     ['a rejected change', 'leave-joint\n----\nvoters=(2)\n', 1, 'only a joint configuration can be left'],
-  ])('%s', (_name, text, line, how) => {
-    expect(runCaseFile(text)).toMatchObject({ kind: 'differs', line, how: expect.stringContaining(how) as string });
+  ])('%s', (_name, text, line, detail) => {
+    expect(runCaseFile(text)).toMatchObject({ kind: 'differs', line, how: expect.stringContaining(detail) as string });
   });
 });
 
 describe('a file passes', () => {
   test('when a follower forwards a proposal, and a node without a leader drops it', () => {
-    const passedOn = ['stabilize log-level=none', 'raft-log 3'];
+    const followUp = ['stabilize log-level=none', 'raft-log 3'];
     const log = ['1/3 EntryNormal ""', '1/4 EntryNormal "here"'].join('\n');
-    expect(runCaseFile(elected('propose 3 here', ...passedOn, { 21: log }))).toMatchObject({ kind: 'passed' });
+    expect(runCaseFile(buildFileWithLeader('propose 3 here', ...followUp, { 21: log }))).toMatchObject({
+      kind: 'passed',
+    });
     expect(runCaseFile(file('propose 1 x', { 5: 'raft proposal dropped' }))).toMatchObject({ kind: 'passed' });
   });
 
   test('when a follower forwards a leadership transfer', () => {
     const state = ['1: StateFollower (Voter) Term:2 Lead:3', '2: StateFollower (Voter) Term:2 Lead:3'];
-    const text = elected('transfer-leadership from=2 to=3', 'stabilize log-level=none', 'raft-state', {
+    const text = buildFileWithLeader('transfer-leadership from=2 to=3', 'stabilize log-level=none', 'raft-state', {
       21: [...state, '3: StateLeader (Voter) Term:2 Lead:3'].join('\n'),
     });
     expect(runCaseFile(text)).toEqual({ kind: 'passed', directives: 6 });
@@ -82,10 +96,16 @@ describe('a file passes', () => {
 
   test('when only messages of one type are delivered, and no others', () => {
     const log = 'log is empty: first index=3, last index=2';
-    const text = elected('propose 1 x', 'process-ready 1', 'deliver-msgs 2 type=MsgHeartbeat', 'raft-log 3', {
-      17: 'Ready MustSync=true:\nEntries:\n1/4 EntryNormal "x"',
-      27: '1/3 EntryNormal ""',
-    });
+    const text = buildFileWithLeader(
+      'propose 1 x',
+      'process-ready 1',
+      'deliver-msgs 2 type=MsgHeartbeat',
+      'raft-log 3',
+      {
+        17: 'Ready MustSync=true:\nEntries:\n1/4 EntryNormal "x"',
+        27: '1/3 EntryNormal ""',
+      },
+    );
     expect(runCaseFile(text)).toMatchObject({ kind: 'passed' });
     expect(runCaseFile(file('raft-log 1', { 5: log }))).toMatchObject({ kind: 'passed' });
   });
@@ -97,7 +117,7 @@ describe('a file passes', () => {
 
   test('when unvalidated membership changes are applied one per Ready', () => {
     const options = 'max-committed-size-per-ready=1 disable-conf-change-validation=true';
-    const lone = (expected: string): string =>
+    const buildSingleNodeFile = (expected: string): string =>
       `add-nodes 1 voters=(1) index=2 ${options}\n----\nok\n\nlog-level none\n----\nok\n\ncampaign 1\n----\nok\n\nstabilize\n----\nok\n\n` +
       `log-level debug\n----\nok\n\npropose-conf-change 1 transition=explicit\nl2 l3\n----\nok\n\npropose-conf-change 1\n----\nok\n\n` +
       `process-ready 1\n----\nReady:\nEntries:\n1/4 EntryConfChangeV2 l2 l3\n1/5 EntryConfChangeV2\n\n` +
@@ -105,10 +125,15 @@ describe('a file passes', () => {
     const first =
       'Ready:\nHardState Term:1 Vote:1 Commit:5\nCommittedEntries:\n1/4 EntryConfChangeV2 l2 l3\n' +
       'INFO 1 switched to configuration voters=(1)&&(1) learners=(2 3)\n';
-    expect(runCaseFile(lone(first))).toMatchObject({ kind: 'passed' });
-    expect(runCaseFile(lone(first.replace('learners=(2 3)', 'learners=(2)')))).toMatchObject({ kind: 'differs' });
+    expect(runCaseFile(buildSingleNodeFile(first))).toMatchObject({ kind: 'passed' });
+    expect(runCaseFile(buildSingleNodeFile(first.replace('learners=(2 3)', 'learners=(2)')))).toMatchObject({
+      kind: 'differs',
+    });
     // Configuration changes are not printed at log levels above INFO.
-    const quiet = lone(first.slice(0, first.indexOf('INFO'))).replace('log-level debug', 'log-level warn');
+    const quiet = buildSingleNodeFile(first.slice(0, first.indexOf('INFO'))).replace(
+      'log-level debug',
+      'log-level warn',
+    );
     expect(runCaseFile(quiet)).toMatchObject({ kind: 'passed' });
   });
 
@@ -137,6 +162,6 @@ function file(...directives: readonly (string | Expected)[]): string {
 }
 
 /** Builds a three-node test file that elects node 1 before running the directives. */
-function elected(...directives: readonly (string | Expected)[]): string {
+function buildFileWithLeader(...directives: readonly (string | Expected)[]): string {
   return file('campaign 1', 'stabilize log-level=none', ...directives);
 }

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type FileResult, runCaseFile } from './run-file.ts';
+import { type CaseFileResult, runCaseFile } from './run-file.ts';
 
 const usage = `usage: npm run test:system -- etcd-cases FOLDER
 
@@ -9,7 +9,7 @@ whole nodes, changes of membership, quorums. Prints a line for each file. Exits 
 unknown, and with 2 if the folder is missing or has no cases.
 `;
 
-function describe(result: FileResult): string {
+function describe(result: CaseFileResult): string {
   switch (result.kind) {
     case 'passed':
       return `passed, ${result.directives} directives`;
@@ -22,8 +22,8 @@ function describe(result: FileResult): string {
   }
 }
 
-function refuse(why: string): number {
-  process.stderr.write(`${why}\n\n${usage}`);
+function reportUsageError(reason: string): number {
+  process.stderr.write(`${reason}\n\n${usage}`);
   return 2;
 }
 
@@ -33,11 +33,11 @@ function main(args: readonly string[]): number {
     process.stdout.write(usage);
     return 0;
   }
-  if (folder === undefined || rest.length > 0) return refuse('expected exactly one folder');
+  if (folder === undefined || rest.length > 0) return reportUsageError('expected exactly one folder');
   if (!(statSync(folder, { throwIfNoEntry: false })?.isDirectory() ?? false))
-    return refuse(`"${folder}" is not a folder`);
+    return reportUsageError(`"${folder}" is not a folder`);
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.txt'));
-  if (files.length === 0) return refuse(`there is no .txt file below "${folder}"`);
+  if (files.length === 0) return reportUsageError(`there is no .txt file below "${folder}"`);
   let passed = 0;
   for (const file of files.sort()) {
     const result = runCaseFile(readFileSync(join(folder, file), 'utf8'));

@@ -1,13 +1,13 @@
 import { decodeMembershipChange } from '@lockstep/core/raft/membership-codec';
-import { unreadable } from './arguments.ts';
+import { createCaseFileError } from './arguments.ts';
 import type { Entry, HardState, Membership, MembershipStep, Role } from '@lockstep/core/raft/types';
 
 /**
  * A node's state changes during one directive, in etcd's output format. Lists are in order; other fields hold the
  * latest value.
  */
-export interface Observation {
-  soft: string | undefined;
+export interface NodeObservation {
+  softState: string | undefined;
   hardState: string | undefined;
   snapshot: string | undefined;
   readonly entries: string[];
@@ -15,19 +15,26 @@ export interface Observation {
   readonly configurations: string[];
 }
 
-export function newObservation(): Observation {
-  return { soft: undefined, hardState: undefined, snapshot: undefined, entries: [], committed: [], configurations: [] };
+export function createObservation(): NodeObservation {
+  return {
+    softState: undefined,
+    hardState: undefined,
+    snapshot: undefined,
+    entries: [],
+    committed: [],
+    configurations: [],
+  };
 }
 
 type Section = 'entries' | 'committed' | undefined;
 
 /** Parses each node's state changes from a directive's output. Lines before the first node header belong to `node`. */
-export function observationsIn(output: readonly string[], node: number): ReadonlyMap<number, Observation> {
-  const found = new Map<number, Observation>();
+export function parseObservations(output: readonly string[], node: number): ReadonlyMap<number, NodeObservation> {
+  const found = new Map<number, NodeObservation>();
   let current = node;
   let section: Section;
-  const getObservation = (id: number): Observation => {
-    const known = found.get(id) ?? newObservation();
+  const getObservation = (id: number): NodeObservation => {
+    const known = found.get(id) ?? createObservation();
     found.set(id, known);
     return known;
   };
@@ -42,11 +49,12 @@ export function observationsIn(output: readonly string[], node: number): Readonl
       getObservation(Number(configuration[1])).configurations.push(configuration[2] ?? '');
     } else if (line === 'Entries:') section = 'entries';
     else if (line === 'CommittedEntries:') section = 'committed';
-    else if (section !== undefined && /^\d+\/\d+ Entry/.test(line)) getObservation(current)[section].push(sameChangeName(line));
+    else if (section !== undefined && /^\d+\/\d+ Entry/.test(line))
+      getObservation(current)[section].push(normalizeConfChange(line));
     else {
       section = undefined;
       if (line.startsWith('HardState ')) getObservation(current).hardState = line.slice('HardState '.length);
-      else if (line.startsWith('Lead:')) getObservation(current).soft = line;
+      else if (line.startsWith('Lead:')) getObservation(current).softState = line;
       else if (line.startsWith('Snapshot Index:')) getObservation(current).snapshot = line.slice('Snapshot '.length);
     }
   }
@@ -54,11 +62,11 @@ export function observationsIn(output: readonly string[], node: number): Readonl
 }
 
 /** Maps etcd's two configuration change entry types to one name, since Lockstep has only one. */
-function sameChangeName(line: string): string {
+function normalizeConfChange(line: string): string {
   return line.replace('EntryConfChangeV2', 'EntryConfChange').trim();
 }
 
-export function hardStateText({ term, vote, commit }: HardState): string {
+export function formatHardState({ term, vote, commit }: HardState): string {
   return `Term:${term}${vote === 0 ? '' : ` Vote:${vote}`} Commit:${commit}`;
 }
 
@@ -69,19 +77,19 @@ const roleNames: { readonly [role in Role]: string } = {
   leader: 'StateLeader',
 };
 
-export function roleText(role: Role): string {
+export function formatRole(role: Role): string {
   return roleNames[role];
 }
 
-export function entryText(entry: Entry): string {
-  const place = `${entry.term}/${entry.index}`;
-  if (entry.type !== 'membership') return `${place} EntryNormal "${new TextDecoder().decode(entry.data)}"`;
+export function formatEntry(entry: Entry): string {
+  const position = `${entry.term}/${entry.index}`;
+  if (entry.type !== 'membership') return `${position} EntryNormal "${new TextDecoder().decode(entry.data)}"`;
   const steps = decodeMembershipChange(entry.data).steps.map(({ kind, node }) => `${stepLetters[kind]}${node}`);
-  return `${place} EntryConfChange ${steps.join(' ')}`.trim();
+  return `${position} EntryConfChange ${steps.join(' ')}`.trim();
 }
 
 /** Returns an entry's size in etcd's protobuf encoding: one tag byte per field, plus varints and data. */
-export function etcdBytesOf({ index, term, type, data }: Entry): number {
+export function getEtcdEntrySize({ index, term, type, data }: Entry): number {
   const dataBytes = type === 'membership' ? 2 + 6 * decodeMembershipChange(data).steps.length : data.length;
   const head = 3 + 1 + varintBytes(term) + varintBytes(index);
   return dataBytes === 0 ? head : head + 1 + varintBytes(dataBytes) + dataBytes;
@@ -98,13 +106,13 @@ const stepLetters: { readonly [kind in MembershipStep['kind']]: string } = {
   update: 'u',
 };
 
-export function stepKind(letter: string): MembershipStep['kind'] {
+export function parseStepKind(letter: string): MembershipStep['kind'] {
   for (const kind of ['add-voter', 'add-learner', 'remove', 'update'] as const)
     if (stepLetters[kind] === letter) return kind;
-  throw unreadable(`unknown step "${letter}"; supported steps: v, l, r, u`);
+  throw createCaseFileError(`unknown step "${letter}"; supported steps: v, l, r, u`);
 }
 
-export function membershipText(membership: Membership): string {
+export function formatMembership(membership: Membership): string {
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = membership;
   let text = `voters=(${voters.join(' ')})`;
   if (votersOutgoing.length > 0) text += `&&(${votersOutgoing.join(' ')})`;
@@ -113,13 +121,13 @@ export function membershipText(membership: Membership): string {
   return autoLeave ? `${text} autoleave` : text;
 }
 
-export function snapshotText(of: {
+export function formatSnapshot(options: {
   readonly index: number;
   readonly term: number;
   readonly membership: Membership;
 }): string {
-  const { voters, votersOutgoing, learners, learnersNext, autoLeave } = of.membership;
+  const { voters, votersOutgoing, learners, learnersNext, autoLeave } = options.membership;
   const lists = `Voters:[${voters.join(' ')}] VotersOutgoing:[${votersOutgoing.join(' ')}]`;
   const rest = `Learners:[${learners.join(' ')}] LearnersNext:[${learnersNext.join(' ')}] AutoLeave:${autoLeave}`;
-  return `Index:${of.index} Term:${of.term} ConfState:${lists} ${rest}`;
+  return `Index:${options.index} Term:${options.term} ConfState:${lists} ${rest}`;
 }

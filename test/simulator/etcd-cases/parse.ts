@@ -1,17 +1,17 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
 /** One directive of a data-driven test file: a command with its arguments, input and expected output. */
-export interface Case {
+export interface TestDirective {
   /** Line number of the command, starting at 1. */
   readonly line: number;
   readonly command: string;
-  readonly args: readonly Arg[];
+  readonly args: readonly DirectiveArg[];
   readonly input: readonly string[];
   readonly expected: readonly string[];
 }
 
 /** A directive argument: `key`, `key=value` or `key=(value,value)`. */
-export interface Arg {
+export interface DirectiveArg {
   readonly key: string;
   readonly values: readonly string[];
 }
@@ -20,9 +20,9 @@ export interface Arg {
  * Parses cockroachdb/datadriven's format: comments and blank lines, a directive line (`\` continues it), input up to `----`, output
  * up to a blank line, or up to a second pair of `----` when the output itself has blank lines.
  */
-export function parseCases(text: string): readonly Case[] {
+export function parseDataDrivenFile(text: string): readonly TestDirective[] {
   const lines = text.split(/\r?\n/);
-  const cases: Case[] = [];
+  const cases: TestDirective[] = [];
   let at = 0;
   while (at < lines.length) {
     const first = (lines[at] ?? '').trim();
@@ -41,24 +41,27 @@ export function parseCases(text: string): readonly Case[] {
     const input = lines.slice(at + 1, separator);
     const isDouble = lines[separator + 1] === '----';
     const begin = separator + (isDouble ? 2 : 1);
-    const end = isDouble ? endOfDouble(lines, begin) : endOfOutput(lines, begin);
+    const end = isDouble ? findDoubleSeparator(lines, begin) : findOutputEnd(lines, begin);
     cases.push({ line, ...parseDirective(directive), input, expected: lines.slice(begin, end) });
     at = end + (isDouble ? 2 : 1);
   }
   return cases;
 }
 
-function endOfOutput(lines: readonly string[], begin: number): number {
+function findOutputEnd(lines: readonly string[], begin: number): number {
   const end = lines.findIndex((line, at) => at >= begin && line.trim() === '');
   return end === -1 ? lines.length : end;
 }
 
-function endOfDouble(lines: readonly string[], begin: number): number {
+function findDoubleSeparator(lines: readonly string[], begin: number): number {
   for (let at = begin; at < lines.length; at += 1) if (lines[at] === '----' && lines[at + 1] === '----') return at;
   throw new LockstepError('invalid-input', `line ${begin}: no second pair of ----`);
 }
 
-export function parseDirective(directive: string): { readonly command: string; readonly args: readonly Arg[] } {
+export function parseDirective(directive: string): {
+  readonly command: string;
+  readonly args: readonly DirectiveArg[];
+} {
   const [command = '', ...rest] = directive.match(/[^\s=]+(?:=(?:\([^)]*\)|\S*))?/g) ?? [];
   const args = rest.map((arg) => {
     const equals = arg.indexOf('=');

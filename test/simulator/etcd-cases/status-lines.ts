@@ -1,11 +1,11 @@
 import { isVoter } from '@lockstep/core/raft/quorum';
-import type { CaseNode } from './case-node.ts';
-import { roleText } from './observation.ts';
+import type { EtcdTestNode } from './case-node.ts';
+import { formatRole } from './observation.ts';
 
 const stateNames = { probe: 'StateProbe', replicate: 'StateReplicate', snapshot: 'StateSnapshot' } as const;
 
 /** Formats the leader's progress for each member as etcd does. */
-export function statusLines(node: CaseNode): readonly string[] {
+export function formatProgressLines(node: EtcdTestNode): readonly string[] {
   return node.raft.status().progress.map((peer) => {
     let line = `${peer.node}: ${stateNames[peer.state]} match=${peer.match} next=${peer.next}`;
     if (peer.isLearner) line += ' learner';
@@ -17,8 +17,8 @@ export function statusLines(node: CaseNode): readonly string[] {
   });
 }
 
-export function raftStateLine(node: CaseNode): string {
+export function formatRaftState(node: EtcdTestNode): string {
   const { id, role, term, leader, membership } = node.raft.status();
   const voters = { incoming: membership.voters, outgoing: membership.votersOutgoing };
-  return `${id}: ${roleText(role)} (${isVoter(voters, id) ? 'Voter' : 'Non-Voter'}) Term:${term} Lead:${leader}`;
+  return `${id}: ${formatRole(role)} (${isVoter(voters, id) ? 'Voter' : 'Non-Voter'}) Term:${term} Lead:${leader}`;
 }

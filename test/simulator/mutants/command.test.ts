@@ -16,19 +16,19 @@ test.each([
   [['nonesuch'], 'mutant "nonesuch" does not exist'],
   [['vote-twice', '--listed'], '--listed cannot be combined with names'],
   [['--seeds', '0'], '--seeds must be an integer from 1'],
-])('rejects %j with the usage and exit code 2', async (args, why) => {
+])('rejects %j with the usage and exit code 2', async (args, reason) => {
   const { code, stderr } = await runProgram('mutants/main.ts', args);
   expect(code).toBe(2);
-  expect(stderr).toContain(why);
+  expect(stderr).toContain(reason);
   expect(stderr).toContain('usage: npm run test:system -- mutants');
 });
 
 test('reports the seed and rule of a detected mutant and fails on an undetected one', async () => {
   const args = ['--seed', '1', '--seeds', '2', '--seconds', '5', '--threads', '1'];
-  const noticed = await runProgram('mutants/main.ts', ['ack-before-fsync', 'lease-from-echo', ...args]);
-  expect(noticed.code).toBe(0);
-  expect(noticed.stdout).toMatch(/M5 +ack-before-fsync +detected after 1 seed \(1\): 10 /);
-  expect(noticed.stdout).toMatch(/score: 2 of the 2 that are listed\n2 passed, 0 failed\n$/);
+  const detected = await runProgram('mutants/main.ts', ['ack-before-fsync', 'lease-from-echo', ...args]);
+  expect(detected.code).toBe(0);
+  expect(detected.stdout).toMatch(/M5 +ack-before-fsync +detected after 1 seed \(1\): 10 /);
+  expect(detected.stdout).toMatch(/score: 2 of the 2 that are listed\n2 passed, 0 failed\n$/);
   const missed = await runProgram('mutants/main.ts', ['resend-unknown', ...args, '--seconds', '1', '--seeds', '1']);
   expect([missed.code, missed.stdout]).toEqual([1, expect.stringContaining('NOT detected in 1 seeds')]);
 });

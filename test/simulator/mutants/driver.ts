@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.ts';
 export const driverMutants: readonly Mutant[] = [
   {
     name: 'resend-unknown',
-    what: 'resends a transaction whose outcome is unknown',
+    description: 'resends a transaction whose outcome is unknown',
     edits: [
       {
         file: 'packages/core/src/proposals/proposals.ts',
@@ -15,7 +15,7 @@ export const driverMutants: readonly Mutant[] = [
   },
   {
     name: 'refuse-unknown',
-    what: 'reports a proposal as refused when its stream fails',
+    description: 'reports a proposal as refused when its stream fails',
     edits: [
       {
         file: 'packages/core/src/proposals/proposals.ts',
@@ -26,7 +26,7 @@ export const driverMutants: readonly Mutant[] = [
   },
   {
     name: 'ordinals-by-batch',
-    what: 'assigns overlapping ordinals to the transactions of a turn',
+    description: 'assigns overlapping ordinals to the transactions of a turn',
     edits: [
       {
         file: 'packages/core/src/proposals/proposals.ts',
@@ -37,7 +37,7 @@ export const driverMutants: readonly Mutant[] = [
   },
   {
     name: 'order-before-ready',
-    what: 'a new leader orders transactions before applying the entries of earlier terms',
+    description: 'a new leader orders transactions before applying the entries of earlier terms',
     edits: [
       {
         file: 'packages/core/src/driver/leadership.ts',

@@ -5,7 +5,7 @@ export const electionMutants: readonly Mutant[] = [
   {
     name: 'vote-without-log-check',
     listed: 2,
-    what: 'grants a vote without checking the candidate\'s log (Raft §5.4.1)',
+    description: "grants a vote without checking the candidate's log (Raft §5.4.1)",
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
@@ -17,7 +17,7 @@ export const electionMutants: readonly Mutant[] = [
   {
     name: 'longer-log-wins',
     listed: 3,
-    what: 'compares logs by their length only (Raft §5.4.1)',
+    description: 'compares logs by their length only (Raft §5.4.1)',
     edits: [
       {
         file: 'packages/core/src/raft/raft-log.ts',
@@ -29,7 +29,7 @@ export const electionMutants: readonly Mutant[] = [
   {
     name: 'vote-before-durable',
     listed: 4,
-    what: 'sends a vote before persisting it',
+    description: 'sends a vote before persisting it',
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
@@ -40,7 +40,7 @@ export const electionMutants: readonly Mutant[] = [
   },
   {
     name: 'vote-twice',
-    what: 'votes for several candidates in one term (Raft §5.2)',
+    description: 'votes for several candidates in one term (Raft §5.2)',
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
@@ -51,7 +51,7 @@ export const electionMutants: readonly Mutant[] = [
   },
   {
     name: 'own-vote-uncounted-disk',
-    what: 'becomes leader before persisting its own vote',
+    description: 'becomes leader before persisting its own vote',
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
@@ -62,13 +62,13 @@ export const electionMutants: readonly Mutant[] = [
   },
   {
     name: 'forget-vote-at-restart',
-    what: 'loses its vote on restart',
+    description: 'loses its vote on restart',
     edits: [{ file: 'packages/core/src/raft/core.ts', from: '    vote: hardState.vote,', to: '    vote: noNode,' }],
   },
   {
     name: 'pre-vote-bumps-term',
     listed: 20,
-    what: 'a pre-vote raises the receiver\'s term (thesis §9.6)',
+    description: "a pre-vote raises the receiver's term (thesis §9.6)",
     edits: [
       {
         file: 'packages/core/src/raft/raft.ts',
@@ -80,7 +80,7 @@ export const electionMutants: readonly Mutant[] = [
   {
     name: 'duplicate-votes',
     listed: 21,
-    what: 'counts duplicate votes',
+    description: 'counts duplicate votes',
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
@@ -92,7 +92,7 @@ export const electionMutants: readonly Mutant[] = [
   {
     name: 'tick-burst',
     listed: 30,
-    what: 'a process that was paused ticks once for every tick it missed',
+    description: 'a process that was paused ticks once for every tick it missed',
     edits: [
       {
         file: 'packages/core/src/driver/turn-loop.ts',

@@ -5,7 +5,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'stable-without-sequence',
     listed: 24,
-    what: 'marks new entries durable when the entries that they replaced are synced (ABA)',
+    description: 'marks new entries durable when the entries that they replaced are synced (ABA)',
     edits: [
       {
         file: 'packages/core/src/raft/raft-log.ts',
@@ -17,7 +17,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'keep-suffix',
     listed: 28,
-    what: 'leaves truncated entries on disk',
+    description: 'leaves truncated entries on disk',
     edits: [
       {
         file: 'packages/core/src/raft/raft-log.ts',
@@ -28,7 +28,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'promise-before-write',
-    what: 'sends acknowledgements when a write starts instead of when it completes',
+    description: 'sends acknowledgements when a write starts instead of when it completes',
     edits: [
       {
         file: 'packages/core/src/proposals/group-commit.ts',
@@ -39,7 +39,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'log-before-state',
-    what: 'resets the log before the snapshot is installed',
+    description: 'resets the log before the snapshot is installed',
     edits: [
       {
         file: 'packages/core/src/snapshot/snapshot-install.ts',
@@ -50,7 +50,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'install-unfinished',
-    what: 'does not complete an interrupted snapshot install on restart',
+    description: 'does not complete an interrupted snapshot install on restart',
     edits: [
       {
         file: 'packages/core/src/driver/recover-start.ts',
@@ -61,7 +61,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'compact-unsynced',
-    what: 'compacts entries that the state machine has applied but not fsynced',
+    description: 'compacts entries that the state machine has applied but not fsynced',
     edits: [
       {
         file: 'packages/core/src/state/compaction.ts',
@@ -72,7 +72,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'skip-while-sealed',
-    what: 'skips entries committed while the state machine was blocked',
+    description: 'skips entries committed while the state machine was blocked',
     edits: [
       {
         file: 'packages/core/src/state/apply-feed.ts',
@@ -83,7 +83,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'apply-twice',
-    what: 'reapplies the last applied entry on restart',
+    description: 'reapplies the last applied entry on restart',
     edits: [
       {
         file: 'packages/core/src/state/apply-feed.ts',
@@ -95,7 +95,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'snapshot-behind-commit',
     listed: 22,
-    what: 'installs a snapshot older than its commit index',
+    description: 'installs a snapshot older than its commit index',
     edits: [
       {
         file: 'packages/core/src/raft/following.ts',
@@ -133,7 +133,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'compact-under-install',
     listed: 23,
-    what: 'compacts past the snapshot that a follower is installing, which then needs another',
+    description: 'compacts past the snapshot that a follower is installing, which then needs another',
     edits: [
       {
         file: 'packages/core/src/state/compaction.ts',
@@ -145,7 +145,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'sessions-not-in-snapshot',
     listed: 26,
-    what: 'omits client sessions from snapshots, so that retries are applied twice',
+    description: 'omits client sessions from snapshots, so that retries are applied twice',
     edits: [
       {
         file: 'test/simulator/key-value.ts',
@@ -157,7 +157,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'term-after-entries',
     listed: 27,
-    what: 'writes the term and vote in a batch after the one with the entries',
+    description: 'writes the term and vote in a batch after the one with the entries',
     edits: [
       {
         file: 'packages/core/src/raft/output.ts',
@@ -174,7 +174,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'go-on-after-failed-write',
     listed: 29,
-    what: 'continues after a failed write (LevelDB acknowledges later writes but loses them)',
+    description: 'continues after a failed write (LevelDB acknowledges later writes but loses them)',
     edits: [
       {
         file: 'packages/core/src/log/memory-log.fixture.ts',

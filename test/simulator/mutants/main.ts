@@ -1,10 +1,10 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
-import { freshSeed, integer, runProgram } from '../arguments.ts';
+import { generateSeed, parseIntegerOption, runProgram } from '../arguments.ts';
 import { mutantScoreMin, mutantSeconds, mutantSeedsMax, seedMax } from '../limits.ts';
-import { mutantOf } from '../load-mutant.ts';
-import { playScenario, simulateSeeds } from '../seeds.ts';
+import { getMutant } from '../load-mutant.ts';
+import { runScenario, simulateSeeds } from '../seeds.ts';
 import type { SimulationResult } from '../simulate.ts';
 import type { Mutant } from './mutant.ts';
 import { mutants } from './mutants.ts';
@@ -32,7 +32,7 @@ interface Arguments {
   readonly json: boolean;
 }
 
-interface Row {
+interface MutantResult {
   readonly name: string;
   readonly listed: number | undefined;
   /** Number of seeds tried, or 0 for a scenario. */
@@ -58,28 +58,29 @@ function readArguments(): Arguments | 'help' {
     },
   });
   if (values.help) return 'help';
-  if (values.listed && positionals.length > 0) throw new LockstepError('invalid-input', '--listed cannot be combined with names');
+  if (values.listed && positionals.length > 0)
+    throw new LockstepError('invalid-input', '--listed cannot be combined with names');
   const all = values.listed ? mutants.filter(({ listed }) => listed !== undefined) : mutants;
   return {
-    mutants: positionals.length === 0 ? all : positionals.map(mutantOf),
+    mutants: positionals.length === 0 ? all : positionals.map(getMutant),
     isAll: positionals.length === 0,
-    seed: integer('seed', values.seed ?? freshSeed(), { least: 0, most: seedMax }),
-    seeds: integer('seeds', values.seeds ?? String(mutantSeedsMax), { least: 1, most: 1e6 }),
-    seconds: integer('seconds', values.seconds ?? String(mutantSeconds), { least: 1, most: 1e4 }),
-    threads: integer('threads', values.threads ?? String(availableParallelism()), { least: 1, most: 256 }),
+    seed: parseIntegerOption('seed', values.seed ?? generateSeed(), { min: 0, max: seedMax }),
+    seeds: parseIntegerOption('seeds', values.seeds ?? String(mutantSeedsMax), { min: 1, max: 1e6 }),
+    seconds: parseIntegerOption('seconds', values.seconds ?? String(mutantSeconds), { min: 1, max: 1e4 }),
+    threads: parseIntegerOption('threads', values.threads ?? String(availableParallelism()), { min: 1, max: 256 }),
     json: values.json,
   };
 }
 
-async function rowOf(mutant: Mutant, args: Arguments): Promise<Row> {
+async function testMutant(mutant: Mutant, args: Arguments): Promise<MutantResult> {
   const { name, listed, scenario } = mutant;
   if (scenario !== undefined)
-    return { name, listed, seeds: 0, caught: await playScenario(scenario, name), seed: undefined };
+    return { name, listed, seeds: 0, caught: await runScenario(scenario, name), seed: undefined };
   for (let first = args.seed; first < args.seed + args.seeds; ) {
-    const lowest = await lowestFailing(mutant.name, first, args);
+    const lowest = await findFirstFailure(mutant.name, first, args);
     if (lowest === undefined) break;
     // Ignore seeds that also fail without the mutant.
-    if (!(await isFailing(lowest.seed, args)))
+    if (!(await failsWithoutMutant(lowest.seed, args)))
       return { name, listed, seeds: lowest.seed - args.seed + 1, caught: lowest.failure?.rule, seed: lowest.seed };
     first = lowest.seed + 1;
   }
@@ -87,37 +88,44 @@ async function rowOf(mutant: Mutant, args: Arguments): Promise<Row> {
 }
 
 /** Returns the result of the lowest seed, starting at `first`, that fails with the mutant. */
-async function lowestFailing(mutant: string, first: number, args: Arguments): Promise<SimulationResult | undefined> {
+async function findFirstFailure(mutant: string, first: number, args: Arguments): Promise<SimulationResult | undefined> {
   const { seed, seeds, seconds, threads } = args;
   const failed: SimulationResult[] = [];
   const onResult = (result: SimulationResult): boolean => {
     if (result.failure !== undefined) failed.push(result);
     return failed.length === 0;
   };
-  const left = Array.from({ length: seed + seeds - first }, (_, at) => first + at).values();
-  await simulateSeeds({ left, seconds, threads, nodes: undefined, mutant, onResult });
+  const remainingSeeds = Array.from({ length: seed + seeds - first }, (_, at) => first + at).values();
+  await simulateSeeds({ remainingSeeds, seconds, threads, nodes: undefined, mutant, onResult });
   // Seeds start in order, so the lowest failing seed does not depend on thread timing.
   return failed.toSorted((a, b) => a.seed - b.seed)[0];
 }
 
-async function isFailing(seed: number, { seconds }: Arguments): Promise<boolean> {
+async function failsWithoutMutant(seed: number, { seconds }: Arguments): Promise<boolean> {
   let isFailed = false;
   const onResult = ({ failure }: SimulationResult): boolean => {
     isFailed = failure !== undefined;
     return true;
   };
-  await simulateSeeds({ left: [seed].values(), seconds, threads: 1, nodes: undefined, mutant: undefined, onResult });
+  await simulateSeeds({
+    remainingSeeds: [seed].values(),
+    seconds,
+    threads: 1,
+    nodes: undefined,
+    mutant: undefined,
+    onResult,
+  });
   return isFailed;
 }
 
-function lineOf({ name, listed, seeds, caught, seed }: Row, what: string): string {
+function formatResult({ name, listed, seeds, caught, seed }: MutantResult, description: string): string {
   const number = (listed === undefined ? '' : `M${listed}`).padEnd(4);
   const took = seeds === 0 ? 'by its scenario' : `after ${seeds} seed${seeds === 1 ? '' : 's'}`;
   const outcome =
     caught === undefined
       ? `NOT detected in ${seeds} seeds`
       : `detected ${took}${seed === undefined ? '' : ` (${seed})`}: ${caught}`;
-  return `${number}${name.padEnd(26)}${outcome}\n      ${what}\n`;
+  return `${number}${name.padEnd(26)}${outcome}\n      ${description}\n`;
 }
 
 async function main(): Promise<number> {
@@ -128,21 +136,21 @@ async function main(): Promise<number> {
   }
   const { json, seed, seconds } = args;
   if (!json) process.stdout.write(`seed ${seed}, at most ${args.seeds} seeds of ${seconds} simulated s each\n`);
-  const rows: Row[] = [];
+  const rows: MutantResult[] = [];
   for (const mutant of args.mutants) {
-    const row = await rowOf(mutant, args);
+    const row = await testMutant(mutant, args);
     rows.push(row);
-    if (!json) process.stdout.write(lineOf(row, mutant.what));
+    if (!json) process.stdout.write(formatResult(row, mutant.description));
   }
-  const noticed = rows.filter((row) => row.caught !== undefined);
+  const detected = rows.filter((row) => row.caught !== undefined);
   const listed = rows.filter((row) => row.listed !== undefined);
-  const score = noticed.filter((row) => row.listed !== undefined).length;
+  const score = detected.filter((row) => row.listed !== undefined).length;
   if (json) process.stdout.write(`${JSON.stringify({ seed, seconds, score, of: listed.length, mutants: rows })}\n`);
   else {
     process.stdout.write(`score: ${score} of the ${listed.length} that are listed\n`);
-    process.stdout.write(`${noticed.length} passed, ${rows.length - noticed.length} failed\n`);
+    process.stdout.write(`${detected.length} passed, ${rows.length - detected.length} failed\n`);
   }
-  return noticed.length === rows.length || (args.isAll && score >= mutantScoreMin) ? 0 : 1;
+  return detected.length === rows.length || (args.isAll && score >= mutantScoreMin) ? 0 : 1;
 }
 
 await runProgram(main, usage);

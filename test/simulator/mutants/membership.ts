@@ -5,7 +5,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'learners-counted',
     listed: 10,
-    what: 'counts learners in the quorum that commits',
+    description: 'counts learners in the quorum that commits',
     edits: [
       {
         file: 'packages/core/src/raft/replication.ts',
@@ -17,7 +17,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'joint-incoming-only',
     listed: 11,
-    what: 'counts only the incoming half of a joint configuration (thesis §4.3)',
+    description: 'counts only the incoming half of a joint configuration (thesis §4.3)',
     edits: [
       {
         file: 'packages/core/src/raft/quorum.ts',
@@ -34,7 +34,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'joint-either-half',
     listed: 12,
-    what: 'accepts a majority of either half of a joint configuration',
+    description: 'accepts a majority of either half of a joint configuration',
     edits: [
       {
         file: 'packages/core/src/raft/quorum.ts',
@@ -51,7 +51,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'removed-leader-counts',
     listed: 13,
-    what: 'a removed leader keeps leading and counts itself in the quorum',
+    description: 'a removed leader keeps leading and counts itself in the quorum',
     edits: [
       {
         file: 'packages/core/src/raft/reconfiguration.ts',
@@ -68,7 +68,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'second-change-pending',
     listed: 14,
-    what: 'appends a change while another has not taken effect',
+    description: 'appends a change while another has not taken effect',
     edits: [
       {
         file: 'packages/core/src/raft/reconfiguration.ts',
@@ -79,7 +79,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     name: 'change-at-append',
-    what: 'reports a membership change as complete when it is appended',
+    description: 'reports a membership change as complete when it is appended',
     edits: [
       {
         file: 'packages/core/src/members/membership-changes.ts',
@@ -90,7 +90,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     name: 'membership-unsaved',
-    what: 'loses applied membership changes on restart',
+    description: 'loses applied membership changes on restart',
     edits: [
       {
         file: 'packages/core/src/log/memory-log.fixture.ts',

@@ -1,5 +1,5 @@
 /** A replacement of source text. `from` must occur exactly once in the file. */
-export interface Edit {
+export interface SourceEdit {
   /** Relative to the repository root. */
   readonly file: string;
   readonly from: string;
@@ -11,8 +11,8 @@ export interface Mutant {
   readonly name: string;
   /** Position in the list of 30 scored mutants. Absent for additional mutants. */
   readonly listed?: number;
-  readonly what: string;
-  readonly edits: readonly Edit[];
+  readonly description: string;
+  readonly edits: readonly SourceEdit[];
   /** Name of a scenario in scenarios/leases.ts to run instead of random seeds. */
   readonly scenario?: string;
 }

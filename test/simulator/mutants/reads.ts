@@ -5,12 +5,12 @@ export const readMutants: readonly Mutant[] = [
   {
     name: 'echoes-outlive-term',
     listed: 17,
-    what: 'confirms reads with heartbeat replies from an earlier term',
+    description: 'confirms reads with heartbeat replies from an earlier term',
     edits: [{ file: 'packages/core/src/raft/reads.ts', from: '    this.#echoed.clear();', to: '    // kept' }],
   },
   {
     name: 'read-without-quorum',
-    what: 'confirms a read without asking a quorum',
+    description: 'confirms a read without asking a quorum',
     edits: [
       {
         file: 'packages/core/src/raft/output.ts',
@@ -21,7 +21,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     name: 'join-read-under-way',
-    what: 'adds a read to a ReadIndex round that is already in flight',
+    description: 'adds a read to a ReadIndex round that is already in flight',
     edits: [
       {
         file: 'packages/core/src/proposals/reads.ts',
@@ -32,7 +32,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     name: 'time-goes-back',
-    what: "stamps entries by the leader's clock alone",
+    description: "stamps entries by the leader's clock alone",
     edits: [
       {
         file: 'packages/core/src/clocks/log-time.ts',
@@ -44,7 +44,7 @@ export const readMutants: readonly Mutant[] = [
   {
     name: 'read-before-own-commit',
     listed: 16,
-    what: 'a new leader confirms reads before an entry of its term is committed (thesis §6.4)',
+    description: 'a new leader confirms reads before an entry of its term is committed (thesis §6.4)',
     edits: [
       {
         file: 'packages/core/src/raft/output.ts',
@@ -61,14 +61,14 @@ export const readMutants: readonly Mutant[] = [
   {
     name: 'lease-through-transfer',
     listed: 18,
-    what: 'keeps its lease after starting a leadership transfer',
+    description: 'keeps its lease after starting a leadership transfer',
     scenario: 'a delayed leadership transfer invalidates the lease',
     edits: [{ file: 'packages/core/src/raft/replication.ts', from: '  core.lease?.giveUp();', to: '  // kept' }],
   },
   {
     name: 'lease-from-echo',
     listed: 19,
-    what: 'measures its lease from the heartbeat reply instead of the send time',
+    description: 'measures its lease from the heartbeat reply instead of the send time',
     scenario: 'a delayed heartbeat reply does not extend the lease',
     edits: [
       {

@@ -5,7 +5,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'commit-old-term',
     listed: 1,
-    what: 'commits an entry of an earlier term by counting replicas (Raft §5.4.2, figure 8)',
+    description: 'commits an entry of an earlier term by counting replicas (Raft §5.4.2, figure 8)',
     edits: [
       {
         file: 'packages/core/src/raft/replication.ts',
@@ -17,7 +17,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'ack-before-fsync',
     listed: 5,
-    what: 'acknowledges entries before they are on the disk',
+    description: 'acknowledges entries before they are on the disk',
     edits: [
       {
         file: 'packages/core/src/raft/following.ts',
@@ -29,7 +29,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'apply-before-stable',
     listed: 6,
-    what: 'applies committed entries before they are locally durable (etcd #14370)',
+    description: 'applies committed entries before they are locally durable (etcd #14370)',
     edits: [
       {
         file: 'packages/core/src/raft/raft-log.ts',
@@ -41,7 +41,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'truncate-always',
     listed: 7,
-    what: 'truncates its log on every append, even without a conflict (openraft, skiff)',
+    description: 'truncates its log on every append, even without a conflict (openraft, skiff)',
     edits: [
       {
         file: 'packages/core/src/raft/raft-log.ts',
@@ -53,7 +53,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'raw-commit-heartbeat',
     listed: 9,
-    what: "a heartbeat carries the leader's commit index to a follower that may lack the entries",
+    description: "a heartbeat carries the leader's commit index to a follower that may lack the entries",
     edits: [
       {
         file: 'packages/core/src/raft/replication.ts',
@@ -65,7 +65,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'no-noop',
     listed: 15,
-    what: 'a new leader appends no entry of its own (Raft §8)',
+    description: 'a new leader appends no entry of its own (Raft §8)',
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
@@ -76,7 +76,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     name: 'append-without-match',
-    what: 'accepts entries without checking the preceding entry\'s term (Raft §5.3)',
+    description: "accepts entries without checking the preceding entry's term (Raft §5.3)",
     edits: [
       {
         file: 'packages/core/src/raft/following.ts',
@@ -88,7 +88,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'commit-what-is-told',
     listed: 8,
-    what: 'a follower commits beyond the last entry known to match the leader (Raft figure 2)',
+    description: 'a follower commits beyond the last entry known to match the leader (Raft figure 2)',
     edits: [
       {
         file: 'packages/core/src/raft/following.ts',
@@ -100,7 +100,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'inflights-kept',
     listed: 25,
-    what: 'does not clear in-flight messages after a peer rejects an append',
+    description: 'does not clear in-flight messages after a peer rejects an append',
     edits: [{ file: 'packages/core/src/raft/progress.ts', from: '    this.inflights.clear();', to: '    // kept' }],
   },
 ];

@@ -1,45 +1,46 @@
 import { describe, expect, test } from 'vitest';
-import { Stage } from './stage.fixture.ts';
+import { ScenarioHarness } from './stage.fixture.ts';
 
 describe('a client', () => {
   test('gets the original outcome on retry if the leader crashes between commit and response', () => {
-    using stage = new Stage(3);
-    const leader = stage.leader();
-    const [asked] = stage.followers();
-    if (asked === undefined) throw new Error('there is no follower');
-    stage.written(leader, 'before');
-    const committed = stage.cluster.checker.committed;
-    const first = stage.write(asked, 'once', { request: 1 });
+    using harness = new ScenarioHarness(3);
+    const leader = harness.leader();
+    const [follower] = harness.followers();
+    if (follower === undefined) throw new Error('there is no follower');
+    harness.writeUntilApplied(leader, 'before');
+    const committed = harness.cluster.checker.committed;
+    const first = harness.write(follower, 'once', { request: 1 });
     const last = committed.lastIndex;
-    stage.until(() => committed.lastIndex > last);
+    harness.advanceUntil(() => committed.lastIndex > last);
     leader.crash();
-    expect(first.answer).toBeUndefined();
-    const next = stage.leader();
-    const again = stage.answered(stage.write(next, 'once', { request: 1 }));
-    expect(again).toEqual({ kind: 'applied', outcome: { kind: 'written', version: 2 } });
-    expect(stage.answered(stage.read(next))).toMatchObject({ found: { value: 'once', version: 2 } });
+    expect(first.result).toBeUndefined();
+    const next = harness.leader();
+    const retry = harness.waitForResult(harness.write(next, 'once', { request: 1 }));
+    expect(retry).toEqual({ kind: 'applied', outcome: { kind: 'written', version: 2 } });
+    expect(harness.waitForResult(harness.read(next))).toMatchObject({ found: { value: 'once', version: 2 } });
     leader.start();
-    stage.end();
+    harness.finish();
   });
 
   test('never gets a false refusal if the leader crashes during a forwarded write', () => {
     // Crash at each stage: before delivery, before the fsync, before the commit and before the response.
     for (let delayMs = 0.05; delayMs < 8; delayMs += 0.4) {
-      using stage = new Stage(3);
-      const leader = stage.leader();
-      const [asked] = stage.followers();
-      if (asked === undefined) throw new Error('there is no follower');
-      stage.written(leader, 'before');
-      const write = stage.write(asked, 'passed on');
-      stage.pass(delayMs);
+      using harness = new ScenarioHarness(3);
+      const leader = harness.leader();
+      const [follower] = harness.followers();
+      if (follower === undefined) throw new Error('there is no follower');
+      harness.writeUntilApplied(leader, 'before');
+      const write = harness.write(follower, 'passed on');
+      harness.advance(delayMs);
       leader.crash();
-      const answer = stage.answered(write);
-      const { value } = stage.answered(stage.read(stage.leader())).kind === 'read' ? { value: true } : { value: false };
+      const result = harness.waitForResult(write);
+      const { value } =
+        harness.waitForResult(harness.read(harness.leader())).kind === 'read' ? { value: true } : { value: false };
       expect(value).toBe(true);
       // The checker verifies that a refused write is never committed.
-      expect(['applied', 'unknown', 'refused']).toContain(answer.kind);
+      expect(['applied', 'unknown', 'refused']).toContain(result.kind);
       leader.start();
-      stage.end();
+      harness.finish();
     }
   });
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { scenarios } from './leases.ts';
+import { leaseScenarios } from './leases.ts';
 
-test.each(Object.keys(scenarios))('%s', (name) => {
-  expect(() => scenarios[name]?.()).not.toThrow();
+test.each(Object.keys(leaseScenarios))('%s', (name) => {
+  expect(() => leaseScenarios[name]?.()).not.toThrow();
 });

@@ -1,13 +1,13 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { TestCluster } from '@lockstep/core/raft/test-cluster.fixture';
 import type { Message } from '@lockstep/core/raft/types';
-import { insist } from '../violation.ts';
+import { assertInvariant } from '../violation.ts';
 
 /** The lease lasts nine ticks, because the first of a follower's ten election ticks may come immediately. */
 const [electionTicks, tickMs, lengthMs] = [10, 10, 90];
 
 /** Three Raft cores with read leases, an established leader and a manual clock. */
-class Leased {
+class LeaseCluster {
   nowMs = 0;
   readonly cluster: TestCluster;
   readonly leader: number;
@@ -30,14 +30,18 @@ class Leased {
   }
 
   /** Commits an entry on the new leader and asserts that the old leader cannot serve a stale lease read. */
-  insistNoStaleLease(): void {
+  assertNoStaleLease(): void {
     const next = this.#leader();
-    insist('the scenario reaches its expected state', next !== this.leader, () => `node ${this.leader} is still the leader`);
+    assertInvariant(
+      'the scenario reaches its expected state',
+      next !== this.leader,
+      () => `node ${this.leader} is still the leader`,
+    );
     this.cluster.raft(next).propose([new TextEncoder().encode('newer')]);
     this.cluster.settle(this.others);
     const leased = this.cluster.raft(this.leader).leaseIndex();
     const committed = this.cluster.raft(next).commit;
-    insist(
+    assertInvariant(
       '22 no lease while another leads',
       leased === undefined || leased >= committed,
       () => `node ${this.leader} would read at ${leased} by its lease, node ${next} has committed ${committed}`,
@@ -47,7 +51,7 @@ class Leased {
   #leader(): number {
     const leaders = [...this.cluster.nodes.values()].filter(({ raft }) => raft.role === 'leader');
     const [latest] = leaders.toSorted((a, b) => b.raft.term - a.raft.term);
-    insist('the scenario reaches its expected state', latest !== undefined, () => 'no leader');
+    assertInvariant('the scenario reaches its expected state', latest !== undefined, () => 'no leader');
     return latest?.id ?? 0;
   }
 }
@@ -56,13 +60,13 @@ class Leased {
  * Lease scenarios that random simulation does not reach, used as tests and to detect lease mutants. Each throws
  * `InvariantViolation` on failure.
  */
-export const scenarios: { readonly [name: string]: () => void } = {
+export const leaseScenarios: { readonly [name: string]: () => void } = {
   'a delayed leadership transfer invalidates the lease': () => {
-    const leased = new Leased();
+    const leased = new LeaseCluster();
     const { cluster, leader, others } = leased;
     const [to = 0] = others;
     const held: Message[] = [];
-    cluster.drops = (message) => message.type === 'timeout-now' && held.push(message) > 0;
+    cluster.shouldDrop = (message) => message.type === 'timeout-now' && held.push(message) > 0;
     cluster.raft(leader).transferLeader(NodeId(to));
     cluster.settle();
     // Let the transfer time out while heartbeats succeed, which would normally renew the lease.
@@ -70,19 +74,19 @@ export const scenarios: { readonly [name: string]: () => void } = {
     cluster.partition([leader], others);
     for (const message of held) cluster.raft(to).step(message);
     cluster.settle(others);
-    leased.insistNoStaleLease();
+    leased.assertNoStaleLease();
   },
 
   'a delayed heartbeat reply does not extend the lease': () => {
-    const leased = new Leased();
+    const leased = new LeaseCluster();
     const { cluster, leader, others } = leased;
     const held: Message[] = [];
-    cluster.drops = (message) => message.type === 'heartbeat-reply' && held.push(message) > 0;
+    cluster.shouldDrop = (message) => message.type === 'heartbeat-reply' && held.push(message) > 0;
     leased.tick(3);
     cluster.partition([leader], others);
     // Pause the leader while the other nodes time out and elect a new one.
     leased.tick(3 * electionTicks, others);
     for (const message of held) cluster.raft(leader).step(message);
-    leased.insistNoStaleLease();
+    leased.assertNoStaleLease();
   },
 };

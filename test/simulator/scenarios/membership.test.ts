@@ -2,25 +2,25 @@ import { NodeId } from '@lockstep/contract/ids';
 import type { Member, MembershipStep } from '@lockstep/core/raft/types';
 import { describe, expect, test } from 'vitest';
 import type { SimulatedNode } from '../simulated-node.ts';
-import { Stage } from './stage.fixture.ts';
+import { ScenarioHarness } from './stage.fixture.ts';
 
-const add = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
-const learn = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });
+const addVoter = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
+const addLearner = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });
 const remove = (node: number): MembershipStep => ({ kind: 'remove', node: NodeId(node) });
 
 /** Adds nodes 4 and 5 as learners and waits for them to catch up. */
-function withLearners(stage: Stage): void {
-  stage.leader();
+function addLearners(harness: ScenarioHarness): void {
+  harness.leader();
   for (const id of [4, 5]) {
-    const node = stage.cluster.newNode();
-    stage.changed({ steps: [learn(id)], members: [memberOf(node)] });
-    stage.until(() => (node.machine?.state.index ?? 0) >= stage.cluster.checker.committed.lastIndex);
+    const node = harness.cluster.newNode();
+    harness.changeUntilApplied({ steps: [addLearner(id)], members: [toMember(node)] });
+    harness.advanceUntil(() => (node.machine?.state.index ?? 0) >= harness.cluster.checker.committed.lastIndex);
   }
   // Wait for the leader to record their disk incarnations, which is also a membership change.
-  stage.pass(1_000);
+  harness.advance(1_000);
 }
 
-function memberOf({ id, address, incarnation }: SimulatedNode): Member {
+function toMember({ id, address, incarnation }: SimulatedNode): Member {
   const texts = { name: `n${id}`, peerAddress: address, apiAddress: '', grpcAddress: '', pin: '' };
   return { node: id, incarnation, ...texts };
 }
@@ -28,37 +28,37 @@ function memberOf({ id, address, incarnation }: SimulatedNode): Member {
 describe('replacing two voters at once', () => {
   test('leaves joint consensus regardless of when the leader crashes', () => {
     for (let count = 1; count <= 40; count++) {
-      using stage = new Stage(3);
-      withLearners(stage);
-      const leader = stage.leader();
-      const going = [1, 2, 3].filter((id) => id !== leader.id);
+      using harness = new ScenarioHarness(3);
+      addLearners(harness);
+      const leader = harness.leader();
+      const outgoing = [1, 2, 3].filter((id) => id !== leader.id);
       leader.crashAtEffect(count);
-      const asked = stage.change(leader, { steps: [add(4), add(5), ...going.map(remove)] });
-      stage.until(() => !leader.isUp, 500);
-      stage.pass(300);
-      expect(asked.answer).toBeUndefined();
+      const pending = harness.change(leader, { steps: [addVoter(4), addVoter(5), ...outgoing.map(remove)] });
+      harness.advanceUntil(() => !leader.isUp, 500);
+      harness.advance(300);
+      expect(pending.result).toBeUndefined();
       leader.start();
-      stage.end();
-      const { committed } = stage.cluster.checker;
+      harness.finish();
+      const { committed } = harness.cluster.checker;
       expect(committed.votingAt(committed.lastIndex)?.votersOutgoing).toEqual([]);
     }
   });
 
   test('stalls without a majority of the outgoing voters and completes when they return', () => {
-    using stage = new Stage(3);
-    withLearners(stage);
-    const leader = stage.leader();
-    const going = [1, 2, 3].filter((id) => id !== leader.id);
-    stage.change(leader, { steps: [add(4), add(5), ...going.map(remove)] });
-    const { committed } = stage.cluster.checker;
-    stage.until(() => committed.votingAt(committed.lastIndex)?.votersOutgoing.length === 3);
-    for (const id of going) stage.node(id).crash();
+    using harness = new ScenarioHarness(3);
+    addLearners(harness);
+    const leader = harness.leader();
+    const outgoing = [1, 2, 3].filter((id) => id !== leader.id);
+    harness.change(leader, { steps: [addVoter(4), addVoter(5), ...outgoing.map(remove)] });
+    const { committed } = harness.cluster.checker;
+    harness.advanceUntil(() => committed.votingAt(committed.lastIndex)?.votersOutgoing.length === 3);
+    for (const id of outgoing) harness.node(id).crash();
     const last = committed.lastIndex;
-    const write = stage.write(leader, 'in between');
-    stage.pass(5_000);
+    const write = harness.write(leader, 'in between');
+    harness.advance(5_000);
     expect(committed.lastIndex).toBe(last);
-    expect(write.answer?.kind).not.toBe('applied');
-    stage.end();
+    expect(write.result?.kind).not.toBe('applied');
+    harness.finish();
     expect(committed.votingAt(committed.lastIndex)).toMatchObject({ votersOutgoing: [] });
   });
 });

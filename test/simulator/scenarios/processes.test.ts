@@ -1,35 +1,35 @@
 import { describe, expect, test } from 'vitest';
 import { simulate } from '../simulate.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
-import { calmSwarm, roleOf, Stage } from './stage.fixture.ts';
+import { createFaultFreeConfig, getRaftRole, ScenarioHarness } from './stage.fixture.ts';
 
 describe('a leader paused for three seconds', () => {
   test('causes at most one election and steps down before serving requests', () => {
-    using stage = new Stage(3);
-    const old = stage.leader();
-    stage.written(old, 'before');
-    const before = stage.cluster.checker.elections.count;
+    using harness = new ScenarioHarness(3);
+    const old = harness.leader();
+    harness.writeUntilApplied(old, 'before');
+    const before = harness.cluster.checker.elections.count;
     old.pause();
-    const [write, read] = [stage.write(old, 'late'), stage.read(old)];
-    stage.pass(3_000);
-    const next = stage.leader();
-    stage.written(next, 'meanwhile');
+    const [write, read] = [harness.write(old, 'late'), harness.read(old)];
+    harness.advance(3_000);
+    const next = harness.leader();
+    harness.writeUntilApplied(next, 'meanwhile');
     old.resume();
-    stage.pass(1);
-    expect(roleOf(old)).toBe('follower');
-    const answer = stage.answered(read);
-    if (answer.kind === 'read') expect(answer.found?.value).not.toBe('before');
+    harness.advance(1);
+    expect(getRaftRole(old)).toBe('follower');
+    const result = harness.waitForResult(read);
+    if (result.kind === 'read') expect(result.found?.value).not.toBe('before');
     // The write is either forwarded to the new leader or refused. It is never acknowledged and then lost.
-    if (stage.answered(write).kind === 'applied')
-      expect(stage.answered(stage.read(next))).toMatchObject({ kind: 'read' });
-    stage.pass(2_000);
-    expect(stage.cluster.checker.elections.count - before).toBeLessThanOrEqual(1);
-    stage.end();
+    if (harness.waitForResult(write).kind === 'applied')
+      expect(harness.waitForResult(harness.read(next))).toMatchObject({ kind: 'read' });
+    harness.advance(2_000);
+    expect(harness.cluster.checker.elections.count - before).toBeLessThanOrEqual(1);
+    harness.finish();
   });
 });
 
 test('stays linearizable and makes progress through ten minutes of random pauses', () => {
-  const calm = calmSwarm(3);
+  const calm = createFaultFreeConfig(3);
   const swarm = {
     ...calm,
     every: { ...calm.every, pause: 2_000 },
@@ -37,8 +37,8 @@ test('stays linearizable and makes progress through ten minutes of random pauses
     clients: 4,
     thinkMs: 200,
     patience: 0.9,
-    readShare: 0.5,
-    repeatShare: 0.5,
+    readProbability: 0.5,
+    retryProbability: 0.5,
     keys: 3,
   };
   const { failure, counts, simulatedMs } = simulate({ seed: 1, seconds: 600, swarm });
@@ -51,19 +51,19 @@ test('stays linearizable and makes progress through ten minutes of random pauses
 test.each([
   ['stays down', () => undefined],
   ['restarts', (node: SimulatedNode) => node.start()],
-])('drops queued events if a node crashes while resuming and then %s', (_what, then) => {
-  using stage = new Stage(3);
-  const node = stage.leader();
-  const happened: string[] = [];
+])('drops queued events if a node crashes while resuming and then %s', (_label, then) => {
+  using harness = new ScenarioHarness(3);
+  const node = harness.leader();
+  const calls: string[] = [];
   node.pause();
-  node.arrive(() => {
-    happened.push('first');
+  node.deliver(() => {
+    calls.push('first');
     node.crash();
     then(node);
   });
-  node.arrive(() => happened.push('second'));
+  node.deliver(() => calls.push('second'));
   node.resume();
-  expect(happened).toEqual(['first']);
+  expect(calls).toEqual(['first']);
   node.start();
-  stage.end();
+  harness.finish();
 });

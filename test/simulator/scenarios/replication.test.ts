@@ -1,9 +1,9 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { entryOverheadBytes } from '@lockstep/core/raft/limits';
-import { dataOf, logOf, membershipOf, TestCluster } from '@lockstep/core/raft/test-cluster.fixture';
+import { encodeText, createLogEntries, createMembership, TestCluster } from '@lockstep/core/raft/test-cluster.fixture';
 import type { Message } from '@lockstep/core/raft/types';
 import { describe, expect, test } from 'vitest';
-import { Stage } from './stage.fixture.ts';
+import { ScenarioHarness } from './stage.fixture.ts';
 
 type Append = Extract<Message, { type: 'append' }>;
 
@@ -25,13 +25,13 @@ describe('replication', () => {
       terms([1, 3], [2, 3], [3, tail]),
     ];
     const ids = logs.map((_log, at) => at + 1);
-    const membership = membershipOf(ids);
+    const membership = createMembership(ids);
     const cluster = new TestCluster([]);
     logs.forEach((log, at) => {
       const term = Term(at === 0 ? 7 : (log.at(-1) ?? 0));
       cluster.add(at + 1, {
         membership,
-        log: logOf(...log),
+        log: createLogEntries(...log),
         hardState: { term, vote: NodeId(0), commit: LogIndex(0) },
       });
     });
@@ -52,7 +52,7 @@ describe('replication', () => {
   test('ignores conflicting entries below the commit index and replies with that index', () => {
     const cluster = new TestCluster([]);
     const hardState = { term: Term(1), vote: NodeId(0), commit: LogIndex(3) };
-    cluster.add(1, { membership: membershipOf([1, 2, 3]), log: logOf(1, 1, 1), hardState });
+    cluster.add(1, { membership: createMembership([1, 2, 3]), log: createLogEntries(1, 1, 1), hardState });
     const entry = { index: LogIndex(2), term: Term(2), type: 'noop', data: new Uint8Array(0) } as const;
     const from = { type: 'append', from: NodeId(2), to: NodeId(1), term: Term(2), commit: LogIndex(3) } as const;
     cluster.raft(1).step({ ...from, prevIndex: LogIndex(1), prevTerm: Term(1), entries: [entry] });
@@ -68,7 +68,7 @@ describe('replication', () => {
     const exact = new Uint8Array(limits.appendBytesMax - entryOverheadBytes);
     for (const data of [exact, new Uint8Array(exact.length + 1)]) {
       cluster.sent.length = 0;
-      cluster.raft(1).propose([data, dataOf('next')]);
+      cluster.raft(1).propose([data, encodeText('next')]);
       cluster.settle();
       const appends = cluster.sent.filter(
         (message): message is Append => message.type === 'append' && message.to === 2,
@@ -81,11 +81,11 @@ describe('replication', () => {
     const cluster = new TestCluster([1, 2, 3], { limits: { tailBytesMax: 0 } });
     cluster.elect(1);
     for (const item of ['a', 'b', 'c']) {
-      cluster.raft(1).propose([dataOf(item)]);
+      cluster.raft(1).propose([encodeText(item)]);
       cluster.settle();
     }
     cluster.partition([1], [2, 3]);
-    cluster.raft(1).propose([dataOf('lost')]);
+    cluster.raft(1).propose([encodeText('lost')]);
     cluster.settle();
     // Simulate a log read that completes only after the node has lost and regained leadership.
     const { raft } = cluster.node(1);
@@ -96,7 +96,7 @@ describe('replication', () => {
     cluster.raft(1).campaign();
     cluster.tick(30);
     expect(cluster.raft(1).term).toBeGreaterThan(before);
-    const stale = { index: LogIndex(5), term: Term(before), type: 'transactions', data: dataOf('lost') } as const;
+    const stale = { index: LogIndex(5), term: Term(before), type: 'transactions', data: encodeText('lost') } as const;
     cluster.sent.length = 0;
     for (let id = 1; id < 50; id++) raft.entriesFetched(id, [stale]);
     cluster.settle();
@@ -106,15 +106,17 @@ describe('replication', () => {
   });
 
   test('on a single node preserves acknowledged writes across an immediate crash', () => {
-    using stage = new Stage(1);
-    const node = stage.leader();
+    using harness = new ScenarioHarness(1);
+    const node = harness.leader();
     for (let count = 0; count < 20; count++) {
-      expect(stage.answered(stage.write(node, `${count}`))).toMatchObject({ kind: 'applied' });
+      expect(harness.waitForResult(harness.write(node, `${count}`))).toMatchObject({ kind: 'applied' });
       node.crash();
       node.start();
-      stage.leader();
-      expect(stage.answered(stage.read(node))).toMatchObject({ found: { value: `${count}`, version: count + 1 } });
+      harness.leader();
+      expect(harness.waitForResult(harness.read(node))).toMatchObject({
+        found: { value: `${count}`, version: count + 1 },
+      });
     }
-    stage.end();
+    harness.finish();
   });
 });

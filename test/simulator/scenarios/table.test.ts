@@ -17,11 +17,13 @@ test('parses every table row', () => {
 });
 
 test.each(rows)('$scenario: $name', ({ file, name }) => {
-  expect(testsIn(readFileSync(new URL(file, root), 'utf8')).filter((test) => test.endsWith(name))).toHaveLength(1);
+  expect(
+    extractTestNames(readFileSync(new URL(file, root), 'utf8')).filter((test) => test.endsWith(name)),
+  ).toHaveLength(1);
 });
 
 /** Extracts the names of tests, table cases and lease scenarios from a source file, excluding skipped tests. */
-function testsIn(source: string): readonly string[] {
+function extractTestNames(source: string): readonly string[] {
   const calls = /^ *(?:(?:test|it|describe)(?:\.each\([\s\S]*?\))?\(\s*|)(['"`])(.+?)\1(?:,| ?: \(\) =>|\])/gm;
   return [...source.matchAll(calls)].map(([, , name = '']) => name);
 }

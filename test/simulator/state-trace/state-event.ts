@@ -1,9 +1,9 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { Core } from '@lockstep/core/raft/core';
+import type { RaftState } from '@lockstep/core/raft/core';
 import type { Membership, MembershipStep, Message } from '@lockstep/core/raft/types';
 
 /** Node state in a trace event. Captured before a receive event and after any other event. */
-export interface StateSeen {
+export interface TracedNodeState {
   readonly term: number;
   readonly vote: NodeId;
   readonly commit: number;
@@ -13,18 +13,18 @@ export interface StateSeen {
 }
 
 /** JSON format of etcd's `TracingEvent` (etcd-io/raft, state_trace.go). */
-export interface StateEvent {
+export interface StateTraceEvent {
   readonly name: string;
   readonly nid: string;
   readonly state: { readonly term: number; readonly vote: string; readonly commit: number };
-  readonly role: StateSeen['role'];
+  readonly role: TracedNodeState['role'];
   readonly log: number;
   readonly conf: readonly [readonly string[], readonly string[]];
-  readonly msg?: StateMessage;
+  readonly msg?: StateTraceMessage;
   readonly prop?: { readonly cc: ConfChange };
 }
 
-export interface StateMessage {
+export interface StateTraceMessage {
   readonly type: string;
   readonly term: number;
   readonly from: string;
@@ -44,35 +44,37 @@ interface ConfChange {
 }
 
 /** Captures a core's state. Pre-candidates appear as followers, because the TLA+ specification has no pre-vote. */
-export function stateOf(core: Core): StateSeen {
+export function captureNodeState(core: RaftState): TracedNodeState {
   const { term, vote, log, membership } = core;
   const role = core.role === 'leader' ? 'StateLeader' : core.role === 'candidate' ? 'StateCandidate' : 'StateFollower';
   return { term, vote, commit: log.commit, role, lastIndex: log.lastIndex, membership };
 }
 
-export function eventOf(
-  of: { readonly name: string; readonly node: NodeId; readonly seen: StateSeen },
-  more: Pick<StateEvent, 'msg' | 'prop'> = {},
-): StateEvent {
-  const { term, vote, commit, role, lastIndex, membership } = of.seen;
+export function buildTraceEvent(
+  params: { readonly name: string; readonly node: NodeId; readonly seen: TracedNodeState },
+  extra: Pick<StateTraceEvent, 'msg' | 'prop'> = {},
+): StateTraceEvent {
+  const { term, vote, commit, role, lastIndex, membership } = params.seen;
   const conf = [membership.voters.map(String), membership.votersOutgoing.map(String)] as const;
   return {
-    name: of.name,
-    nid: String(of.node),
+    name: params.name,
+    nid: String(params.node),
     state: { term, vote: String(vote), commit },
     role,
     log: lastIndex,
     conf,
-    ...more,
+    ...extra,
   };
 }
 
-const nothingElse = { entries: 0, logTerm: 0, index: 0, commit: 0, vote: '0', reject: false, rejectHint: 0 };
+const messageDefaults = { entries: 0, logTerm: 0, index: 0, commit: 0, vote: '0', reject: false, rejectHint: 0 };
 
 /** Converts a message to etcd's trace format. Returns undefined for types that the specification does not model. */
-export function messageOf(message: Message): { readonly kind: string; readonly msg: StateMessage } | undefined {
+export function toTraceMessage(
+  message: Message,
+): { readonly kind: string; readonly msg: StateTraceMessage } | undefined {
   const { term } = message;
-  const base = { term, from: String(message.from), to: String(message.to), ...nothingElse };
+  const base = { term, from: String(message.from), to: String(message.to), ...messageDefaults };
   switch (message.type) {
     case 'append': {
       const { prevIndex: index, prevTerm: logTerm, commit } = message;
@@ -104,17 +106,17 @@ export function messageOf(message: Message): { readonly kind: string; readonly m
 }
 
 /** Builds a node's response to itself, which etcd sends as a message but this core handles internally. */
-export function ownAnswer(
+export function buildSelfResponse(
   node: NodeId,
   type: 'MsgAppResp' | 'MsgVoteResp',
-  of: { term: number; index: number },
-): StateMessage {
-  return { ...nothingElse, ...of, type, from: String(node), to: String(node) };
+  params: { term: number; index: number },
+): StateTraceMessage {
+  return { ...messageDefaults, ...params, type, from: String(node), to: String(node) };
 }
 
 const actions = { 'add-voter': 'AddNewServer', 'add-learner': 'AddLearner', remove: 'RemoveServer', update: undefined };
 
-export function changesOf(steps: readonly MembershipStep[]): readonly { nid: string; action: string }[] {
+export function toConfChanges(steps: readonly MembershipStep[]): readonly { nid: string; action: string }[] {
   return steps.flatMap(({ kind, node }) => {
     const action = actions[kind];
     return action === undefined ? [] : [{ nid: String(node), action }];

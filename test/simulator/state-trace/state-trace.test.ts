@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest';
 import { simulate } from '../simulate.ts';
-import type { StateEvent } from './state-event.ts';
+import type { StateTraceEvent } from './state-event.ts';
 
 const run = { seed: 12, nodes: 3, seconds: 6 };
-const troubles = ['partition', 'crash', 'loss', 'duplicates'];
+const faults = ['partition', 'crash', 'loss', 'duplicates'];
 // Disable all faults, to stay within the behavior that the TLA+ specification models.
-const calm = { without: ['all'], clients: 1 };
+const faultFree = { without: ['all'], clients: 1 };
 
-function traced(options: Parameters<typeof simulate>[0]): {
-  readonly events: readonly StateEvent[];
+function runTraced(options: Parameters<typeof simulate>[0]): {
+  readonly events: readonly StateTraceEvent[];
   readonly hash: string;
 } {
-  const events: StateEvent[] = [];
+  const events: StateTraceEvent[] = [];
   const stateTrace = (line: string): void => {
-    const { tag, event }: { tag: string; event: StateEvent } = JSON.parse(line);
+    const { tag, event }: { tag: string; event: StateTraceEvent } = JSON.parse(line);
     expect(tag).toBe('trace');
     events.push(event);
   };
@@ -23,24 +23,24 @@ function traced(options: Parameters<typeof simulate>[0]): {
 }
 
 test('tracing does not change the run', () => {
-  for (const simplified of [calm, {}]) {
-    const { hash } = traced({ ...run, simplified });
+  for (const simplified of [faultFree, {}]) {
+    const { hash } = runTraced({ ...run, simplified });
     expect(hash).toBe(simulate({ ...run, simplified }).traceHash);
   }
 });
 
 test('every received message matches one earlier send', () => {
-  const { events } = traced({ ...run, simplified: calm });
-  const onTheWay = new Map<string, number>();
+  const { events } = runTraced({ ...run, simplified: faultFree });
+  const inFlight = new Map<string, number>();
   let received = 0;
   for (const { name, msg } of events) {
     if (msg === undefined) continue;
     const text = JSON.stringify(Object.entries(msg).toSorted(([a], [b]) => a.localeCompare(b)));
-    const count = onTheWay.get(text) ?? 0;
-    if (name.startsWith('Send')) onTheWay.set(text, count + 1);
+    const count = inFlight.get(text) ?? 0;
+    if (name.startsWith('Send')) inFlight.set(text, count + 1);
     else {
       expect(count, `${name} ${text}`).toBeGreaterThan(0);
-      onTheWay.set(text, count - 1);
+      inFlight.set(text, count - 1);
       received++;
     }
   }
@@ -48,7 +48,7 @@ test('every received message matches one earlier send', () => {
 });
 
 test('leaders have a quorum of votes and commit only entries in their log', () => {
-  const { events } = traced({ ...run, simplified: { without: troubles, clients: 2 } });
+  const { events } = runTraced({ ...run, simplified: { without: faults, clients: 2 } });
   const votes = new Map<string, Set<string>>();
   let [leaders, commits] = [0, 0];
   for (const { name, nid, state, role, log, conf, msg } of events) {
@@ -72,7 +72,7 @@ test('leaders have a quorum of votes and commit only entries in their log', () =
 });
 
 test('emits the events after an election with the names and order used by etcd', () => {
-  const { events } = traced({ ...run, seconds: 1, simplified: calm });
+  const { events } = runTraced({ ...run, seconds: 1, simplified: faultFree });
   const leader = events.find(({ name }) => name === 'BecomeLeader')?.nid;
   const from = events.findIndex(({ name }) => name === 'BecomeLeader');
   const names = events.slice(from).filter(({ nid }) => nid === leader);

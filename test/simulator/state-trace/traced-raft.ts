@@ -1,9 +1,17 @@
 import { LogIndex } from '@lockstep/contract/ids';
-import { type Core, createCore, noNode, type RaftOptions } from '@lockstep/core/raft/core';
+import { type RaftState, createRaftState, noNodeId, type RaftOptions } from '@lockstep/core/raft/core';
 import { decodeMembershipChange } from '@lockstep/core/raft/membership-codec';
 import { Raft } from '@lockstep/core/raft/raft';
 import type { Membership, Message, Ready } from '@lockstep/core/raft/types';
-import { changesOf, eventOf, messageOf, ownAnswer, type StateEvent, type StateSeen, stateOf } from './state-event.ts';
+import {
+  toConfChanges,
+  buildTraceEvent,
+  toTraceMessage,
+  buildSelfResponse,
+  type StateTraceEvent,
+  type TracedNodeState,
+  captureNodeState,
+} from './state-event.ts';
 
 /**
  * Creates a Raft core that emits events for etcd's TLA+ specification (etcd-io/raft, tla/etcdraft.tla) by comparing its
@@ -12,10 +20,10 @@ import { changesOf, eventOf, messageOf, ownAnswer, type StateEvent, type StateSe
  * The specification may reject traces with behavior that it does not model: joint consensus, partial writes, and
  * non-rejecting responses that carry a later term (which etcd also sends to stale leaders).
  */
-export function tracedRaft(options: RaftOptions, tell: (event: StateEvent) => void): Raft {
-  const core = createCore(options);
+export function createTracedRaft(options: RaftOptions, emit: (event: StateTraceEvent) => void): Raft {
+  const core = createRaftState(options);
   const raft = new Raft(options, core);
-  const steps = new CoreSteps(core, tell);
+  const tracer = new CoreTracer(core, emit);
   const untraced = {
     step: raft.step.bind(raft),
     tick: raft.tick.bind(raft),
@@ -31,147 +39,148 @@ export function tracedRaft(options: RaftOptions, tell: (event: StateEvent) => vo
     entriesFetched: raft.entriesFetched.bind(raft),
     ready: raft.ready.bind(raft),
   };
-  raft.step = (message) => steps.traced(() => untraced.step(message), message);
-  raft.tick = () => steps.traced(() => untraced.tick());
-  raft.propose = (data, type) => steps.traced(() => untraced.propose(data, type));
-  raft.campaign = () => steps.traced(() => untraced.campaign());
-  raft.transferLeader = (to) => steps.traced(() => untraced.transferLeader(to));
-  raft.stepDown = () => steps.traced(() => untraced.stepDown());
-  raft.snapshotOffered = (to, meta) => steps.traced(() => untraced.snapshotOffered(to, meta));
-  raft.persisted = (sequence) => steps.persisted(() => untraced.persisted(sequence));
-  raft.appliedTo = (index) => steps.traced(() => untraced.appliedTo(index));
-  raft.proposeMembership = (change) => steps.traced(() => untraced.proposeMembership(change));
-  raft.applyMembership = (change, index) => steps.applied(() => untraced.applyMembership(change, index));
-  raft.entriesFetched = (id, entries) => steps.traced(() => untraced.entriesFetched(id, entries));
-  raft.ready = () => steps.ready(() => untraced.ready());
+  raft.step = (message) => tracer.trace(() => untraced.step(message), message);
+  raft.tick = () => tracer.trace(() => untraced.tick());
+  raft.propose = (data, type) => tracer.trace(() => untraced.propose(data, type));
+  raft.campaign = () => tracer.trace(() => untraced.campaign());
+  raft.transferLeader = (to) => tracer.trace(() => untraced.transferLeader(to));
+  raft.stepDown = () => tracer.trace(() => untraced.stepDown());
+  raft.snapshotOffered = (to, meta) => tracer.trace(() => untraced.snapshotOffered(to, meta));
+  raft.persisted = (sequence) => tracer.persisted(() => untraced.persisted(sequence));
+  raft.appliedTo = (index) => tracer.trace(() => untraced.appliedTo(index));
+  raft.proposeMembership = (change) => tracer.trace(() => untraced.proposeMembership(change));
+  raft.applyMembership = (change, index) => tracer.applied(() => untraced.applyMembership(change, index));
+  raft.entriesFetched = (id, entries) => tracer.trace(() => untraced.entriesFetched(id, entries));
+  raft.ready = () => tracer.ready(() => untraced.ready());
   return raft;
 }
 
 /** Derives trace events from calls to a Raft core. */
-class CoreSteps {
-  readonly #core: Core;
-  readonly #tell: (event: StateEvent) => void;
+class CoreTracer {
+  readonly #core: RaftState;
+  readonly #onEvent: (event: StateTraceEvent) => void;
   /** The node's in-flight responses to itself, as JSON. */
-  readonly #toItself = new Set<string>();
+  readonly #pendingSelfResponses = new Set<string>();
 
-  constructor(core: Core, tell: (event: StateEvent) => void) {
+  constructor(core: RaftState, emit: (event: StateTraceEvent) => void) {
     this.#core = core;
-    this.#tell = tell;
-    this.#say('InitState', stateOf(core));
+    this.#onEvent = emit;
+    this.#emit('InitState', captureNodeState(core));
   }
 
   persisted(run: () => void): void {
     const core = this.#core;
-    const before = stateOf(core);
+    const before = captureNodeState(core);
     const hadVoted = core.votes.has(core.id);
-    this.traced(run, undefined, () => {
-      if (before.role === 'StateLeader') this.#heardItself('MsgAppResp', before, core.log.stable);
+    this.trace(run, undefined, () => {
+      if (before.role === 'StateLeader') this.#traceSelfReceive('MsgAppResp', before, core.log.stable);
       // A candidate's votes are cleared when it wins, so also check the role.
       const isOwnVote =
         before.role === 'StateCandidate' && !hadVoted && (core.votes.has(core.id) || core.role === 'leader');
-      if (isOwnVote) this.#heardItself('MsgVoteResp', before, LogIndex(0));
+      if (isOwnVote) this.#traceSelfReceive('MsgVoteResp', before, LogIndex(0));
     });
   }
 
   applied(run: () => Membership): Membership {
     const core = this.#core;
-    const before = stateOf(core);
-    return this.traced(run, undefined, () => {
-      if (!isOtherConf(before.membership, core.membership)) return;
-      this.#say('ApplyConfChange', before, { prop: { cc: { newconf: core.membership.voters.map(String) } } });
+    const before = captureNodeState(core);
+    return this.trace(run, undefined, () => {
+      if (!hasConfigChanged(before.membership, core.membership)) return;
+      this.#emit('ApplyConfChange', before, { prop: { cc: { newconf: core.membership.voters.map(String) } } });
     });
   }
 
   ready(run: () => Ready): Ready {
     const core = this.#core;
-    const told = core.messages.length;
+    const tracedCount = core.messages.length;
     const ready = run();
-    const seen = stateOf(core);
-    this.#sent(ready.messages.slice(told), seen);
-    this.#say('Ready', seen);
+    const seen = captureNodeState(core);
+    this.#traceSends(ready.messages.slice(tracedCount), seen);
+    this.#emit('Ready', seen);
     return ready;
   }
 
   /** Runs a call and emits its events. `emitCause` runs before the resulting state changes are emitted. */
-  traced<Result>(run: () => Result, received?: Message, first: () => void = () => undefined): Result {
+  trace<Result>(run: () => Result, received?: Message, emitCause: () => void = () => undefined): Result {
     const core = this.#core;
-    const before = stateOf(core);
-    const told = { now: core.messages.length, later: core.messagesAfterPersist.length };
+    const before = captureNodeState(core);
+    const tracedCount = { now: core.messages.length, later: core.messagesAfterPersist.length };
     const result = run();
-    const after = stateOf(core);
-    const sent = [...core.messages.slice(told.now), ...core.messagesAfterPersist.slice(told.later)];
+    const after = captureNodeState(core);
+    const sent = [...core.messages.slice(tracedCount.now), ...core.messagesAfterPersist.slice(tracedCount.later)];
     // Treat a vote request that the node ignores as lost in transit.
     const isLost = received?.type === 'vote' && !sent.some(({ to }) => to === received.from);
-    if (received !== undefined && !isLost) this.#received(received, before);
-    first();
-    this.#changedRole(before, after);
-    this.#appended(before, after);
-    if (after.role === 'StateLeader' && after.commit > before.commit) this.#say('Commit', after);
-    this.#sent(sent, after);
+    if (received !== undefined && !isLost) this.#traceReceive(received, before);
+    emitCause();
+    this.#traceRoleChange(before, after);
+    this.#traceAppends(before, after);
+    if (after.role === 'StateLeader' && after.commit > before.commit) this.#emit('Commit', after);
+    this.#traceSends(sent, after);
     return result;
   }
 
-  #received(message: Message, before: StateSeen): void {
-    const traced = messageOf(message);
-    if (traced !== undefined) this.#say(`Receive${traced.kind}`, before, { msg: traced.msg });
+  #traceReceive(message: Message, before: TracedNodeState): void {
+    const traced = toTraceMessage(message);
+    if (traced !== undefined) this.#emit(`Receive${traced.kind}`, before, { msg: traced.msg });
   }
 
   /** Emits a role change, with the log as it was before any append in the new role. */
-  #changedRole(before: StateSeen, { term, vote, role, membership }: StateSeen): void {
+  #traceRoleChange(before: TracedNodeState, { term, vote, role, membership }: TracedNodeState): void {
     if (before.term === term && before.role === role) return;
     const seen = { ...before, term, vote, role, membership };
     if (role === 'StateFollower') {
-      this.#say('BecomeFollower', { ...seen, vote: before.term === term ? vote : noNode });
+      this.#emit('BecomeFollower', { ...seen, vote: before.term === term ? vote : noNodeId });
       return;
     }
-    this.#say(role === 'StateLeader' ? 'BecomeLeader' : 'BecomeCandidate', seen);
-    if (role === 'StateCandidate') this.#toldItself('MsgVoteResp', seen, 0);
+    this.#emit(role === 'StateLeader' ? 'BecomeLeader' : 'BecomeCandidate', seen);
+    if (role === 'StateCandidate') this.#traceSelfSend('MsgVoteResp', seen, 0);
   }
 
   /** Emits an event for each entry that the leader appended. */
-  #appended(before: StateSeen, after: StateSeen): void {
+  #traceAppends(before: TracedNodeState, after: TracedNodeState): void {
     if (after.role !== 'StateLeader' || after.lastIndex === before.lastIndex) return;
     const seen = { ...after, commit: before.commit };
     for (let at = before.lastIndex + 1; at <= after.lastIndex; at++) {
       const entry = this.#core.log.entryAt(LogIndex(at));
-      const changes = entry?.type === 'membership' ? changesOf(decodeMembershipChange(entry.data).steps) : [];
+      const changes = entry?.type === 'membership' ? toConfChanges(decodeMembershipChange(entry.data).steps) : [];
       const lastIndex = at - 1;
-      if (changes.length > 0) this.#say('ChangeConf', { ...seen, lastIndex }, { prop: { cc: { changes } } });
-      else this.#say('Replicate', { ...seen, lastIndex });
+      if (changes.length > 0) this.#emit('ChangeConf', { ...seen, lastIndex }, { prop: { cc: { changes } } });
+      else this.#emit('Replicate', { ...seen, lastIndex });
     }
-    this.#toldItself('MsgAppResp', seen, after.lastIndex);
+    this.#traceSelfSend('MsgAppResp', seen, after.lastIndex);
   }
 
-  #sent(messages: readonly Message[], seen: StateSeen): void {
+  #traceSends(messages: readonly Message[], seen: TracedNodeState): void {
     for (const message of messages) {
-      const traced = messageOf(message);
-      if (traced !== undefined) this.#say(`Send${traced.kind}`, seen, { msg: traced.msg });
+      const traced = toTraceMessage(message);
+      if (traced !== undefined) this.#emit(`Send${traced.kind}`, seen, { msg: traced.msg });
     }
   }
 
-  #toldItself(type: 'MsgAppResp' | 'MsgVoteResp', seen: StateSeen, index: number): void {
-    const msg = ownAnswer(this.#core.id, type, { term: seen.term, index });
-    this.#toItself.add(JSON.stringify(msg));
-    this.#say(`Send${kindOf(type)}`, seen, { msg });
+  #traceSelfSend(type: 'MsgAppResp' | 'MsgVoteResp', seen: TracedNodeState, index: number): void {
+    const msg = buildSelfResponse(this.#core.id, type, { term: seen.term, index });
+    this.#pendingSelfResponses.add(JSON.stringify(msg));
+    this.#emit(`Send${getResponseKind(type)}`, seen, { msg });
   }
 
-  #heardItself(type: 'MsgAppResp' | 'MsgVoteResp', seen: StateSeen, index: LogIndex): void {
-    const msg = ownAnswer(this.#core.id, type, { term: seen.term, index });
-    if (this.#toItself.delete(JSON.stringify(msg))) this.#say(`Receive${kindOf(type)}`, seen, { msg });
+  #traceSelfReceive(type: 'MsgAppResp' | 'MsgVoteResp', seen: TracedNodeState, index: LogIndex): void {
+    const msg = buildSelfResponse(this.#core.id, type, { term: seen.term, index });
+    if (this.#pendingSelfResponses.delete(JSON.stringify(msg)))
+      this.#emit(`Receive${getResponseKind(type)}`, seen, { msg });
   }
 
-  #say(name: string, seen: StateSeen, more: Pick<StateEvent, 'msg' | 'prop'> = {}): void {
-    this.#tell(eventOf({ name, node: this.#core.id, seen }, more));
+  #emit(name: string, seen: TracedNodeState, extra: Pick<StateTraceEvent, 'msg' | 'prop'> = {}): void {
+    this.#onEvent(buildTraceEvent({ name, node: this.#core.id, seen }, extra));
   }
 }
 
 /** Returns true if the voters or learners differ, ignoring member metadata. */
-function isOtherConf(a: Membership, b: Membership): boolean {
+function hasConfigChanged(a: Membership, b: Membership): boolean {
   const conf = ({ voters, votersOutgoing, learners }: Membership): string =>
     JSON.stringify([voters, votersOutgoing, learners]);
   return conf(a) !== conf(b);
 }
 
-function kindOf(type: 'MsgAppResp' | 'MsgVoteResp'): string {
+function getResponseKind(type: 'MsgAppResp' | 'MsgVoteResp'): string {
   return type === 'MsgAppResp' ? 'AppendEntriesResponse' : 'RequestVoteResponse';
 }

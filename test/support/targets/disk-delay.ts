@@ -5,8 +5,8 @@ import { patchSyncs } from '../patch-syncs.ts';
 
 if (isMainThread) {
   const ms = Number(new URL(import.meta.url).searchParams.get('ms'));
-  await patchSyncs(async (honest) => {
+  await patchSyncs(async (realSync) => {
     await pause(ms);
-    return await honest();
+    return await realSync();
   });
 }

@@ -1,34 +1,34 @@
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   /** Response body, decoded as Latin-1. */
   readonly body: string;
   /** Whether the server keeps the connection open. */
-  readonly isKept: boolean;
+  readonly isKeepAlive: boolean;
 }
 
 /** Parses one response from Latin-1 text. Returns undefined if it is incomplete. */
-export function readAnswer(text: string): HttpAnswer | undefined {
+export function parseHttpResponse(text: string): HttpResponse | undefined {
   const headEnd = text.indexOf('\r\n\r\n');
   if (headEnd < 0) return undefined;
   const head = text.slice(0, headEnd + 2);
   const status = Number(head.slice(9, 12));
-  const isKept = !/\r\nconnection: *close\r\n/i.test(head);
-  const whole = (body: string): HttpAnswer => ({ status, body, isKept });
-  if (status === 204 || status === 304) return whole('');
+  const isKeepAlive = !/\r\nconnection: *close\r\n/i.test(head);
+  const buildResponse = (body: string): HttpResponse => ({ status, body, isKeepAlive });
+  if (status === 204 || status === 304) return buildResponse('');
   const rest = headEnd + 4;
   if (/\r\ntransfer-encoding: *chunked\r\n/i.test(head)) {
-    const body = joinedChunks(text, rest);
-    return body === undefined ? undefined : whole(body);
+    const body = decodeChunkedBody(text, rest);
+    return body === undefined ? undefined : buildResponse(body);
   }
   const length = Number(/\r\ncontent-length: *(\d+)\r\n/i.exec(head)?.[1] ?? 0);
-  return text.length < rest + length ? undefined : whole(text.slice(rest, rest + length));
+  return text.length < rest + length ? undefined : buildResponse(text.slice(rest, rest + length));
 }
 
 /**
  * Decodes a chunked body without trailers, starting at `from` (RFC 9112, section 7.1). Returns undefined if it is
  * incomplete.
  */
-function joinedChunks(text: string, from: number): string | undefined {
+function decodeChunkedBody(text: string, from: number): string | undefined {
   let body = '';
   for (let at = from; ; ) {
     const lineEnd = text.indexOf('\r\n', at);

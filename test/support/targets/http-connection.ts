@@ -1,9 +1,9 @@
 import { connect as connectPlain, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { type HttpAnswer, readAnswer } from './http-answer.ts';
+import { type HttpResponse, parseHttpResponse } from './http-answer.ts';
 
 /** Time after which a response counts as lost. Longer than two elections. */
-const answerWithinMs = 10_000;
+const responseTimeoutMs = 10_000;
 
 /**
  * Minimal HTTP/1.1 client for one request at a time. `node:http` would use more CPU than the server needs for a read.
@@ -11,16 +11,16 @@ const answerWithinMs = 10_000;
 export class HttpConnection {
   readonly #socket: Socket;
   #text = '';
-  #waiting: ((answer: HttpAnswer | undefined) => void) | undefined;
+  #waiting: ((response: HttpResponse | undefined) => void) | undefined;
   #isOpen = true;
 
-  private constructor(socket: Socket, withinMs: number) {
+  private constructor(socket: Socket, timeoutMs: number) {
     this.#socket = socket;
     socket.setNoDelay(true);
     socket.setEncoding('latin1');
-    socket.on('data', (text: string) => this.#take(text));
+    socket.on('data', (text: string) => this.#receive(text));
     socket.on('close', () => this.#end());
-    socket.setTimeout(withinMs, () => {
+    socket.setTimeout(timeoutMs, () => {
       if (this.#waiting !== undefined) socket.destroy();
     });
   }
@@ -29,23 +29,23 @@ export class HttpConnection {
   static async open(
     address: string,
     ca: string | undefined,
-    withinMs: number = answerWithinMs,
+    timeoutMs: number = responseTimeoutMs,
   ): Promise<HttpConnection | undefined> {
     const { protocol, hostname: host, port } = new URL(address);
     const isTls = protocol === 'https:';
     const to = { host, port: Number(port === '' ? (isTls ? 443 : 80) : port) };
     const socket = isTls ? connectTls({ ...to, ca }) : connectPlain(to);
     return await new Promise((resolve) => {
-      const tooLate = setTimeout(() => socket.destroy(), withinMs);
+      const timer = setTimeout(() => socket.destroy(), timeoutMs);
       // Errors close the socket, so the close handler covers them.
       socket.on('error', () => undefined);
       socket.once('close', () => {
-        clearTimeout(tooLate);
+        clearTimeout(timer);
         resolve(undefined);
       });
       socket.once(isTls ? 'secureConnect' : 'connect', () => {
-        clearTimeout(tooLate);
-        resolve(new HttpConnection(socket, withinMs));
+        clearTimeout(timer);
+        resolve(new HttpConnection(socket, timeoutMs));
       });
     });
   }
@@ -55,7 +55,7 @@ export class HttpConnection {
   }
 
   /** Sends a raw request. Returns undefined if the connection closes before the response is complete. */
-  async send(request: string): Promise<HttpAnswer | undefined> {
+  async send(request: string): Promise<HttpResponse | undefined> {
     return await new Promise((resolve) => {
       if (!this.#isOpen) {
         resolve(undefined);
@@ -71,15 +71,15 @@ export class HttpConnection {
     this.#socket.destroy();
   }
 
-  #take(text: string): void {
+  #receive(text: string): void {
     this.#text += text;
-    const answer = readAnswer(this.#text);
-    if (answer === undefined) return;
+    const response = parseHttpResponse(this.#text);
+    if (response === undefined) return;
     this.#text = '';
-    if (!answer.isKept) this.close();
+    if (!response.isKeepAlive) this.close();
     const waiting = this.#waiting;
     this.#waiting = undefined;
-    waiting?.(answer);
+    waiting?.(response);
   }
 
   #end(): void {

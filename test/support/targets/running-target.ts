@@ -1,8 +1,8 @@
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import type { Target } from './target.ts';
+import type { BenchmarkTarget } from './target.ts';
 
 /** A target whose processes the benchmark has started. */
-export interface RunningTarget extends Target {
+export interface RunningTarget extends BenchmarkTarget {
   /** Kills the leader's process and returns its name. */
   readonly killLeader: () => Promise<string>;
   readonly stop: () => Promise<void>;

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import type { RunningTarget } from './running-target.ts';
 
-export interface LockstepChoice {
+export interface LockstepTargetOptions {
   readonly directory: string;
   readonly nodes: number;
   readonly basePort: number;
@@ -14,12 +14,12 @@ export interface LockstepChoice {
 
 /** Starts a local Lockstep cluster with TLS, a file audit device and a static seal. */
 export async function startLockstep(
-  { nodeArguments = [], diskDelayMs, ...choice }: LockstepChoice,
+  { nodeArguments = [], diskDelayMs, ...clusterOptions }: LockstepTargetOptions,
   report: (line: string) => void,
 ): Promise<RunningTarget & { readonly cluster: DevCluster }> {
   const delay = diskDelayMs === undefined ? [] : ['--import', delayModule(diskDelayMs)];
   const cluster = await DevCluster.start(
-    { ...choice, plainHttp: false },
+    { ...clusterOptions, plainHttp: false },
     { report, nodeArguments: [...nodeArguments, ...delay] },
   );
   return {

@@ -4,18 +4,18 @@ import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { type Authority } from '@lockstep/dev-cluster/node-certificates';
-import { atEnd } from '../at-end.ts';
-import { Administrator } from './administrator.ts';
+import { type DevCa } from '@lockstep/dev-cluster/node-certificates';
+import { registerExitCleanup } from '../at-end.ts';
+import { AdminClient } from './administrator.ts';
 import type { RunningTarget } from './running-target.ts';
 
-export interface OpenBaoChoice {
+export interface OpenBaoTargetOptions {
   /** Path of the `bao` executable. */
   readonly bao: string;
   readonly directory: string;
   readonly nodes: number;
   readonly basePort: number;
-  readonly authority: Authority;
+  readonly authority: DevCa;
 }
 
 interface BaoNode {
@@ -26,29 +26,32 @@ interface BaoNode {
 
 const host = '127.0.0.1';
 const readyWithinMs = 120_000;
-const askEveryMs = 100;
+const pollIntervalMs = 100;
 
 /**
  * Starts a local OpenBao cluster configured like Lockstep: TLS, a file audit device, Raft storage and a static seal.
  */
-export async function startOpenBao(choice: OpenBaoChoice, report: (line: string) => void): Promise<RunningTarget> {
-  const { directory, authority } = choice;
+export async function startOpenBao(
+  options: OpenBaoTargetOptions,
+  report: (line: string) => void,
+): Promise<RunningTarget> {
+  const { directory, authority: ca } = options;
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   writeFileSync(join(directory, 'seal.key'), randomBytes(32), { mode: 0o600 });
-  writeFileSync(join(directory, 'ca.pem'), authority.certificatePem);
-  report(`starting ${choice.nodes} nodes of OpenBao in ${directory}`);
-  const nodes = await startNodes(choice);
-  const forget = atEnd(() => {
+  writeFileSync(join(directory, 'ca.pem'), ca.certificatePem);
+  report(`starting ${options.nodes} nodes of OpenBao in ${directory}`);
+  const nodes = await startNodes(options);
+  const unregister = registerExitCleanup(() => {
     for (const node of nodes) node.process.kill('SIGKILL');
   });
   const stop = async (): Promise<void> => {
-    await Promise.all(nodes.map(async (node) => await ended(node.process)));
-    forget();
+    await Promise.all(nodes.map(async (node) => await killAndWait(node.process)));
+    unregister();
   };
   try {
-    const target = { name: 'OpenBao', addresses: nodes.map((node) => node.address), ca: authority.certificatePem };
+    const target = { name: 'OpenBao', addresses: nodes.map((node) => node.address), ca: ca.certificatePem };
     const token = await initialise({ ...target, token: '' });
-    await allAreVoters({ ...target, token });
+    await waitForVoters({ ...target, token });
     report('all nodes of OpenBao are unsealed');
     return { ...target, token, killLeader: async () => await killLeader({ ...target, token }, nodes), stop };
   } catch (error) {
@@ -57,7 +60,13 @@ export async function startOpenBao(choice: OpenBaoChoice, report: (line: string)
   }
 }
 
-async function startNodes({ bao, directory, nodes, basePort, authority }: OpenBaoChoice): Promise<readonly BaoNode[]> {
+async function startNodes({
+  bao,
+  directory,
+  nodes,
+  basePort,
+  authority: ca,
+}: OpenBaoTargetOptions): Promise<readonly BaoNode[]> {
   const ports = await pickPorts(nodes, basePort);
   const first = `https://${host}:${ports[0]?.http ?? 0}`;
   const started: BaoNode[] = [];
@@ -65,11 +74,11 @@ async function startNodes({ bao, directory, nodes, basePort, authority }: OpenBa
     const name = `node-${at + 1}`;
     const folder = join(directory, name);
     mkdirSync(join(folder, 'data'), { recursive: true, mode: 0o700 });
-    const { certificatePem, privateKeyPem } = await authority.issue({ name, host });
+    const { certificatePem, privateKeyPem } = await ca.issue({ name, host });
     writeFileSync(join(folder, 'listener.pem'), certificatePem);
     writeFileSync(join(folder, 'listener.key'), privateKeyPem, { mode: 0o600 });
     const address = `https://${host}:${port.http}`;
-    const config = configOf({ name, folder, address, peer: `${host}:${port.peer}`, first, directory });
+    const config = buildConfig({ name, folder, address, peer: `${host}:${port.peer}`, first, directory });
     writeFileSync(join(folder, 'config.json'), JSON.stringify(config, null, 2));
     const log = openSync(join(folder, 'node.log'), 'a', 0o600);
     const process = spawn(bao, ['server', '-config', join(folder, 'config.json')], {
@@ -83,7 +92,7 @@ async function startNodes({ bao, directory, nodes, basePort, authority }: OpenBa
   return started;
 }
 
-function configOf(node: {
+function buildConfig(node: {
   readonly name: string;
   readonly folder: string;
   readonly address: string;
@@ -111,21 +120,21 @@ type Cluster = Omit<RunningTarget, 'killLeader' | 'stop'>;
 
 async function initialise(target: Cluster): Promise<string> {
   const [first = ''] = target.addresses;
-  return await until('OpenBao to start', async () => {
-    const admin = await Administrator.open({ ...target, addresses: [first] });
+  return await retryUntilDefined('OpenBao to start', async () => {
+    const admin = await AdminClient.open({ ...target, addresses: [first] });
     try {
-      return await admin.askFor('root_token', 'POST', 'sys/init', { recovery_shares: 1, recovery_threshold: 1 });
+      return await admin.requestField('root_token', 'POST', 'sys/init', { recovery_shares: 1, recovery_threshold: 1 });
     } finally {
       admin.close();
     }
   });
 }
 
-async function allAreVoters(target: Cluster): Promise<void> {
-  await until('all nodes of OpenBao to vote', async () => {
-    const admin = await Administrator.open(target);
+async function waitForVoters(target: Cluster): Promise<void> {
+  await retryUntilDefined('all nodes of OpenBao to vote', async () => {
+    const admin = await AdminClient.open(target);
     try {
-      const { config } = await admin.ask('GET', 'sys/storage/raft/configuration');
+      const { config } = await admin.request('GET', 'sys/storage/raft/configuration');
       const voters = JSON.stringify(config).match(/"voter":true/g) ?? [];
       return voters.length === target.addresses.length ? true : undefined;
     } finally {
@@ -135,15 +144,15 @@ async function allAreVoters(target: Cluster): Promise<void> {
 }
 
 async function killLeader(target: Cluster, nodes: readonly BaoNode[]): Promise<string> {
-  const admin = await Administrator.open(target);
-  const leader = await admin.askFor('leader_address', 'GET', 'sys/leader').finally(() => admin.close());
+  const admin = await AdminClient.open(target);
+  const leader = await admin.requestField('leader_address', 'GET', 'sys/leader').finally(() => admin.close());
   const node = nodes.find(({ address }) => address === leader);
   if (node === undefined) throw new Error(`leader ${leader} is not one of the started nodes`);
   node.process.kill('SIGKILL');
   return node.name;
 }
 
-async function ended(child: ChildProcess): Promise<void> {
+async function killAndWait(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   await new Promise<void>((resolve) => {
     child.once('exit', () => resolve());
@@ -152,15 +161,15 @@ async function ended(child: ChildProcess): Promise<void> {
 }
 
 /** Retries `attempt`, even if it throws, until it returns a value or the startup timeout expires. */
-async function until<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
+async function retryUntilDefined<T>(what: string, attempt: () => Promise<T | undefined>): Promise<T> {
   const deadline = performance.now() + readyWithinMs;
   for (;;) {
-    const found = await ask().catch((error: unknown) => {
+    const found = await attempt().catch((error: unknown) => {
       if (performance.now() > deadline) throw error;
       return undefined;
     });
     if (found !== undefined) return found;
     if (performance.now() > deadline) throw new Error(`waited ${readyWithinMs / 1000} s for ${what}`);
-    await pause(askEveryMs);
+    await pause(pollIntervalMs);
   }
 }

@@ -1,7 +1,7 @@
 import type { Json } from '@lockstep/client/client';
 
 /** Any cluster that implements Vault's HTTP API. */
-export interface Target {
+export interface BenchmarkTarget {
   readonly name: string;
   /** Base URL of each node, including the scheme. */
   readonly addresses: readonly string[];

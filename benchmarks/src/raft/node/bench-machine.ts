@@ -1,10 +1,10 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import { LogIndex, TimeMs } from '@lockstep/contract/ids';
-import type { CommittedEntry, EntryEncoder, MemberSealer, StateMachine } from '@lockstep/core/port';
+import type { CommittedEntry, EntryEncoder, PeerMessageSealer, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { PendingWrites } from '@lockstep/server/apply/pending-writes';
-import { emptyState, type KeptState, StateFiles } from './state-files.ts';
+import { emptyState, type BenchState, StateFiles } from './state-files.ts';
 
 const headBytes = 12;
 /** Preallocated outcomes, more than the maximum number of transactions in an entry. */
@@ -14,17 +14,17 @@ const applied = Array.from({ length: 4096 }, () => ({ kind: 'applied', results: 
  * Minimal state machine for measuring consensus alone. It keeps a transaction count and a checksum, persisted every
  * second to allow compaction. Snapshots are padded to a configurable size.
  */
-export class BenchMachine implements StateMachine {
+export class BenchStateMachine implements StateMachine {
   readonly pendingWrites: PendingWrites;
   readonly #files: StateFiles;
-  #state: KeptState;
+  #state: BenchState;
 
-  static async open(directory: string, snapshotBytes: number): Promise<BenchMachine> {
+  static async open(directory: string, snapshotBytes: number): Promise<BenchStateMachine> {
     const files = await StateFiles.open(directory, snapshotBytes);
-    return new BenchMachine(files, (await files.load()) ?? emptyState);
+    return new BenchStateMachine(files, (await files.load()) ?? emptyState);
   }
 
-  private constructor(files: StateFiles, state: KeptState) {
+  private constructor(files: StateFiles, state: BenchState) {
     this.#files = files;
     this.#state = state;
     this.pendingWrites = new PendingWrites(LogIndex(state.index));
@@ -49,15 +49,15 @@ export class BenchMachine implements StateMachine {
     return encoder;
   }
 
-  memberSealer(): MemberSealer {
+  memberSealer(): PeerMessageSealer {
     return memberSealer;
   }
 
-  isGenuine(): boolean {
+  isAuthentic(): boolean {
     return true;
   }
 
-  isFounding(): boolean {
+  isBootstrapEntry(): boolean {
     return false;
   }
 
@@ -89,7 +89,7 @@ export class BenchMachine implements StateMachine {
 
   takeSnapshot(done: (snapshot: { readonly id: string; readonly index: LogIndex } | undefined) => void): void {
     const state = this.#state;
-    this.#files.writeSnapshot(state).then((id) => done({ id, index: LogIndex(state.index) }), stop);
+    this.#files.writeSnapshot(state).then((id) => done({ id, index: LogIndex(state.index) }), exitWithError);
   }
 
   readSnapshot(
@@ -103,7 +103,7 @@ export class BenchMachine implements StateMachine {
     at: { readonly id: string; readonly offset: number; readonly data: Uint8Array },
     done: (ok: boolean) => void,
   ): void {
-    this.#files.receive(at).then(() => done(true), stop);
+    this.#files.receive(at).then(() => done(true), exitWithError);
   }
 
   receivedBytes(id: string): number {
@@ -115,7 +115,7 @@ export class BenchMachine implements StateMachine {
       this.#state = state;
       this.pendingWrites.snapshotInstalled(meta.index);
       done(true);
-    }, stop);
+    }, exitWithError);
   }
 
   installedSnapshot(): SnapshotMeta | undefined {
@@ -124,22 +124,22 @@ export class BenchMachine implements StateMachine {
 }
 
 /** Leaves forwarded proposals unencrypted, like log entries, so that only consensus is measured. */
-const memberSealer: MemberSealer = {
-  seal: (_place, words) => words,
-  open: (_place, sealed) => sealed,
+const memberSealer: PeerMessageSealer = {
+  seal: (_position, plaintext) => plaintext,
+  open: (_position, sealed) => sealed,
   mac: (message) => message,
 };
 
-const encoder: EntryEncoder = { encode: (_place, timeMs, transactions) => packed(timeMs, transactions) };
+const encoder: EntryEncoder = { encode: (_position, timeMs, transactions) => encodeEntry(timeMs, transactions) };
 
 /** Exits the process, because an I/O error invalidates the benchmark. */
-function stop(error: unknown): void {
+function exitWithError(error: unknown): void {
   process.stderr.write(`bench machine: ${error instanceof Error ? error.stack : String(error)}\n`);
   process.exit(1);
 }
 
 /** Encodes an entry as a timestamp (f64), a count (u32) and length-prefixed (u32) transactions, all little-endian. */
-function packed(timeMs: number, transactions: readonly Uint8Array[]): Uint8Array {
+function encodeEntry(timeMs: number, transactions: readonly Uint8Array[]): Uint8Array {
   let length = headBytes;
   for (const transaction of transactions) length += 4 + transaction.length;
   const bytes = Buffer.allocUnsafeSlow(length);

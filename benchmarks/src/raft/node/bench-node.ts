@@ -7,23 +7,23 @@ import { startNode } from '@lockstep/core/node';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import { type GrpcPeers, openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
 import type { PeerAddress, PeerEvents } from '@lockstep/core/peers/peers';
-import { machineMs, type Question, type Usage } from '../question.ts';
-import type { NodePlan } from '../raft-cluster.ts';
-import { BenchMachine } from './bench-machine.ts';
+import { monotonicNowMs, type BenchCommand, type NodeUsage } from '../question.ts';
+import type { BenchNodeConfig } from '../raft-cluster.ts';
+import { BenchStateMachine } from './bench-machine.ts';
 import { appendControlEntries } from './control-entries.ts';
-import { Load } from './load.ts';
+import { RaftLoad } from './load.ts';
 
 /** Interval between state syncs, each of which allows the log to be compacted. */
 const stateSyncMs = 1_000;
 
 /** Losing leadership within this time after a disk stall is attributed to the stall. */
-const stallShowsMs = 5_000;
+const stallWindowMs = 5_000;
 
 const expectedEvents: readonly string[] = ['leader', 'snapshot-installed'];
 
 interface Parts {
-  readonly plan: NodePlan;
-  readonly machine: BenchMachine;
+  readonly plan: BenchNodeConfig;
+  readonly machine: BenchStateMachine;
   readonly log: OpenedLog;
   readonly peers: GrpcPeers;
   readonly events: PeerInbox;
@@ -40,14 +40,14 @@ class PeerInbox implements PeerEvents {
 export class BenchNode {
   readonly #parts: Parts;
   #node: ConsensusNode | undefined;
-  #load: Load | undefined;
+  #load: RaftLoad | undefined;
   #stalledMs = Number.NEGATIVE_INFINITY;
   #stallsThatCostLeadership = 0;
 
-  static async open(plan: NodePlan): Promise<BenchNode> {
+  static async open(plan: BenchNodeConfig): Promise<BenchNode> {
     const stateDirectory = join(plan.directory, 'state');
     mkdirSync(stateDirectory, { recursive: true });
-    const machine = await BenchMachine.open(stateDirectory, plan.snapshotBytes);
+    const machine = await BenchStateMachine.open(stateDirectory, plan.snapshotBytes);
     const log = await openLog(plan);
     const events = new PeerInbox();
     const peers = await openGrpcPeers({
@@ -65,32 +65,32 @@ export class BenchNode {
     this.#parts = parts;
   }
 
-  async answer(question: Question): Promise<unknown> {
-    switch (question.kind) {
+  async handle(command: BenchCommand): Promise<unknown> {
+    switch (command.kind) {
       case 'address':
         return { port: this.#parts.peers.port };
       case 'start':
-        this.#node = this.#start(question.members);
+        this.#node = this.#start(command.members);
         return {};
       case 'campaign':
         this.#running.campaign();
         return {};
       case 'load':
         this.#load?.end();
-        this.#load = new Load({ node: this.#running, machine: this.#parts.machine }, question.load);
+        this.#load = new RaftLoad({ node: this.#running, machine: this.#parts.machine }, command.load);
         return {};
       case 'end-load':
         return this.#load?.end();
       case 'usage':
         return this.#usage();
       case 'control-entries':
-        return { taken: await appendControlEntries(this.#running, question) };
+        return { taken: await appendControlEntries(this.#running, command) };
       case 'stop':
         this.#load?.end();
         await this.#running.close();
         return {};
       default:
-        return question satisfies never;
+        return command satisfies never;
     }
   }
 
@@ -114,7 +114,7 @@ export class BenchNode {
       pullSnapshot: peers.pullSnapshot,
       machine,
       members,
-      log: (event, fields) => this.#tell(event, fields),
+      log: (event, fields) => this.#logEvent(event, fields),
       onFatal: fatal,
     });
     const syncState = (): void => {
@@ -128,24 +128,24 @@ export class BenchNode {
   }
 
   /** Logs unexpected events that may distort the results, and counts stalls that cost leadership. */
-  #tell(event: string, fields: object): void {
+  #logEvent(event: string, fields: object): void {
     if (event === 'disk-stalled') this.#stalledMs = performance.now();
-    if (event === 'not-leader' && performance.now() - this.#stalledMs < stallShowsMs) this.#stallsThatCostLeadership++;
+    if (event === 'not-leader' && performance.now() - this.#stalledMs < stallWindowMs) this.#stallsThatCostLeadership++;
     if (expectedEvents.includes(event)) return;
     process.stderr.write(`bench node ${this.#parts.plan.id}: ${event} ${JSON.stringify(fields)}\n`);
   }
 
-  #usage(): Usage {
+  #usage(): NodeUsage {
     const { machine } = this.#parts;
     const cpu = process.cpuUsage();
     const { rss, heapUsed, external, arrayBuffers } = process.memoryUsage();
     const { raft, log, ...status } = this.#running.status();
     return {
-      atMs: machineMs(),
+      atMs: monotonicNowMs(),
       cpuMicros: cpu.user + cpu.system,
       rssBytes: rss,
       heapBytes: heapUsed,
-      outsideHeapBytes: external + arrayBuffers,
+      externalBytes: external + arrayBuffers,
       transactions: machine.transactions,
       digest: machine.digest,
       appliedIndex: status.appliedIndex,
@@ -168,7 +168,7 @@ export class BenchNode {
   }
 }
 
-function openLog(plan: NodePlan): Promise<OpenedLog> {
+function openLog(plan: BenchNodeConfig): Promise<OpenedLog> {
   const voters = plan.pins.map(([node]) => NodeId(node));
   const membership = { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   return openLevelLog({

@@ -3,7 +3,7 @@ import type { ConsensusNode } from '@lockstep/core/node-options';
 /** Maximum proposals before yielding to the event loop. */
 const perTurn = 256;
 /** Maximum unapplied entries, so that the benchmark measures the log rather than queues. */
-const underWayMax = 4_096;
+const inFlightMax = 4_096;
 
 /**
  * Appends up to `count` control entries, stopping early if one is refused or leadership is lost. Returns the number
@@ -11,16 +11,16 @@ const underWayMax = 4_096;
  */
 export async function appendControlEntries(
   node: ConsensusNode,
-  of: { readonly count: number; readonly bytes: number },
+  options: { readonly count: number; readonly bytes: number },
 ): Promise<number> {
-  const payload = new Uint8Array(of.bytes).fill(7);
+  const payload = new Uint8Array(options.bytes).fill(7);
   let taken = 0;
   let isRefused = false;
-  while (taken < of.count && !isRefused) {
+  while (taken < options.count && !isRefused) {
     const { raft, appliedIndex } = node.status();
     // Only the leader reports a proposal's outcome synchronously.
     if (raft.role !== 'leader') break;
-    const room = Math.min(of.count - taken, perTurn, underWayMax - (raft.lastIndex - appliedIndex));
+    const room = Math.min(options.count - taken, perTurn, inFlightMax - (raft.lastIndex - appliedIndex));
     for (let slot = 0; slot < room && !isRefused; slot++)
       node.proposeControl(payload, ({ kind }) => {
         if (kind === 'appended') taken++;

@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import { Histogram } from '@lockstep/test/support/histogram';
-import { type LoadChoice, type LoadSeen, machineMs } from '../question.ts';
-import type { BenchMachine } from './bench-machine.ts';
+import { type RaftLoadOptions, type RaftLoadStats, monotonicNowMs } from '../question.ts';
+import type { BenchStateMachine } from './bench-machine.ts';
 
 /** Minimum gap between acknowledgements that is reported. */
 const gapMsMin = 50;
 /** Delay before retrying a failed operation. */
-const refusedRestMs = 5;
+const retryDelayMs = 5;
 
 /** Minimum scheduling interval of an open loop, equal to the timer resolution. */
 const offerMs = 1;
@@ -16,38 +16,38 @@ const offerMs = 1;
  * Generates load inside the node's process. A write completes when it is applied locally, and a read when its read
  * index is applied.
  */
-export class Load {
-  readonly #parts: { readonly node: ConsensusNode; readonly machine: BenchMachine };
-  readonly #choice: LoadChoice;
+export class RaftLoad {
+  readonly #parts: { readonly node: ConsensusNode; readonly machine: BenchStateMachine };
+  readonly #options: RaftLoadOptions;
   readonly #payload: Uint8Array;
   readonly #warmFromMs: number;
   readonly #histogram = new Histogram();
   readonly #gaps: [number, number][] = [];
   #lastMs: number;
   #counts = { done: 0, refused: 0, unknown: 0 };
-  #isOver = false;
+  #isStopped = false;
 
-  constructor(parts: { readonly node: ConsensusNode; readonly machine: BenchMachine }, choice: LoadChoice) {
+  constructor(parts: { readonly node: ConsensusNode; readonly machine: BenchStateMachine }, options: RaftLoadOptions) {
     this.#parts = parts;
-    this.#choice = choice;
-    this.#payload = randomBytes(choice.bytes);
-    this.#warmFromMs = machineMs() + choice.warmUpMs;
-    this.#lastMs = machineMs();
-    const { pace } = choice;
+    this.#options = options;
+    this.#payload = randomBytes(options.bytes);
+    this.#warmFromMs = monotonicNowMs() + options.warmUpMs;
+    this.#lastMs = monotonicNowMs();
+    const { pace } = options;
     if ('perSecond' in pace) this.#offer(pace.perSecond, performance.now(), 0);
     else for (let caller = 0; caller < pace.inFlight; caller++) this.#next();
   }
 
-  end(): LoadSeen {
-    this.#isOver = true;
-    this.#noteGap(machineMs());
-    const warmMs = machineMs() - this.#warmFromMs;
-    return { ...this.#counts, warmMs, histogram: this.#histogram.counts, gaps: this.#gaps };
+  end(): RaftLoadStats {
+    this.#isStopped = true;
+    this.#noteGap(monotonicNowMs());
+    const warmMs = monotonicNowMs() - this.#warmFromMs;
+    return { ...this.#counts, measuredMs: warmMs, histogram: this.#histogram.counts, gaps: this.#gaps };
   }
 
   /** Starts the operations that are due since `fromMs`, except for the `begun` already started. */
   #offer(perSecond: number, fromMs: number, begun: number): void {
-    if (this.#isOver) return;
+    if (this.#isStopped) return;
     const due = Math.floor(((performance.now() - fromMs) * perSecond) / 1000);
     for (let at = begun; at < due; at++) this.#begin();
     setTimeout(() => this.#offer(perSecond, fromMs, due), Math.max(offerMs, 1000 / perSecond));
@@ -55,12 +55,12 @@ export class Load {
 
   /** Starts the next operation in a closed loop. An open loop is driven by its timer instead. */
   #next(): void {
-    if ('inFlight' in this.#choice.pace) this.#begin();
+    if ('inFlight' in this.#options.pace) this.#begin();
   }
 
   #begin(): void {
-    if (this.#isOver) return;
-    if (this.#choice.what === 'writes') this.#write(performance.now());
+    if (this.#isStopped) return;
+    if (this.#options.what === 'writes') this.#write(performance.now());
     else this.#read(performance.now());
   }
 
@@ -84,8 +84,8 @@ export class Load {
   }
 
   #done(sentMs: number): void {
-    if (this.#isOver) return;
-    const nowMs = machineMs();
+    if (this.#isStopped) return;
+    const nowMs = monotonicNowMs();
     if (nowMs >= this.#warmFromMs) {
       this.#counts.done++;
       this.#histogram.add(performance.now() - sentMs);
@@ -95,10 +95,10 @@ export class Load {
     this.#next();
   }
 
-  #failed(how: 'refused' | 'unknown'): void {
-    if (this.#isOver) return;
-    if (machineMs() >= this.#warmFromMs) this.#counts[how]++;
-    setTimeout(() => this.#next(), refusedRestMs);
+  #failed(outcome: 'refused' | 'unknown'): void {
+    if (this.#isStopped) return;
+    if (monotonicNowMs() >= this.#warmFromMs) this.#counts[outcome]++;
+    setTimeout(() => this.#next(), retryDelayMs);
   }
 
   #noteGap(nowMs: number): void {

@@ -1,9 +1,9 @@
 // One node of `npm run bench -- raft`.
 import { readFileSync } from 'node:fs';
-import { answerParent } from '../answering.ts';
-import type { NodePlan } from '../raft-cluster.ts';
+import { serveParentRequests } from '../answering.ts';
+import type { BenchNodeConfig } from '../raft-cluster.ts';
 import { BenchNode } from './bench-node.ts';
 
-const plan: NodePlan = JSON.parse(readFileSync(process.argv[2] ?? '', 'utf8'));
+const plan: BenchNodeConfig = JSON.parse(readFileSync(process.argv[2] ?? '', 'utf8'));
 const node = await BenchNode.open(plan);
-answerParent((question) => node.answer(question));
+serveParentRequests((command) => node.handle(command));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 
 /** Complete state of the benchmark's state machine. */
-export interface KeptState {
+export interface BenchState {
   readonly index: number;
   readonly transactions: number;
   /** CRC-32 over the data of every entry that was applied. */
@@ -14,7 +14,7 @@ export interface KeptState {
   readonly installed?: SnapshotMeta;
 }
 
-export const emptyState: KeptState = { index: 0, transactions: 0, digest: 0, timeMs: 0 };
+export const emptyState: BenchState = { index: 0, transactions: 0, digest: 0, timeMs: 0 };
 
 /** A snapshot's first bytes hold the state as JSON, padded. */
 const headBytes = 4096;
@@ -37,17 +37,17 @@ export class StateFiles {
     this.#snapshotBytes = snapshotBytes;
   }
 
-  async load(): Promise<KeptState | undefined> {
+  async load(): Promise<BenchState | undefined> {
     const file = this.#path('state.json');
     return existsSync(file) ? await Promise.resolve(JSON.parse(readFileSync(file, 'utf8'))) : undefined;
   }
 
-  async save(state: KeptState): Promise<void> {
+  async save(state: BenchState): Promise<void> {
     this.#writing = this.#writing.then(() => this.#replace('state.json', JSON.stringify(state)));
     await this.#writing;
   }
 
-  async writeSnapshot(state: KeptState): Promise<string> {
+  async writeSnapshot(state: BenchState): Promise<string> {
     const id = `snapshot-${state.index}`;
     const file = await open(this.#path(id), 'w', 0o600);
     try {
@@ -95,7 +95,7 @@ export class StateFiles {
   }
 
   /** Persists and returns the state from a received snapshot, including the snapshot's metadata. */
-  async install(meta: SnapshotMeta): Promise<KeptState> {
+  async install(meta: SnapshotMeta): Promise<BenchState> {
     const name = this.#path(`received-${meta.id}`);
     const file = await open(name, 'r');
     const head = Buffer.alloc(headBytes);
@@ -104,7 +104,7 @@ export class StateFiles {
     } finally {
       await file.close();
     }
-    const { index, transactions, digest, timeMs }: KeptState = JSON.parse(head.toString());
+    const { index, transactions, digest, timeMs }: BenchState = JSON.parse(head.toString());
     const state = { index, transactions, digest, timeMs, installed: meta };
     await this.save(state);
     await this.#receiving?.file.close();

@@ -2,7 +2,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { defineSink, type SinkKind } from '../sink-kind.ts';
 import { openFileSink } from './file-sink.ts';
-import { standardOutput } from './standard-output.ts';
+import { createStdoutSink } from './standard-output.ts';
 
 /**
  * Octal file mode, as in Vault. Clients influence the content, so the file must not be executable, and only its owner
@@ -26,20 +26,19 @@ export const fileDevice: SinkKind = defineSink({
     mode,
   },
   target: (options) => {
-    const path = pathOf(options);
+    const path = getFilePath(options);
     return path === 'stdout' ? { kind: 'machine', name: 'stdout' } : { kind: 'file', path };
   },
   open: async (options, { wallMs, rotation, onFailure }) => {
-    const path = pathOf(options);
-    if (path === 'stdout') return standardOutput(process.stdout);
+    const path = getFilePath(options);
+    if (path === 'stdout') return createStdoutSink(process.stdout);
     return await openFileSink(path, { mode: options.mode, rotation: rotation && { ...rotation, wallMs, onFailure } });
   },
 });
 
-function pathOf(options: { readonly file_path: string; readonly path: string }): string {
+function getFilePath(options: { readonly file_path: string; readonly path: string }): string {
   const path = options.file_path === '' ? options.path : options.file_path;
   if (path === '') throw fieldError('file_path', 'is required');
-  if (path === 'discard')
-    throw fieldError('file_path', 'cannot be discard: an audit device must store its entries');
+  if (path === 'discard') throw fieldError('file_path', 'cannot be discard: an audit device must store its entries');
   return path;
 }

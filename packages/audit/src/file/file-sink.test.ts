@@ -24,26 +24,26 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-const refusal = (message: RegExp): unknown =>
+const invalidInput = (message: RegExp): unknown =>
   expect.objectContaining({ code: 'invalid-input', message: expect.stringMatching(message) });
 
 describe('a file sink', () => {
   it('rejects a missing directory, a directory, a symbolic link and a FIFO with specific errors', async () => {
     await expect(openFileSink(join(folder, 'none', 'audit.log'))).rejects.toEqual(
-      refusal(/none.* directory does not exist/),
+      invalidInput(/none.* directory does not exist/),
     );
     mkdirSync(file);
-    await expect(openFileSink(file)).rejects.toEqual(refusal(/is not a regular file/));
+    await expect(openFileSink(file)).rejects.toEqual(invalidInput(/is not a regular file/));
     symlinkSync('/etc/hostname', join(folder, 'link'));
-    await expect(openFileSink(join(folder, 'link'))).rejects.toEqual(refusal(/is a symbolic link/));
+    await expect(openFileSink(join(folder, 'link'))).rejects.toEqual(invalidInput(/is a symbolic link/));
     execFileSync('mkfifo', ['-m', '600', join(folder, 'fifo')]);
-    await expect(openFileSink(join(folder, 'fifo'))).rejects.toEqual(refusal(/is not a regular file/));
+    await expect(openFileSink(join(folder, 'fifo'))).rejects.toEqual(invalidInput(/is not a regular file/));
   });
 
   it.each([0o640, 0o604, 0o700, 0o602])('rejects a file with mode %o', async (mode) => {
     writeFileSync(file, '');
     chmodSync(file, mode);
-    await expect(openFileSink(file)).rejects.toEqual(refusal(/accessible only by its owner/));
+    await expect(openFileSink(file)).rejects.toEqual(invalidInput(/accessible only by its owner/));
   });
 
   it('creates the file with mode 0600 and appends to an existing file', async () => {
@@ -85,7 +85,7 @@ describe('a file sink', () => {
     expect(both.join('')).toBe('before\nafter\n');
     const moved = `${folder}-moved`;
     renameSync(folder, moved);
-    await expect(sink.reopen()).rejects.toEqual(refusal(/directory does not exist/));
+    await expect(sink.reopen()).rejects.toEqual(invalidInput(/directory does not exist/));
     // After a failed reopen, the previous file stays in use.
     await sink.write('still\n');
     await sink.close();
@@ -103,7 +103,7 @@ describe('a file sink', () => {
     nowMs += 1;
     const refused = { code: 'unavailable', cause: expect.objectContaining({ message: 'the file was removed' }) };
     await expect(sink.write('two\n')).rejects.toMatchObject(refused);
-    await expect(sink.write('three\n')).rejects.toMatchObject({ cause: refusal(/directory does not exist/) });
+    await expect(sink.write('three\n')).rejects.toMatchObject({ cause: invalidInput(/directory does not exist/) });
     mkdirSync(folder);
     await sink.write('four\n');
     await sink.close();
@@ -130,10 +130,10 @@ describe('a file sink', () => {
       await sink.close();
       console.log(held);`;
     const script = 'ulimit -f 9 && exec "$0" --input-type=module -e "$1"';
-    const held = Number(execFileSync('sh', ['-c', script, process.execPath, child], { encoding: 'utf8' }));
+    const writtenCount = Number(execFileSync('sh', ['-c', script, process.execPath, child], { encoding: 'utf8' }));
     const content = readFileSync(file, 'utf8');
-    expect(held).toBeGreaterThan(10);
-    expect(held).toBeLessThan(200);
-    expect(content).toBe(Array.from({ length: held }, (_, n) => `${String(n).padStart(99, '0')}\n`).join(''));
+    expect(writtenCount).toBeGreaterThan(10);
+    expect(writtenCount).toBeLessThan(200);
+    expect(content).toBe(Array.from({ length: writtenCount }, (_, n) => `${String(n).padStart(99, '0')}\n`).join(''));
   });
 });

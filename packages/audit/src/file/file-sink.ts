@@ -3,7 +3,7 @@ import { constants, type FileHandle, open } from 'node:fs/promises';
 import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { LockstepError } from '@lockstep/contract/errors';
 import { removalCheckMs, waitingCharsMax, writeCharsMax } from '../limits.ts';
-import { Rotation, type RotationOptions, type RotationRules } from './rotation.ts';
+import { FileRotator, type RotationOptions, type RotationRules } from './rotation.ts';
 
 export interface FileSinkOptions {
   /** Whether to fsync each batch of lines before acknowledging it. */
@@ -32,16 +32,16 @@ export async function openFileSink(path: string, options: FileSinkOptions = {}):
   return new FileSink(path, target, options);
 }
 
-interface Target {
+interface OpenFile {
   readonly file: FileHandle;
   readonly inode: number;
   readonly sinceMs: number;
   bytes: number;
   /** Whether the file ends in a partial line left by a power failure. If so, the next write starts with a newline. */
-  endsTorn: boolean;
+  endsMidLine: boolean;
 }
 
-interface Line {
+interface PendingLine {
   readonly text: string;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -54,31 +54,34 @@ class FileSink implements AuditSink {
   readonly #sync: boolean;
   readonly #mode: number | undefined;
   readonly #nowMs: () => number;
-  readonly #rotation: Rotation | undefined;
-  #target: Target;
-  #waiting: Line[] = [];
+  readonly #rotation: FileRotator | undefined;
+  #target: OpenFile;
+  #waiting: PendingLine[] = [];
   #waitingChars = 0;
   #isScheduled = false;
   /** Promise chain that serializes writes, reopens and the close. */
   #underWay: Promise<unknown> = Promise.resolve();
   /** Offset at which to truncate the file after a partial write. */
   #tornAt: number | undefined;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #removalCheckedMs = Number.NEGATIVE_INFINITY;
   #isRemoved = false;
 
-  constructor(path: string, target: Target, options: FileSinkOptions) {
+  constructor(path: string, target: OpenFile, options: FileSinkOptions) {
     this.#path = path;
     this.#target = target;
     this.#sync = options.sync ?? false;
     this.#mode = options.mode;
     this.#nowMs = options.nowMs ?? (() => performance.now());
-    this.#rotation = options.rotation && new Rotation(path, options.rotation, options.rotation);
+    this.#rotation = options.rotation && new FileRotator(path, options.rotation, options.rotation);
   }
 
   write(line: string): Promise<void> {
     if (this.#waitingChars + line.length > waitingCharsMax)
       return Promise.reject(
-        new LockstepError('unavailable', `more than ${waitingCharsMax} characters are queued for audit file ${this.#path}`),
+        new LockstepError(
+          'unavailable',
+          `more than ${waitingCharsMax} characters are queued for audit file ${this.#path}`,
+        ),
       );
     this.#waitingChars += line.length;
     return new Promise((resolve, reject) => {
@@ -87,7 +90,7 @@ class FileSink implements AuditSink {
       this.#isScheduled = true;
       // Defer the flush to batch all lines from this event loop iteration.
       setImmediate(() => {
-        this.#underWay = this.#underWay.then(() => this.#writeWaiting());
+        this.#underWay = this.#underWay.then(() => this.#flush());
       });
     });
   }
@@ -102,22 +105,22 @@ class FileSink implements AuditSink {
   }
 
   async reopen(): Promise<void> {
-    await this.#exclusively(async () => {
+    await this.#runExclusive(async () => {
       if (this.#target.bytes > 0) await this.#rotate();
-      else await (await this.#openAnew()).close();
+      else await (await this.#switchFile()).close();
     });
   }
 
   async close(): Promise<void> {
-    await this.#exclusively(async () => {
-      await this.#writeWaiting();
+    await this.#runExclusive(async () => {
+      await this.#flush();
       await this.#target.file.close();
     });
     await this.#rotation?.close();
   }
 
   /** Reopens the path and returns the previous handle, which the caller must close. */
-  async #openAnew(): Promise<FileHandle> {
+  async #switchFile(): Promise<FileHandle> {
     const target = await openTarget(this.#path, this.#mode);
     const { file } = this.#target;
     this.#target = target;
@@ -128,8 +131,8 @@ class FileSink implements AuditSink {
 
   async #rotate(): Promise<void> {
     // Rotate even if truncation fails, because a new file may still be writable.
-    await this.#cutTorn().catch(() => undefined);
-    const openNew = (): Promise<FileHandle> => this.#openAnew();
+    await this.#truncatePartialLine().catch(() => undefined);
+    const openNew = (): Promise<FileHandle> => this.#switchFile();
     const before = await (this.#rotation?.rotate(this.#target.inode, openNew) ?? openNew());
     await before.datasync().catch(() => undefined);
     await before.close();
@@ -138,116 +141,116 @@ class FileSink implements AuditSink {
   /** Rotates the file if due. On failure, keeps the current file: an oversized file is better than lost lines. */
   async #rotateIfDue(bytes: number): Promise<void> {
     if (this.#rotation?.isDue(this.#target, bytes) !== true) return;
-    await this.#rotate().catch((error: unknown) => this.#rotation?.failed(error));
+    await this.#rotate().catch((error: unknown) => this.#rotation?.recordFailure(error));
   }
 
   /** Runs `work` after all earlier file operations and before any later ones. */
-  #exclusively(work: () => Promise<void>): Promise<void> {
+  #runExclusive(work: () => Promise<void>): Promise<void> {
     const done = this.#underWay.then(work);
     // The caller receives the error; later operations must still run.
     this.#underWay = done.catch(() => undefined);
     return done;
   }
 
-  async #writeWaiting(): Promise<void> {
+  async #flush(): Promise<void> {
     this.#isScheduled = false;
     while (this.#waiting.length > 0) {
-      const group = takeGroup(this.#waiting);
-      this.#waiting = this.#waiting.slice(group.length);
-      this.#waitingChars -= group.reduce((chars, line) => chars + line.text.length, 0);
+      const batch = takeBatch(this.#waiting);
+      this.#waiting = this.#waiting.slice(batch.length);
+      this.#waitingChars -= batch.reduce((chars, line) => chars + line.text.length, 0);
       try {
-        const bytes = Buffer.from(group.map((line) => line.text).join(''));
+        const bytes = Buffer.from(batch.map((line) => line.text).join(''));
         await this.#rotateIfDue(bytes.length);
         await this.#append(bytes);
       } catch (cause) {
         const error = new LockstepError('unavailable', `audit file ${this.#path} can't be written`, { cause });
-        for (const line of group) line.reject(error);
+        for (const line of batch) line.reject(error);
         continue;
       }
-      for (const line of group) line.resolve();
+      for (const line of batch) line.resolve();
     }
   }
 
   async #append(lines: Buffer): Promise<void> {
-    await this.#requireThere();
+    await this.#checkNotRemoved();
     // Retry an earlier failed truncation. Nothing is appended until it succeeds.
-    await this.#cutTorn();
-    const { file, endsTorn } = this.#target;
-    const bytes = endsTorn ? Buffer.concat([Buffer.from('\n'), lines]) : lines;
+    await this.#truncatePartialLine();
+    const { file, endsMidLine } = this.#target;
+    const bytes = endsMidLine ? Buffer.concat([Buffer.from('\n'), lines]) : lines;
     let written = 0;
     try {
       while (written < bytes.length) written += (await file.write(bytes, written)).bytesWritten;
       if (this.#sync) await file.datasync();
-      this.#target.endsTorn = false;
+      this.#target.endsMidLine = false;
       this.#target.bytes += bytes.length;
     } catch (error) {
       const stat = await file.stat();
       // The whole batch fails, so remove the part that was written. A partial line would corrupt the next one.
       if (written > 0 && stat.isFile()) this.#tornAt = Math.max(0, stat.size - written);
-      await this.#cutTorn();
+      await this.#truncatePartialLine();
       throw error;
     }
   }
 
   /** Throws if the file was deleted. Checks only every `removalCheckMs`, to save system calls. */
-  async #requireThere(): Promise<void> {
-    if (this.#isRemoved) return await (await this.#openAnew()).close();
+  async #checkNotRemoved(): Promise<void> {
+    if (this.#isRemoved) return await (await this.#switchFile()).close();
     const nowMs = this.#nowMs();
-    if (nowMs - this.#lookedMs < removalCheckMs) return;
-    this.#lookedMs = nowMs;
+    if (nowMs - this.#removalCheckedMs < removalCheckMs) return;
+    this.#removalCheckedMs = nowMs;
     if ((await this.#target.file.stat()).nlink > 0) return;
     this.#isRemoved = true;
     throw new LockstepError('unavailable', 'the file was removed');
   }
 
-  async #cutTorn(): Promise<void> {
+  async #truncatePartialLine(): Promise<void> {
     if (this.#tornAt === undefined) return;
     await this.#target.file.truncate(this.#tornAt);
     this.#tornAt = undefined;
   }
 }
 
-function takeGroup(waiting: readonly Line[]): readonly Line[] {
+function takeBatch(waiting: readonly PendingLine[]): readonly PendingLine[] {
   let chars = 0;
-  const end = waiting.findIndex((line, at) => {
+  const end = waiting.findIndex((line, index) => {
     chars += line.text.length;
-    return at > 0 && chars > writeCharsMax;
+    return index > 0 && chars > writeCharsMax;
   });
   return end === -1 ? waiting : waiting.slice(0, end);
 }
 
-async function openTarget(path: string, mode: number | undefined): Promise<Target> {
+async function openTarget(path: string, mode: number | undefined): Promise<OpenFile> {
   const { O_APPEND, O_CREAT, O_RDWR, O_NOFOLLOW, O_NONBLOCK } = constants;
   let file: FileHandle;
   try {
     // O_NONBLOCK prevents the open from hanging on a FIFO that has no reader.
     file = await open(path, O_APPEND | O_CREAT | O_RDWR | O_NOFOLLOW | O_NONBLOCK, 0o600);
   } catch (cause) {
-    throw new LockstepError('invalid-input', `audit file ${path}: ${whyNot(cause)}`, { cause });
+    throw new LockstepError('invalid-input', `audit file ${path}: ${describeOpenError(cause)}`, { cause });
   }
   // Set the mode explicitly, so that the umask does not affect it.
   if (mode !== undefined && (await file.stat()).isFile()) await file.chmod(mode);
   const stat = await file.stat();
-  const refusal = refusalOf(stat, mode);
-  if (refusal === undefined) {
+  const problem = findFileProblem(stat, mode);
+  if (problem === undefined) {
     const bytes = stat.isFile() ? stat.size : 0;
-    const endsTorn = bytes > 0 && (await file.read(Buffer.alloc(1), 0, 1, bytes - 1)).buffer[0] !== newline;
-    return { file, inode: stat.ino, sinceMs: stat.birthtimeMs || stat.mtimeMs, bytes, endsTorn };
+    const endsMidLine = bytes > 0 && (await file.read(Buffer.alloc(1), 0, 1, bytes - 1)).buffer[0] !== newline;
+    return { file, inode: stat.ino, sinceMs: stat.birthtimeMs || stat.mtimeMs, bytes, endsMidLine };
   }
   await file.close();
-  throw new LockstepError('invalid-input', `audit file ${path}: ${refusal}`);
+  throw new LockstepError('invalid-input', `audit file ${path}: ${problem}`);
 }
 
 const newline = 10;
 
-function refusalOf(stat: Stats, mode: number | undefined): string | undefined {
+function findFileProblem(stat: Stats, mode: number | undefined): string | undefined {
   if (stat.isCharacterDevice()) return undefined;
   if (!stat.isFile()) return 'is not a regular file';
   if (mode === undefined && (stat.mode & 0o177) !== 0) return 'must be accessible only by its owner (chmod 600)';
   return undefined;
 }
 
-function whyNot(cause: unknown): string {
+function describeOpenError(cause: unknown): string {
   const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
   switch (code) {
     case 'ENOENT':

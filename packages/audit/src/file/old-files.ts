@@ -5,56 +5,56 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 
 /** Compression and retention settings for rotated audit files. */
-export interface OldFileRules {
+export interface RetentionRules {
   readonly compress: boolean;
   /** Maximum number of rotated files to retain. Unlimited if undefined. */
   readonly keepFiles: number | undefined;
   readonly keepMs: number | undefined;
 }
 
-interface OldFile {
+interface RotatedFile {
   readonly stamp: string;
   readonly names: readonly string[];
 }
 
 /** Returns `path` followed by its rotated files, newest first and without the `.gz` suffix. */
-export async function filesNewestFirst(path: string): Promise<readonly string[]> {
-  return [path, ...(await oldFilesOf(path)).toReversed().map(({ stamp }) => `${path}.${stamp}`)];
+export async function listFilesNewestFirst(path: string): Promise<readonly string[]> {
+  return [path, ...(await listRotatedFiles(path)).toReversed().map(({ stamp }) => `${path}.${stamp}`)];
 }
 
 /** Returns an unused name for a rotated file, such as `audit.log.20260301T120000000Z`. */
-export async function asideName(path: string, wallMs: number): Promise<string> {
-  const taken = new Set((await oldFilesOf(path)).map(({ stamp }) => stamp));
+export async function chooseRotatedFileName(path: string, wallMs: number): Promise<string> {
+  const taken = new Set((await listRotatedFiles(path)).map(({ stamp }) => stamp));
   let ms = wallMs;
-  while (taken.has(stampOf(ms))) ms++;
-  return `${path}.${stampOf(ms)}`;
+  while (taken.has(formatTimestamp(ms))) ms++;
+  return `${path}.${formatTimestamp(ms)}`;
 }
 
 /**
  * Deletes and compresses rotated files according to `rules`, and completes work interrupted by a crash. An uncompressed
  * file is removed only after its compressed copy is synced to disk.
  */
-export async function tendOldFiles(
+export async function cleanUpRotatedFiles(
   path: string,
-  rules: OldFileRules,
+  rules: RetentionRules,
   { wallMs, signal }: { readonly wallMs: number; readonly signal: AbortSignal },
 ): Promise<void> {
   const folder = dirname(path);
-  await rm(partOf(path), { force: true });
-  const newestFirst = (await oldFilesOf(path)).toReversed();
+  await rm(getTemporaryPath(path), { force: true });
+  const newestFirst = (await listRotatedFiles(path)).toReversed();
   // Delete before compressing, to free disk space.
-  const kept: OldFile[] = [];
-  for (const [at, file] of newestFirst.entries()) {
-    const isTooMany = rules.keepFiles !== undefined && at >= rules.keepFiles;
-    const isTooOld = rules.keepMs !== undefined && file.stamp < stampOf(wallMs - rules.keepMs);
-    if (!isTooMany && !isTooOld) kept.push(file);
+  const retained: RotatedFile[] = [];
+  for (const [index, file] of newestFirst.entries()) {
+    const isTooMany = rules.keepFiles !== undefined && index >= rules.keepFiles;
+    const isTooOld = rules.keepMs !== undefined && file.stamp < formatTimestamp(wallMs - rules.keepMs);
+    if (!isTooMany && !isTooOld) retained.push(file);
     else for (const name of file.names) await rm(join(folder, name), { force: true });
   }
-  for (const { names } of kept.toReversed()) {
+  for (const { names } of retained.toReversed()) {
     const plain = names.find((name) => !name.endsWith('.gz'));
     if (plain === undefined) continue;
     if (names.length > 1) await rm(join(folder, plain));
-    else if (rules.compress) await compress(join(folder, plain), partOf(path), signal);
+    else if (rules.compress) await compress(join(folder, plain), getTemporaryPath(path), signal);
   }
 }
 
@@ -77,12 +77,12 @@ async function compress(file: string, part: string, signal: AbortSignal): Promis
 }
 
 /** Returns the temporary path for compression. It is a dotfile, so that `audit.log*` does not match it. */
-function partOf(path: string): string {
+function getTemporaryPath(path: string): string {
   return join(dirname(path), `.${basename(path)}.gz.part`);
 }
 
 /** Lists the rotated files of `path`, oldest first. */
-async function oldFilesOf(path: string): Promise<readonly OldFile[]> {
+async function listRotatedFiles(path: string): Promise<readonly RotatedFile[]> {
   const start = `${basename(path)}.`;
   const byStamp = new Map<string, string[]>();
   for (const name of await readdir(dirname(path))) {
@@ -92,6 +92,6 @@ async function oldFilesOf(path: string): Promise<readonly OldFile[]> {
   return [...byStamp].map(([stamp, names]) => ({ stamp, names })).toSorted((a, b) => (a.stamp < b.stamp ? -1 : 1));
 }
 
-function stampOf(ms: number): string {
+function formatTimestamp(ms: number): string {
   return new Date(Math.max(0, ms)).toISOString().replaceAll(/[-:.]/g, '');
 }

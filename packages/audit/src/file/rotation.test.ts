@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { rotationRetryMs } from '../limits.ts';
-import { oldestFirst } from '../read-trail.ts';
-import { Trail } from '../trail.ts';
-import { verifyTrail } from '../verify-trail.ts';
+import { sortFilesOldestFirst } from '../read-trail.ts';
+import { AuditTrail } from '../trail.ts';
+import { verifyAuditTrail } from '../verify-trail.ts';
 import { openFileSink } from './file-sink.ts';
-import { Rotation, type RotationOptions, type RotationRules } from './rotation.ts';
+import { FileRotator, type RotationOptions, type RotationRules } from './rotation.ts';
 
 let folder: string;
 let file: string;
@@ -22,7 +22,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-function rules(changed: Partial<RotationRules> = {}): RotationRules & RotationOptions {
+function rules(overrides: Partial<RotationRules> = {}): RotationRules & RotationOptions {
   return {
     maxBytes: 2 ** 30,
     maxAgeMs: undefined,
@@ -31,7 +31,7 @@ function rules(changed: Partial<RotationRules> = {}): RotationRules & RotationOp
     keepMs: undefined,
     wallMs: () => nowMs,
     onFailure: (error) => failures.push(error),
-    ...changed,
+    ...overrides,
   };
 }
 
@@ -40,7 +40,7 @@ const contents = (): readonly string[] => names().map((name) => readFileSync(joi
 
 test('keeps every line and the hash chain intact across rotation and compression under load', async () => {
   const sink = await openFileSink(file, { rotation: rules({ maxBytes: 20_000, compress: true }) });
-  const trail = new Trail({ sink, wallMs: () => nowMs, run: 'r1' });
+  const trail = new AuditTrail({ sink, wallMs: () => nowMs, run: 'r1' });
   for (let round = 0; round < 40; round++)
     await Promise.all(Array.from({ length: 50 }, (_, n) => trail.record('request', `"n":${round * 50 + n}`)));
   // Wait for background compression to finish.
@@ -49,7 +49,7 @@ test('keeps every line and the hash chain intact across rotation and compression
   const files = names().map((name) => join(folder, name));
   expect(files.length).toBeGreaterThan(10);
   expect(statSync(files[1] ?? '').mode & 0o777).toBe(0o600);
-  expect(await verifyTrail(await oldestFirst(files))).toEqual({
+  expect(await verifyAuditTrail(await sortFilesOldestFirst(files))).toEqual({
     lines: 2000,
     runs: [{ run: 'r1', firstSequence: 1, lastSequence: 2000, lost: 0 }],
     problems: [],
@@ -89,7 +89,7 @@ test('rejects rotation of a non-regular file', async () => {
 
 test('restores the original name if the new file cannot be created', async () => {
   writeFileSync(file, 'one\n');
-  const rotation = new Rotation(file, rules(), rules());
+  const rotation = new FileRotator(file, rules(), rules());
   const full = new Error('ENOSPC');
   await expect(rotation.rotate(statSync(file).ino, () => Promise.reject(full))).rejects.toBe(full);
   expect([names(), contents()]).toEqual([['audit.log'], ['one\n']]);
@@ -97,16 +97,23 @@ test('restores the original name if the new file cannot be created', async () =>
 });
 
 test('deletes rotated files by count and age, and ignores unrelated files', async () => {
-  const at = (hoursAgo: number): string =>
+  const rotatedName = (hoursAgo: number): string =>
     `audit.log.${new Date(nowMs - hoursAgo * 3_600_000).toISOString().replaceAll(/[-:.]/g, '')}`;
-  for (const name of [at(1), `${at(2)}.gz`, at(3), `${at(30)}.gz`, 'audit.log.1', 'other.log'])
+  for (const name of [
+    rotatedName(1),
+    `${rotatedName(2)}.gz`,
+    rotatedName(3),
+    `${rotatedName(30)}.gz`,
+    'audit.log.1',
+    'other.log',
+  ])
     writeFileSync(join(folder, name), '');
   const byAge = await openFileSink(file, { rotation: rules({ keepMs: 24 * 3_600_000 }) });
-  const left = ['audit.log', 'audit.log.1', at(3), `${at(2)}.gz`, at(1), 'other.log'];
+  const left = ['audit.log', 'audit.log.1', rotatedName(3), `${rotatedName(2)}.gz`, rotatedName(1), 'other.log'];
   await expect.poll(names).toEqual(left);
   await byAge.close();
   const byNumber = await openFileSink(file, { rotation: rules({ keepFiles: 2 }) });
-  await expect.poll(names).toEqual(left.filter((name) => name !== at(3)));
+  await expect.poll(names).toEqual(left.filter((name) => name !== rotatedName(3)));
   await byNumber.close();
 });
 

@@ -1,9 +1,9 @@
 import { rename, stat } from 'node:fs/promises';
 import { rotationRetryMs } from '../limits.ts';
-import { asideName, type OldFileRules, tendOldFiles } from './old-files.ts';
+import { chooseRotatedFileName, type RetentionRules, cleanUpRotatedFiles } from './old-files.ts';
 
 /** Size and age thresholds for rotating an audit file, plus retention settings. */
-export interface RotationRules extends OldFileRules {
+export interface RotationRules extends RetentionRules {
   readonly maxBytes: number;
   readonly maxAgeMs: number | undefined;
 }
@@ -15,28 +15,28 @@ export interface RotationOptions {
 }
 
 /** Rotates one audit file and cleans up its rotated files. Failures here never fail an audit write. */
-export class Rotation {
+export class FileRotator {
   readonly #path: string;
   readonly #rules: RotationRules;
   readonly #options: RotationOptions;
   readonly #closing = new AbortController();
   #retryMs = 0;
-  #tending: Promise<void> | undefined;
-  #isAskedAgain = false;
+  #cleanup: Promise<void> | undefined;
+  #isCleanupQueued = false;
 
   constructor(path: string, rules: RotationRules, options: RotationOptions) {
     this.#path = path;
     this.#rules = rules;
     this.#options = options;
-    this.tend();
+    this.startCleanup();
   }
 
   /** Returns whether the file must be rotated before appending `addedBytes`. An empty file is never rotated. */
-  isDue(file: { readonly bytes: number; readonly sinceMs: number }, more: number): boolean {
+  isDue(file: { readonly bytes: number; readonly sinceMs: number }, addedBytes: number): boolean {
     const nowMs = this.#options.wallMs();
     if (file.bytes === 0 || nowMs < this.#retryMs) return false;
     const { maxBytes, maxAgeMs } = this.#rules;
-    return file.bytes + more > maxBytes || (maxAgeMs !== undefined && nowMs - file.sinceMs >= maxAgeMs);
+    return file.bytes + addedBytes > maxBytes || (maxAgeMs !== undefined && nowMs - file.sinceMs >= maxAgeMs);
   }
 
   /**
@@ -47,45 +47,45 @@ export class Rotation {
     // An external tool may have rotated the file already.
     const found = await stat(this.#path).catch(() => undefined);
     if (found?.ino !== inode) return await openNew();
-    const aside = await asideName(this.#path, this.#options.wallMs());
-    await rename(this.#path, aside);
+    const rotatedPath = await chooseRotatedFileName(this.#path, this.#options.wallMs());
+    await rename(this.#path, rotatedPath);
     try {
       return await openNew();
     } catch (error) {
-      await rename(aside, this.#path);
+      await rename(rotatedPath, this.#path);
       throw error;
     } finally {
-      this.tend();
+      this.startCleanup();
     }
   }
 
-  failed(error: unknown): void {
+  recordFailure(error: unknown): void {
     this.#retryMs = this.#options.wallMs() + rotationRetryMs;
     this.#options.onFailure(error);
   }
 
   /** Starts cleaning up rotated files in the background. At most one cleanup runs at a time. */
-  tend(): void {
-    if (this.#tending !== undefined) {
-      this.#isAskedAgain = true;
+  startCleanup(): void {
+    if (this.#cleanup !== undefined) {
+      this.#isCleanupQueued = true;
       return;
     }
     const { signal } = this.#closing;
-    this.#tending = tendOldFiles(this.#path, this.#rules, { wallMs: this.#options.wallMs(), signal })
+    this.#cleanup = cleanUpRotatedFiles(this.#path, this.#rules, { wallMs: this.#options.wallMs(), signal })
       .catch((error: unknown) => {
         if (!signal.aborted) this.#options.onFailure(error);
       })
       .then(() => {
-        this.#tending = undefined;
-        if (!this.#isAskedAgain || signal.aborted) return;
-        this.#isAskedAgain = false;
-        this.tend();
+        this.#cleanup = undefined;
+        if (!this.#isCleanupQueued || signal.aborted) return;
+        this.#isCleanupQueued = false;
+        this.startCleanup();
       });
   }
 
   /** Aborts any compression in progress. It is redone on the next startup. */
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#tending;
+    await this.#cleanup;
   }
 }

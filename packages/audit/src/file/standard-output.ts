@@ -4,8 +4,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { queuedCharsMax } from '../limits.ts';
 
 /** Creates a sink that writes audit lines to standard output. The node's own log goes to standard error. */
-export function standardOutput(output: Writable): AuditSink {
-  const refusal = (why: string): LockstepError =>
+export function createStdoutSink(output: Writable): AuditSink {
+  const writeError = (why: string): LockstepError =>
     new LockstepError('unavailable', `cannot write to standard output: ${why}`);
   // Without an error listener, a closed pipe would crash the process.
   const onError = (): void => undefined;
@@ -15,11 +15,11 @@ export function standardOutput(output: Writable): AuditSink {
     write: (line) => {
       // The stream would buffer without limit if the reader is slow.
       if (output.writableLength + line.length > queuedCharsMax)
-        return Promise.reject(refusal(`more than ${queuedCharsMax} characters are queued`));
+        return Promise.reject(writeError(`more than ${queuedCharsMax} characters are queued`));
       return new Promise((resolve, reject) => {
         output.write(line, (error) => {
           if (error === null || error === undefined) resolve();
-          else reject(refusal(error.message));
+          else reject(writeError(error.message));
         });
       });
     },

@@ -2,10 +2,10 @@ import { fieldError } from '@lockstep/contract/errors';
 import { isObject, textField } from '@lockstep/contract/fields';
 import { HttpClient, type HttpHeaders } from '@lockstep/net/http-client';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import { httpLinesAtOnce } from '../limits.ts';
+import { httpConcurrencyMax } from '../limits.ts';
 import { QueuedSink } from '../queued-sink.ts';
 import { defineSink, type SinkKind } from '../sink-kind.ts';
-import { writeTimeout } from '../write-timeout.ts';
+import { writeTimeoutField } from '../write-timeout.ts';
 
 /** Audit device that sends each line in its own POST request. A 2xx response acknowledges the line. */
 export const httpDevice: SinkKind = defineSink({
@@ -13,47 +13,50 @@ export const httpDevice: SinkKind = defineSink({
   options: {
     uri: textField({ description: 'URL that receives each line in a POST request', required: true }),
     headers: textField({ description: 'JSON: {"Authorization": ["Bearer …"]}', default: '{}' }),
-    ca_cert: textField({ description: 'PEM CA certificate for verifying the server; defaults to the public CAs', default: '' }),
-    write_timeout: writeTimeout,
+    ca_cert: textField({
+      description: 'PEM CA certificate for verifying the server; defaults to the public CAs',
+      default: '',
+    }),
+    write_timeout: writeTimeoutField,
   },
-  target: ({ uri }) => ({ kind: 'address', address: addressOf(urlOf(uri)) }),
+  target: ({ uri }) => ({ kind: 'address', address: formatAddress(parseUrl(uri)) }),
   open: async ({ uri, headers, ca_cert: ca, write_timeout: timeoutSeconds }) => {
-    const url = urlOf(uri);
-    const post = posting(url, { headers: headersOf(headers), ca, timeoutMs: timeoutSeconds * 1_000 });
+    const url = parseUrl(uri);
+    const sender = createSender(url, { headers: parseHeaders(headers), ca, timeoutMs: timeoutSeconds * 1_000 });
     return new QueuedSink({
       kind: 'http',
-      what: `audit server ${url.host}`,
-      linesAtOnceMax: httpLinesAtOnce,
-      send: async (lines) => void (await Promise.all(lines.map(post.send))),
-      drop: post.drop,
+      label: `audit server ${url.host}`,
+      batchLinesMax: httpConcurrencyMax,
+      send: async (lines) => void (await Promise.all(lines.map(sender.send))),
+      drop: sender.drop,
     });
   },
 });
 
-function urlOf(uri: string): URL {
+function parseUrl(uri: string): URL {
   const url = URL.parse(uri);
   if (url === null || !/^https?:$/.test(url.protocol))
     throw fieldError('uri', 'must be a URL such as https://host/path');
   return url;
 }
 
-function addressOf({ hostname, port, protocol }: URL): string {
+function formatAddress({ hostname, port, protocol }: URL): string {
   return `${hostname}:${port === '' ? (protocol === 'https:' ? 443 : 80) : port}`;
 }
 
-function headersOf(json: string): HttpHeaders {
+function parseHeaders(json: string): HttpHeaders {
   const refuse = (): never => {
     throw fieldError('headers', 'must be JSON such as {"X-Name": ["value"]}');
   };
-  let given: unknown;
+  let parsed: unknown;
   try {
-    given = JSON.parse(json);
+    parsed = JSON.parse(json);
   } catch {
     return refuse();
   }
-  if (!isObject(given)) return refuse();
+  if (!isObject(parsed)) return refuse();
   return Object.fromEntries(
-    Object.entries(given).map(([name, value]) => {
+    Object.entries(parsed).map(([name, value]) => {
       const values: readonly unknown[] = Array.isArray(value) ? value : [value];
       const isSendable = /^[\w!#$%&'*+.^`|~-]+$/.test(name) && values.every(isHeaderValue);
       return isSendable ? [name, values.map(String)] : refuse();
@@ -65,7 +68,7 @@ function isHeaderValue(value: unknown): boolean {
   return typeof value === 'string' && /^[\t\u0020-\u007e\u0080-\u00ff]*$/.test(value);
 }
 
-function posting(
+function createSender(
   url: URL,
   of: { readonly headers: HttpHeaders; readonly ca: string; readonly timeoutMs: number },
 ): { readonly send: (line: string) => Promise<void>; readonly drop: () => void } {

@@ -15,24 +15,24 @@ export interface HostAndPort {
 }
 
 /** Parses `host:port`, with IPv6 addresses in brackets. Throws `invalid-input` if it is malformed. */
-export function hostAndPortOf(option: string, address: string): HostAndPort {
-  const found = /^(?:\[([0-9A-Fa-f:.%]+)\]|([^\s:/[\]]+)):(\d{1,5})$/.exec(address);
-  const port = Number(found?.[3]);
-  const host = found?.[1] ?? found?.[2];
+export function parseHostAndPort(option: string, address: string): HostAndPort {
+  const match = /^(?:\[([0-9A-Fa-f:.%]+)\]|([^\s:/[\]]+)):(\d{1,5})$/.exec(address);
+  const port = Number(match?.[3]);
+  const host = match?.[1] ?? match?.[2];
   if (host === undefined || port < 1 || port > 65_535)
     throw fieldError(option, 'must be host:port, such as 10.0.0.1:514');
   return { host, port };
 }
 
 /** Creates a TCP or Unix socket connection. */
-export function streamConnection(to: HostAndPort | { readonly path: string }, timeoutMs: number): Connection {
+export function createStreamConnection(target: HostAndPort | { readonly path: string }, timeoutMs: number): Connection {
   let current: { readonly socket: Socket; readonly isOpen: Promise<void> } | undefined;
   const drop = (): void => {
     current?.socket.destroy();
     current = undefined;
   };
   const open = (): NonNullable<typeof current> => {
-    const socket = connect(to).setNoDelay(true);
+    const socket = connect(target).setNoDelay(true);
     const isOpen = new Promise<void>((resolve, reject) => {
       socket.once('connect', resolve).once('error', reject);
     });
@@ -46,7 +46,7 @@ export function streamConnection(to: HostAndPort | { readonly path: string }, ti
     return { socket, isOpen };
   };
   const sendOnce = (bytes: Uint8Array): Promise<void> =>
-    within(timeoutMs, (done) => {
+    withTimeout(timeoutMs, (done) => {
       const { socket, isOpen } = (current ??= open());
       isOpen.then(() => socket.write(bytes, (error) => done(error ?? undefined)), done);
     });
@@ -71,7 +71,7 @@ export function streamConnection(to: HostAndPort | { readonly path: string }, ti
 }
 
 /** Creates a UDP connection. A successful send does not confirm delivery. */
-export function datagramConnection({ host, port }: HostAndPort, timeoutMs: number): Connection {
+export function createDatagramConnection({ host, port }: HostAndPort, timeoutMs: number): Connection {
   let current: DatagramSocket | undefined;
   const open = (): DatagramSocket => {
     const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4');
@@ -81,7 +81,7 @@ export function datagramConnection({ host, port }: HostAndPort, timeoutMs: numbe
     send: async (messages) => {
       const socket = (current ??= open());
       for (const message of messages)
-        await within(timeoutMs, (done) => socket.send(message, port, host, (error) => done(error ?? undefined)));
+        await withTimeout(timeoutMs, (done) => socket.send(message, port, host, (error) => done(error ?? undefined)));
     },
     drop: () => {
       current?.close();
@@ -94,7 +94,7 @@ export function datagramConnection({ host, port }: HostAndPort, timeoutMs: numbe
  * Runs a callback-style operation with a timeout. Node's errors pass through, because they already name the address and
  * cause.
  */
-function within(timeoutMs: number, run: (done: (error?: Error) => void) => void): Promise<void> {
+function withTimeout(timeoutMs: number, run: (done: (error?: Error) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`not accepted within ${timeoutMs} ms`)), timeoutMs);
     run((error) => {

@@ -11,15 +11,15 @@ const systemSockets: readonly string[] = ['/dev/log', '/var/run/syslog', '/var/r
  * Creates a sender that pipes lines to the `logger` command, because Node.js does not support the Unix datagram sockets
  * that syslog uses. `socket` overrides the system's socket path.
  */
-export function localSyslog(
+export function createLocalSyslogSender(
   of: { readonly facility: string; readonly tag: string; readonly socket?: string },
   timeoutMs: number,
 ): { readonly send: (lines: readonly string[]) => Promise<void>; readonly drop: () => Promise<void> } {
   let current: Logger | undefined;
-  let said = '';
+  let errorOutput = '';
   const open = (): Logger => {
     const priority = `${of.facility.toLowerCase()}.info`;
-    const at = of.socket === undefined ? [] : ['--socket', of.socket];
+    const socketArgs = of.socket === undefined ? [] : ['--socket', of.socket];
     const args = [
       '--priority',
       priority,
@@ -28,15 +28,15 @@ export function localSyslog(
       '--size',
       `${datagramLineBytesMax}`,
       '--socket-errors=on',
-      ...at,
+      ...socketArgs,
     ];
     const logger = spawn('logger', args, { stdio: ['pipe', 'ignore', 'pipe'] });
-    said = '';
+    errorOutput = '';
     logger.stderr.on('data', (text: Buffer) => {
-      said = `${said}${text.toString()}`.slice(0, 200).trimEnd();
+      errorOutput = `${errorOutput}${text.toString()}`.slice(0, 200).trimEnd();
     });
     logger.on('error', (error) => {
-      said = error.message;
+      errorOutput = error.message;
     });
     logger.on('close', () => {
       if (current === logger) current = undefined;
@@ -49,13 +49,13 @@ export function localSyslog(
     const logger = current;
     current = undefined;
     if (logger === undefined || logger.exitCode !== null || logger.pid === undefined) return;
-    const isOver = new Promise<void>((resolve) => {
+    const closed = new Promise<void>((resolve) => {
       logger.once('close', () => resolve());
     });
     // At end of input, `logger` sends the remaining lines and exits.
     logger.stdin.end();
     const timer = setTimeout(() => logger.kill('SIGKILL'), timeoutMs);
-    await isOver;
+    await closed;
     clearTimeout(timer);
   };
   return {
@@ -64,17 +64,17 @@ export function localSyslog(
       if (!sockets.some((path) => existsSync(path))) throw new Error(`no syslog socket at ${sockets.join(', ')}`);
       const logger = (current ??= open());
       try {
-        await written(logger, lines.join(''), timeoutMs);
+        await writeToLogger(logger, lines.join(''), timeoutMs);
       } catch (error) {
         await drop();
-        throw new Error(said === '' ? 'logger did not accept the lines' : said, { cause: error });
+        throw new Error(errorOutput === '' ? 'logger did not accept the lines' : errorOutput, { cause: error });
       }
     },
     drop,
   };
 }
 
-function written(logger: Logger, text: string, timeoutMs: number): Promise<void> {
+function writeToLogger(logger: Logger, text: string, timeoutMs: number): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`not accepted within ${timeoutMs} ms`)), timeoutMs);
     logger.stdin.write(text, (error) => {

@@ -1,12 +1,12 @@
 import { hostname } from 'node:os';
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import { datagramLineBytesMax, socketLinesAtOnce } from '../limits.ts';
+import { datagramLineBytesMax, socketBatchLinesMax } from '../limits.ts';
 import { QueuedSink } from '../queued-sink.ts';
-import { defineSink, type SinkKind, type SinkWorld } from '../sink-kind.ts';
-import { datagramConnection, hostAndPortOf, streamConnection } from '../socket/connection.ts';
-import { writeTimeout } from '../write-timeout.ts';
-import { localSyslog } from './local-syslog.ts';
+import { defineSink, type SinkKind, type SinkContext } from '../sink-kind.ts';
+import { createDatagramConnection, parseHostAndPort, createStreamConnection } from '../socket/connection.ts';
+import { writeTimeoutField } from '../write-timeout.ts';
+import { createLocalSyslogSender } from './local-syslog.ts';
 
 /** Syslog facilities, indexed by their RFC 5424 code. */
 const facilities = [
@@ -63,7 +63,7 @@ export const syslogDevice: SinkKind = defineSink({
     facility,
     tag,
     address: textField({ description: 'Remote syslog server: udp://host:514 or tcp://host:601', default: '' }),
-    write_timeout: writeTimeout,
+    write_timeout: writeTimeoutField,
   },
   target: ({ address }) =>
     address === ''
@@ -72,28 +72,33 @@ export const syslogDevice: SinkKind = defineSink({
   open: async (options, { wallMs }) => {
     const { address, write_timeout: timeoutSeconds } = options;
     const timeoutMs = timeoutSeconds * 1_000;
-    const sender = address === '' ? localSyslog(options, timeoutMs) : remoteSyslog(options, { timeoutMs, wallMs });
-    const what = address === '' ? 'the local syslog' : `syslog ${address}`;
+    const sender =
+      address === ''
+        ? createLocalSyslogSender(options, timeoutMs)
+        : createRemoteSyslogSender(options, { timeoutMs, wallMs });
+    const label = address === '' ? 'the local syslog' : `syslog ${address}`;
     const lineBytesMax = address.startsWith('tcp:') ? undefined : datagramLineBytesMax;
-    return new QueuedSink({ kind: 'syslog', what, linesAtOnceMax: socketLinesAtOnce, lineBytesMax, ...sender });
+    return new QueuedSink({ kind: 'syslog', label, batchLinesMax: socketBatchLinesMax, lineBytesMax, ...sender });
   },
 });
 
-function remoteSyslog(
+function createRemoteSyslogSender(
   of: { readonly facility: string; readonly tag: string; readonly address: string },
-  world: Pick<SinkWorld, 'wallMs'> & { readonly timeoutMs: number },
+  world: Pick<SinkContext, 'wallMs'> & { readonly timeoutMs: number },
 ): { readonly send: (lines: readonly string[]) => Promise<void>; readonly drop: () => void } {
   const [, scheme, rest = ''] = /^(udp|tcp):\/\/(.*)$/.exec(of.address) ?? [];
   if (scheme === undefined) throw fieldError('address', 'must be udp://host:514 or tcp://host:601');
-  const to = hostAndPortOf('address', rest);
+  const target = parseHostAndPort('address', rest);
   const isStream = scheme === 'tcp';
-  const connection = isStream ? streamConnection(to, world.timeoutMs) : datagramConnection(to, world.timeoutMs);
+  const connection = isStream
+    ? createStreamConnection(target, world.timeoutMs)
+    : createDatagramConnection(target, world.timeoutMs);
   const priority = facilities.indexOf(of.facility) * 8 + severityInfo;
-  const message = (line: string): Buffer => {
+  const formatMessage = (line: string): Buffer => {
     const time = new Date(world.wallMs()).toISOString();
     const text = Buffer.from(`<${priority}>1 ${time} ${hostname()} ${of.tag} ${process.pid} - - ${line.trimEnd()}`);
     // Over TCP, each message is prefixed with its length (RFC 6587).
     return isStream ? Buffer.concat([Buffer.from(`${text.length} `), text]) : text;
   };
-  return { send: async (lines) => await connection.send(lines.map(message)), drop: connection.drop };
+  return { send: async (lines) => await connection.send(lines.map(formatMessage)), drop: connection.drop };
 }

@@ -1,4 +1,4 @@
-import { counterValue, readCounter } from '@lockstep/contract/counter';
+import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { AppliedAt } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
@@ -10,7 +10,7 @@ import {
   type IssuedSecretId,
   issuedSecretIdCodec,
 } from './facts.generated.ts';
-import { accessorKey, goneRoleKey, roleIdKey, saltKey, secretIdKey, usesKey } from './keys.ts';
+import { accessorKey, deletedRoleKey, roleIdKey, saltKey, secretIdKey, usesKey } from './keys.ts';
 
 /**
  * Applies an AppRole fact. Returns the data that an idempotent retry needs: a reference to an issued secret ID, so that
@@ -29,10 +29,10 @@ export function apply(state: WritableState, fact: AppRoleFact, at: AppliedAt): J
     case 'secretIdIssued':
       return issue(state, fact);
     case 'secretIdUsed':
-      return spend(state, fact, at);
+      return consumeUse(state, fact, at);
     case 'secretIdsDeleted':
-      for (const hash of fact.hashes) forget(state, { uid: fact.uid, hash });
-      if (fact.hasMore) state.wake(goneRoleKey(fact.uid), at.timeMs);
+      for (const hash of fact.hashes) deleteSecretId(state, { uid: fact.uid, hash });
+      if (fact.hasMore) state.wake(deletedRoleKey(fact.uid), at.timeMs);
       return undefined;
     default:
       return fact satisfies never;
@@ -54,7 +54,7 @@ function deleteRole(state: WritableState, name: string, at: AppliedAt): undefine
   const { uid, roleIdHash } = appRoleCodec.decode(stored);
   state.delete(key);
   state.delete(roleIdKey(roleIdHash));
-  state.wake(goneRoleKey(uid), at.timeMs);
+  state.wake(deletedRoleKey(uid), at.timeMs);
 }
 
 function issue(state: WritableState, issued: IssuedSecretId): JsonObject {
@@ -65,30 +65,30 @@ function issue(state: WritableState, issued: IssuedSecretId): JsonObject {
   return { uid: issued.uid, hash: issued.hash };
 }
 
-interface SecretIdName {
+interface SecretIdRef {
   readonly uid: string;
   readonly hash: string;
 }
 
-function spend(state: WritableState, spent: SecretIdName, at: AppliedAt): JsonObject | undefined {
-  const stored = state.get(secretIdKey(spent));
+function consumeUse(state: WritableState, ref: SecretIdRef, at: AppliedAt): JsonObject | undefined {
+  const stored = state.get(secretIdKey(ref));
   if (stored === undefined) return undefined;
-  const uses = readCounter(state.get(usesKey(spent))) + 1;
+  const uses = readCounter(state.get(usesKey(ref))) + 1;
   if (uses < issuedSecretIdCodec.decode(stored).numUses) {
-    state.put(usesKey(spent), Buffer.concat([counterValue(uses), counterValue(at.timeMs)]));
+    state.put(usesKey(ref), Buffer.concat([encodeCounter(uses), encodeCounter(at.timeMs)]));
     return undefined;
   }
-  forget(state, spent);
+  deleteSecretId(state, ref);
   return { spentSecretId: Buffer.from(stored).toString('base64') };
 }
 
-function forget(state: WritableState, forgotten: SecretIdName): void {
-  const key = secretIdKey(forgotten);
+function deleteSecretId(state: WritableState, ref: SecretIdRef): void {
+  const key = secretIdKey(ref);
   const stored = state.get(key);
   if (stored === undefined) return;
   const { uid, accessor, expiresMs } = issuedSecretIdCodec.decode(stored);
   state.delete(key);
-  state.delete(usesKey(forgotten));
+  state.delete(usesKey(ref));
   state.delete(accessorKey(uid, accessor));
   if (expiresMs > 0) state.wake(key, undefined);
 }

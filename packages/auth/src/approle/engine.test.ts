@@ -1,18 +1,18 @@
 import { randomBytes } from 'node:crypto';
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
-import { type TriedEngine, tryEngine, type TryEngineOptions } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine, type TryEngineOptions } from '@lockstep/contract/try-engine';
 import { describe, expect, it } from 'vitest';
-import { refusal } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/refusal.fixture.ts';
 import { approle } from './engine.ts';
 
 type Raw = { readonly [name: string]: unknown };
 
-interface Tried extends TriedEngine {
+interface TestMount extends EngineHarness {
   readonly write: (path: string, raw?: Raw) => Promise<Reply>;
   readonly read: (path: string) => Promise<Reply['data']>;
 }
 
-async function mountWith(role: Raw = {}, options: Partial<TryEngineOptions> = {}): Promise<Tried> {
+async function createMount(role: Raw = {}, options: Partial<TryEngineOptions> = {}): Promise<TestMount> {
   const tried = tryEngine(approle, { random: randomBytes, ...options });
   await tried.request('write', 'role/web', { role_id: 'web-id', token_policies: 'web', ...role });
   return {
@@ -22,14 +22,17 @@ async function mountWith(role: Raw = {}, options: Partial<TryEngineOptions> = {}
   };
 }
 
-async function secretIdOf(mount: Tried, raw: Raw = {}): Promise<{ readonly id: string; readonly accessor: string }> {
+async function generateSecretId(
+  mount: TestMount,
+  raw: Raw = {},
+): Promise<{ readonly id: string; readonly accessor: string }> {
   const { data } = await mount.write('role/web/secret-id', raw);
   const { secret_id: id, secret_id_accessor: accessor } = data ?? {};
   if (typeof id !== 'string' || typeof accessor !== 'string') throw new Error('the response has no secret ID');
   return { id, accessor };
 }
 
-const wrong = 'invalid-input: invalid role or secret ID';
+const invalidCredentials = 'invalid-input: invalid role or secret ID';
 
 describe('AppRole login', () => {
   it.each([
@@ -38,9 +41,11 @@ describe('AppRole login', () => {
     ['a wrong secret ID', { secret_id: 'guess' }],
     ['a secret ID in the wrong case', { secret_id: 'MINE' }],
   ])('returns the generic error for %s', async (_what, changed) => {
-    const mount = await mountWith();
+    const mount = await createMount();
     await mount.write('role/web/custom-secret-id', { secret_id: 'mine' });
-    expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: 'mine', ...changed }))).toBe(wrong);
+    expect(await captureError(mount.logIn('login', { role_id: 'web-id', secret_id: 'mine', ...changed }))).toBe(
+      invalidCredentials,
+    );
   });
 
   it.each([
@@ -48,29 +53,29 @@ describe('AppRole login', () => {
     ['no secret id', { role_id: 'web-id' }, 'missing secret_id'],
     ['no secret id and an unknown role id', { role_id: 'db-id' }, 'missing secret_id'],
   ])('names the missing field when given %s', async (_what, given, message) => {
-    const mount = await mountWith();
-    expect(await refusal(mount.logIn('login', given))).toBe(`invalid-input: ${message}`);
+    const mount = await createMount();
+    expect(await captureError(mount.logIn('login', given))).toBe(`invalid-input: ${message}`);
   });
 
-  it('rejects another role\'s secret ID', async () => {
-    const mount = await mountWith();
+  it("rejects another role's secret ID", async () => {
+    const mount = await createMount();
     await mount.write('role/db', { role_id: 'db-id' });
-    const { id } = await secretIdOf(mount);
-    expect(await refusal(mount.logIn('login', { role_id: 'db-id', secret_id: id }))).toBe(wrong);
+    const { id } = await generateSecretId(mount);
+    expect(await captureError(mount.logIn('login', { role_id: 'db-id', secret_id: id }))).toBe(invalidCredentials);
   });
 
   it.each([
     ['of the role', { secret_id_bound_cidrs: '10.0.0.0/8' }, {}],
     ['of the secret id', {}, { cidr_list: '10.0.0.0/8' }],
   ])('returns the generic error outside the bound CIDRs %s', async (_what, role, secretId) => {
-    const mount = await mountWith(role);
-    const { id } = await secretIdOf(mount, secretId);
-    expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(wrong);
+    const mount = await createMount(role);
+    const { id } = await generateSecretId(mount, secretId);
+    expect(await captureError(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(invalidCredentials);
   });
 
-  it('grants the role\'s token settings and the secret ID\'s metadata', async () => {
-    const mount = await mountWith({ token_ttl: '20m', token_bound_cidrs: '127.0.0.0/8' });
-    const { id } = await secretIdOf(mount, {
+  it("grants the role's token settings and the secret ID's metadata", async () => {
+    const mount = await createMount({ token_ttl: '20m', token_bound_cidrs: '127.0.0.0/8' });
+    const { id } = await generateSecretId(mount, {
       metadata: '{"from":"ci","role_name":"root"}',
       token_bound_cidrs: '127.0.0.1',
     });
@@ -83,18 +88,18 @@ describe('AppRole login', () => {
   });
 
   it('requires another constraint if bind_secret_id is false', async () => {
-    const mount = await mountWith();
-    expect(await refusal(mount.write('role/web', { bind_secret_id: false }))).toContain('at least one constraint');
+    const mount = await createMount();
+    expect(await captureError(mount.write('role/web', { bind_secret_id: false }))).toContain('at least one constraint');
     await mount.write('role/web', { bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.1' });
     expect((await mount.logIn('login', { role_id: 'web-id' })).alias?.name).toBe('web-id');
-    expect(await refusal(mount.write('role/web/secret-id'))).toContain('bind_secret_id is not set on the role');
+    expect(await captureError(mount.write('role/web/secret-id'))).toContain('bind_secret_id is not set on the role');
   });
 });
 
 describe('secret ID', () => {
   it('enforces its use limit under concurrent logins', async () => {
-    const mount = await mountWith({ secret_id_num_uses: 2 });
-    const { id } = await secretIdOf(mount);
+    const mount = await createMount({ secret_id_num_uses: 2 });
+    const { id } = await generateSecretId(mount);
     const tries = await Promise.all(
       Array.from({ length: 5 }, () => mount.decide('write', 'login', { role_id: 'web-id', secret_id: id })),
     );
@@ -105,17 +110,17 @@ describe('secret ID', () => {
       'conflict',
       'conflict',
     ]);
-    expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(wrong);
-    expect(await refusal(mount.request('list', 'role/web/secret-id'))).toBe('not-found: ');
+    expect(await captureError(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(invalidCredentials);
+    expect(await captureError(mount.request('list', 'role/web/secret-id'))).toBe('not-found: ');
   });
 
   it.each([
     ['1m', 60_000],
     ['0', 600_000],
   ])('with TTL %s and no uses left allows only retries of its last login, for %i ms', async (ttl, retryMs) => {
-    const mount = await mountWith({ secret_id_num_uses: 1, secret_id_ttl: ttl });
-    const { id } = await secretIdOf(mount);
-    const other = await secretIdOf(mount);
+    const mount = await createMount({ secret_id_num_uses: 1, secret_id_ttl: ttl });
+    const { id } = await generateSecretId(mount);
+    const other = await generateSecretId(mount);
     const fields = { role_id: 'web-id', secret_id: id };
     const logIn = approle.routes.find(({ path }) => path === 'login');
     let results: Call['supersedes'];
@@ -129,36 +134,38 @@ describe('secret ID', () => {
       expect(mount.record({ ...decision, reply }).kind).toBe('applied');
     };
     record(await mount.decide('write', 'login', fields));
-    expect(await refusal(mount.logIn('login', fields))).toBe(wrong);
+    expect(await captureError(mount.logIn('login', fields))).toBe(invalidCredentials);
     const repeat = async (given = fields) => await logIn?.handle(mount.call({ supersedes: results }), given as never);
     const before = mount.state.size;
     for (let times = 0; times < 2; times++) {
       record(await repeat());
       expect(mount.state.size).toBe(before);
     }
-    expect(await refusal(mount.logIn('login', fields))).toBe(wrong);
+    expect(await captureError(mount.logIn('login', fields))).toBe(invalidCredentials);
     await mount.write('role/web/secret-id/destroy', { secret_id: other.id });
-    expect(await refusal(repeat({ ...fields, secret_id: other.id }))).toBe(wrong);
+    expect(await captureError(repeat({ ...fields, secret_id: other.id }))).toBe(invalidCredentials);
     mount.advance(retryMs);
-    expect(await refusal(repeat())).toBe(wrong);
+    expect(await captureError(repeat())).toBe(invalidCredentials);
   });
 
   it('is invalidated by a restore if it has a use limit', async () => {
-    const mount = await mountWith({});
-    const [once, always] = [await secretIdOf(mount, { num_uses: 1 }), await secretIdOf(mount)];
+    const mount = await createMount({});
+    const [once, always] = [await generateSecretId(mount, { num_uses: 1 }), await generateSecretId(mount)];
     mount.markRollback();
-    expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: once.id }))).toBe(wrong);
+    expect(await captureError(mount.logIn('login', { role_id: 'web-id', secret_id: once.id }))).toBe(
+      invalidCredentials,
+    );
     await mount.logIn('login', { role_id: 'web-id', secret_id: always.id });
-    await mount.logIn('login', { role_id: 'web-id', secret_id: (await secretIdOf(mount, { num_uses: 1 })).id });
+    await mount.logIn('login', { role_id: 'web-id', secret_id: (await generateSecretId(mount, { num_uses: 1 })).id });
   });
 
   it('is rejected on expiry, even before it is purged', async () => {
-    const mount = await mountWith({ secret_id_ttl: '2s' });
-    const { id } = await secretIdOf(mount);
+    const mount = await createMount({ secret_id_ttl: '2s' });
+    const { id } = await generateSecretId(mount);
     mount.advance(1_999);
     await mount.logIn('login', { role_id: 'web-id', secret_id: id });
     mount.advance(1);
-    expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(wrong);
+    expect(await captureError(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(invalidCredentials);
     const before = mount.state.size;
     expect(await mount.runDue()).toHaveLength(1);
     expect(mount.state.size).toBe(before - 2);
@@ -166,9 +173,9 @@ describe('secret ID', () => {
   });
 
   it('can be registered again after it expires', async () => {
-    const mount = await mountWith();
+    const mount = await createMount();
     await mount.write('role/web/custom-secret-id', { secret_id: 'mine', ttl: '1s' });
-    expect(await refusal(mount.write('role/web/custom-secret-id', { secret_id: 'mine' }))).toContain(
+    expect(await captureError(mount.write('role/web/custom-secret-id', { secret_id: 'mine' }))).toContain(
       'already registered',
     );
     mount.advance(1_000);
@@ -178,13 +185,16 @@ describe('secret ID', () => {
   });
 
   it('can be looked up and destroyed by value or by accessor', async () => {
-    const mount = await mountWith({ secret_id_num_uses: 3, secret_id_ttl: '1h' });
-    const [one, two] = [await secretIdOf(mount, { metadata: { from: 'ci' } }), await secretIdOf(mount)];
+    const mount = await createMount({ secret_id_num_uses: 3, secret_id_ttl: '1h' });
+    const [first, second] = [
+      await generateSecretId(mount, { metadata: { from: 'ci' } }),
+      await generateSecretId(mount),
+    ];
     const listed = (await mount.request('list', 'role/web/secret-id')).data;
-    expect(listed).toEqual({ keys: [one.accessor, two.accessor].toSorted() });
+    expect(listed).toEqual({ keys: [first.accessor, second.accessor].toSorted() });
     mount.advance(1_000);
-    await mount.logIn('login', { role_id: 'web-id', secret_id: one.id });
-    const { data } = await mount.write('role/web/secret-id/lookup', { secret_id: one.id });
+    await mount.logIn('login', { role_id: 'web-id', secret_id: first.id });
+    const { data } = await mount.write('role/web/secret-id/lookup', { secret_id: first.id });
     expect(data).toMatchObject({
       creation_time: '2026-01-01T00:00:00.000Z',
       last_updated_time: '2026-01-01T00:00:01.000Z',
@@ -193,15 +203,15 @@ describe('secret ID', () => {
       secret_id_num_uses: 2,
       secret_id_ttl: 3600,
     });
-    const byAccessor = { secret_id_accessor: one.accessor };
+    const byAccessor = { secret_id_accessor: first.accessor };
     expect((await mount.write('role/web/secret-id-accessor/lookup', byAccessor)).data).toEqual(data);
 
     await mount.write('role/web/secret-id-accessor/destroy', byAccessor);
-    await mount.write('role/web/secret-id/destroy', { secret_id: two.id });
-    for (const { id } of [one, two])
-      expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(wrong);
-    expect(await mount.write('role/web/secret-id/lookup', { secret_id: one.id })).toEqual({});
-    expect(await refusal(mount.write('role/web/secret-id-accessor/lookup', byAccessor))).toContain(
+    await mount.write('role/web/secret-id/destroy', { secret_id: second.id });
+    for (const { id } of [first, second])
+      expect(await captureError(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(invalidCredentials);
+    expect(await mount.write('role/web/secret-id/lookup', { secret_id: first.id })).toEqual({});
+    expect(await captureError(mount.write('role/web/secret-id-accessor/lookup', byAccessor))).toContain(
       'not-found: failed to find accessor entry',
     );
   });
@@ -218,24 +228,28 @@ describe('secret ID', () => {
     [{ metadata: '{' }, 'metadata must be a JSON object'],
     [{ metadata: { a: 'x'.repeat(513) } }, 'metadata must have keys of 1 to 128 characters'],
   ])('is not issued for %j', async (raw, message) => {
-    const mount = await mountWith({ secret_id_ttl: '1h', secret_id_num_uses: 2, secret_id_bound_cidrs: '127.0.0.0/8' });
-    expect(await refusal(mount.write('role/web/secret-id', raw))).toContain(`invalid-input: ${message}`);
+    const mount = await createMount({
+      secret_id_ttl: '1h',
+      secret_id_num_uses: 2,
+      secret_id_bound_cidrs: '127.0.0.0/8',
+    });
+    expect(await captureError(mount.write('role/web/secret-id', raw))).toContain(`invalid-input: ${message}`);
   });
 
   it('is never stored in plaintext, and no state key contains the role ID', async () => {
-    const mount = await mountWith();
-    const { id } = await secretIdOf(mount);
+    const mount = await createMount();
+    const { id } = await generateSecretId(mount);
     const stored = mount.state.entries();
     expect(stored.filter(([key]) => key.includes(id) || key.includes('web-id'))).toEqual([]);
     expect(stored.filter(([, value]) => Buffer.from(value).includes(id))).toEqual([]);
   });
 
   it('is replaced by an idempotent retry', async () => {
-    const mount = await mountWith();
+    const mount = await createMount();
     const first = await mount.decide('write', 'role/web/secret-id');
     expect(mount.record(first).kind).toBe('applied');
     const issued = await mount.request('list', 'role/web/secret-id');
-    const results = [{ uid: uidOf(mount), hash: hashOf(mount) }];
+    const results = [{ uid: getRoleUid(mount), hash: getSecretIdHash(mount) }];
     const route = approle.routes.find(
       ({ path, operation }) => path === 'role/:role_name/secret-id' && operation === 'write',
     );
@@ -249,14 +263,14 @@ describe('secret ID', () => {
   });
 });
 
-const secretIdKeys = (mount: Tried): readonly string[] =>
+const listSecretIdKeys = (mount: TestMount): readonly string[] =>
   mount.state.entries().flatMap(([key]) => (key.startsWith('secret-id/') ? [key] : []));
-const uidOf = (mount: Tried): string | undefined => secretIdKeys(mount)[0]?.split('/')[1];
-const hashOf = (mount: Tried): string | undefined => secretIdKeys(mount)[0]?.split('/')[2];
+const getRoleUid = (mount: TestMount): string | undefined => listSecretIdKeys(mount)[0]?.split('/')[1];
+const getSecretIdHash = (mount: TestMount): string | undefined => listSecretIdKeys(mount)[0]?.split('/')[2];
 
 describe('a role', () => {
   it('returns the stored fields, including deprecated aliases', async () => {
-    const mount = await mountWith({
+    const mount = await createMount({
       policies: 'a,b',
       token_policies: undefined,
       period: '1h',
@@ -294,22 +308,24 @@ describe('a role', () => {
     ['bound-cidr-list', { bound_cidr_list: ['10.0.0.0/8'] }, { bound_cidr_list: null }],
     ['secret-id-num-uses', { secret_id_num_uses: 4 }, { secret_id_num_uses: 0 }],
   ])('has a path for %s', async (path, set, unset) => {
-    const mount = await mountWith();
+    const mount = await createMount();
     await mount.write(`role/web/${path}`, set);
     expect(await mount.read(`role/web/${path}`)).toEqual(set);
-    expect(await refusal(mount.write(`role/web/${path}`))).toBe(`invalid-input: missing ${Object.keys(set)[0]}`);
+    expect(await captureError(mount.write(`role/web/${path}`))).toBe(`invalid-input: missing ${Object.keys(set)[0]}`);
     await mount.request('delete', `role/web/${path}`);
     expect(await mount.read(`role/web/${path}`)).toEqual(unset);
     expect(await mount.read('role/web/role-id')).toEqual({ role_id: 'web-id' });
   });
 
   it('accepts only the new role ID after a change', async () => {
-    const mount = await mountWith();
-    const { id } = await secretIdOf(mount);
+    const mount = await createMount();
+    const { id } = await generateSecretId(mount);
     await mount.write('role/db', { role_id: 'db-id' });
-    expect(await refusal(mount.write('role/web/role-id', { role_id: 'db-id' }))).toContain('role_id already in use');
+    expect(await captureError(mount.write('role/web/role-id', { role_id: 'db-id' }))).toContain(
+      'role_id already in use',
+    );
     await mount.write('role/web/role-id', { role_id: 'new-id' });
-    expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(wrong);
+    expect(await captureError(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(invalidCredentials);
     await mount.logIn('login', { role_id: 'new-id', secret_id: id });
     await mount.write('role/third', { role_id: 'web-id' });
   });
@@ -324,23 +340,25 @@ describe('a role', () => {
     ['write', 'role/none/secret-id', {}, 'not-found: role "none" does not exist'],
     ['list', 'role/none/secret-id', {}, 'not-found: role "none" does not exist'],
   ] as const)('rejects %s %s %j', async (operation, path, raw, message) => {
-    const mount = await mountWith();
-    expect(await refusal(mount.request(operation, path, raw))).toContain(message);
+    const mount = await createMount();
+    expect(await captureError(mount.request(operation, path, raw))).toContain(message);
   });
 
   it('purges all its secret IDs and blocks token renewal when deleted', async () => {
-    const mount = await mountWith();
+    const mount = await createMount();
     const before = mount.state.size;
-    const { id } = await secretIdOf(mount);
+    const { id } = await generateSecretId(mount);
     const grant = await mount.logIn('login', { role_id: 'web-id', secret_id: id });
-    for (let i = 0; i < 100; i++) await secretIdOf(mount);
+    for (let i = 0; i < 100; i++) await generateSecretId(mount);
     const held = { payload: grant.payload, issuedMs: mount.call().now, expiresMs: 0, incrementSeconds: 0 };
     expect((await approle.renew?.(mount.call(), held))?.login).toEqual(grant);
 
     await mount.request('delete', 'role/Web');
     await mount.write('role/web', { role_id: 'web-id' });
-    expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(wrong);
-    expect(await refusal(Promise.resolve(approle.renew?.(mount.call(), held)))).toContain('role "web" does not exist');
+    expect(await captureError(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(invalidCredentials);
+    expect(await captureError(Promise.resolve(approle.renew?.(mount.call(), held)))).toContain(
+      'role "web" does not exist',
+    );
     while ((await mount.runDue()).length > 0);
     expect(mount.state.size).toBe(before);
   });

@@ -1,17 +1,24 @@
 // Routes of the AppRole auth method. An application identifies itself with a role ID and authenticates with a secret
 // ID.
-import { type Call, type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import {
+  type Call,
+  type Decision,
+  defineEngine,
+  type Engine,
+  type Route,
+  createRouteFactory,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { listNames, pageFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { apply } from './apply.ts';
-import { destroySecretId, forgetSecretIds } from './destroy-secret-ids.ts';
+import { destroySecretId, purgeSecretIds } from './destroy-secret-ids.ts';
 import { type AppRoleFact, appRoleFacts } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
-import { findByAccessor, findSecretId, type FoundSecretId, secretIdReply } from './find-secret-id.ts';
+import { findByAccessor, findSecretId, type FoundSecretId, formatSecretId } from './find-secret-id.ts';
 import { issueSecretId } from './issue-secret-id.ts';
-import { accessorsOf } from './keys.ts';
+import { accessorPrefix } from './keys.ts';
 import { idLengthMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { readRole } from './read-role.ts';
@@ -20,10 +27,10 @@ import { settingRoutes } from './role-settings.ts';
 import { accessorField, secretIdField, secretIdFields } from './secret-id-fields.ts';
 import { writeRole } from './write-role.ts';
 
-const route = routesOf<AppRoleFact>();
-const named = { role_name: roleNameField };
-const bySecretId = { ...named, secret_id: secretIdField };
-const byAccessor = { ...named, secret_id_accessor: accessorField };
+const route = createRouteFactory<AppRoleFact>();
+const nameFields = { role_name: roleNameField };
+const bySecretId = { ...nameFields, secret_id: secretIdField };
+const byAccessor = { ...nameFields, secret_id_accessor: accessorField };
 
 interface BySecretId {
   readonly role_name: string;
@@ -37,23 +44,23 @@ interface ByAccessor {
 // biome-ignore format: a table, one row for each route
 const roles: readonly Route<AppRoleFact>[] = [
   route({ operation: 'list', path: 'role', summary: 'List roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'role/:role_name', summary: 'Create or update a role', fields: { ...roleFields, ...named }, exists: (call, fields) => appRoles.find(call.state, fields.role_name) !== undefined, handle: writeRole }),
-  route({ operation: 'read', path: 'role/:role_name', summary: 'Read a role', fields: named, handle: readRole }),
-  route({ operation: 'delete', path: 'role/:role_name', summary: 'Delete a role and all its secret IDs', fields: named, handle: (call, fields) => deleteRole(call, fields.role_name) }),
+  route({ operation: 'write', path: 'role/:role_name', summary: 'Create or update a role', fields: { ...roleFields, ...nameFields }, exists: (call, fields) => appRoles.find(call.state, fields.role_name) !== undefined, handle: writeRole }),
+  route({ operation: 'read', path: 'role/:role_name', summary: 'Read a role', fields: nameFields, handle: readRole }),
+  route({ operation: 'delete', path: 'role/:role_name', summary: 'Delete a role and all its secret IDs', fields: nameFields, handle: (call, fields) => deleteRole(call, fields.role_name) }),
 ];
 
 // biome-ignore format: a table, one row for each route
 const secretIds: readonly Route<AppRoleFact>[] = [
-  route({ operation: 'write', path: 'role/:role_name/secret-id', summary: 'Generate a secret ID', fields: { ...secretIdFields, ...named }, onRepeat: 'supersede', handle: issueSecretId }),
+  route({ operation: 'write', path: 'role/:role_name/secret-id', summary: 'Generate a secret ID', fields: { ...secretIdFields, ...nameFields }, onRepeat: 'supersede', handle: issueSecretId }),
   route({ operation: 'write', path: 'role/:role_name/custom-secret-id', summary: 'Register a custom secret ID', fields: { ...secretIdFields, ...bySecretId }, onRepeat: 'supersede', handle: issueSecretId }),
-  route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', fields: { ...pageFields, ...named }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorsOf(requireRole(call.state, fields.role_name).role.uid), fields) } } }) }),
-  route({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'Look up a secret ID', fields: bySecretId, handle: (call, fields) => lookUp(call, bySecretIdOf(call, fields)) }),
+  route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', fields: { ...pageFields, ...nameFields }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorPrefix(requireRole(call.state, fields.role_name).role.uid), fields) } } }) }),
+  route({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'Look up a secret ID', fields: bySecretId, handle: (call, fields) => lookUp(call, findBySecretId(call, fields)) }),
   route({ operation: 'write', path: 'role/:role_name/secret-id-accessor/lookup', summary: 'Look up a secret ID by accessor', fields: byAccessor, handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)) }),
   ...(['write', 'delete'] as const).flatMap((operation) => [
-    route({ operation, path: 'role/:role_name/secret-id/destroy', summary: 'Destroy a secret ID', fields: bySecretId, allowedWhenDiskFull: true, handle: (call, fields) => destroy(bySecretIdOf(call, fields)) }),
+    route({ operation, path: 'role/:role_name/secret-id/destroy', summary: 'Destroy a secret ID', fields: bySecretId, allowedWhenDiskFull: true, handle: (call, fields) => destroy(findBySecretId(call, fields)) }),
     route({ operation, path: 'role/:role_name/secret-id-accessor/destroy', summary: 'Destroy a secret ID by accessor', fields: byAccessor, allowedWhenDiskFull: true, handle: (call, fields) => destroy(requireByAccessor(call, fields)) }),
   ]),
-  route({ operation: 'write', path: 'tidy/secret-id', summary: 'Do nothing; expired secret IDs are deleted automatically', fields: {}, handle: () => tidied }),
+  route({ operation: 'write', path: 'tidy/secret-id', summary: 'Do nothing; expired secret IDs are deleted automatically', fields: {}, handle: () => tidyDecision }),
 ];
 
 const login: Route<AppRoleFact> = route({
@@ -74,7 +81,7 @@ function deleteRole(call: Call, name: string): Decision<AppRoleFact> {
   return { facts: [{ type: 'roleDeleted', name }], expects: [found.unchanged], reply: {} };
 }
 
-function bySecretIdOf(call: Call, fields: BySecretId): FoundSecretId | undefined {
+function findBySecretId(call: Call, fields: BySecretId): FoundSecretId | undefined {
   const { role } = requireRole(call.state, fields.role_name);
   if (fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
   return findSecretId(call, { uid: role.uid, secretId: fields.secret_id });
@@ -94,14 +101,14 @@ function requireByAccessor(call: Call, fields: ByAccessor): FoundSecretId {
 }
 
 function lookUp(call: Call, found: FoundSecretId | undefined): Decision<AppRoleFact> {
-  return { reply: found === undefined ? {} : { data: secretIdReply(call, found.issued) } };
+  return { reply: found === undefined ? {} : { data: formatSecretId(call, found.issued) } };
 }
 
 function destroy(found: FoundSecretId | undefined): Decision<AppRoleFact> {
   return found === undefined ? { reply: {} } : destroySecretId(found.issued);
 }
 
-const tidied: Decision<AppRoleFact> = {
+const tidyDecision: Decision<AppRoleFact> = {
   reply: {
     http: { status: 202, headers: {} },
     warnings: ['Expired secret IDs are deleted automatically; there is nothing to tidy.'],
@@ -116,5 +123,5 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   routes: [...roles, ...settingRoutes, ...secretIds, login],
   apply,
   renew: renewLogin,
-  due: forgetSecretIds,
+  due: purgeSecretIds,
 });

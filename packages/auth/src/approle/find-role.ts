@@ -1,18 +1,18 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
-import { type FoundRole, type Roles, rolesOf } from '../roles/find-role.ts';
+import { type FoundRole, type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import { type AppRole, appRoleCodec } from './facts.generated.ts';
-import { idHash } from './id-hash.ts';
+import { hashId } from './id-hash.ts';
 import { roleIdKey } from './keys.ts';
 
-export const appRoles: Roles<AppRole> = rolesOf(appRoleCodec);
+export const appRoles: RoleReader<AppRole> = createRoleReader(appRoleCodec);
 
 export function findByRoleId(
   state: ReadableState,
   { salt, roleId }: { readonly salt: Uint8Array; readonly roleId: string },
 ): FoundRole<AppRole> | undefined {
-  const key = state.get(roleIdKey(idHash(salt, { of: 'role', id: roleId })));
-  return key === undefined ? undefined : appRoles.at(state, Buffer.from(key).toString('utf8'));
+  const key = state.get(roleIdKey(hashId(salt, { scope: 'role', id: roleId })));
+  return key === undefined ? undefined : appRoles.findByKey(state, Buffer.from(key).toString('utf8'));
 }
 
 /** Returns the role with exactly this name, or throws `not-found` with Vault's message, which clients match on. */

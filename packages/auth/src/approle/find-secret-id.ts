@@ -1,18 +1,18 @@
 import { readCounter } from '@lockstep/contract/counter';
-import { type Call, type Expect, observe, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Expectation, observe, expectUnchanged } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
-import { memoise } from '@lockstep/contract/state';
+import { memoizeParser } from '@lockstep/contract/state';
 import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
-import { idHash } from './id-hash.ts';
+import { hashId } from './id-hash.ts';
 import { accessorKey, saltKey, secretIdKey, usesKey } from './keys.ts';
 
 /** A valid secret ID, with the expectation that it is unchanged when the decision is applied. */
 export interface FoundSecretId {
   readonly issued: IssuedSecretId;
-  readonly unchanged: Expect;
+  readonly unchanged: Expectation;
 }
 
-const decodeSecretId = memoise((bytes) => issuedSecretIdCodec.decode(bytes));
+const decodeSecretId = memoizeParser((bytes) => issuedSecretIdCodec.decode(bytes));
 
 /** Looks up a secret ID. Returns undefined if it is unknown or expired, even if it has not been purged yet. */
 export function findSecretId(
@@ -20,14 +20,14 @@ export function findSecretId(
   { uid, secretId }: { readonly uid: string; readonly secretId: string },
 ): FoundSecretId | undefined {
   const salt = call.state.get(saltKey);
-  return salt === undefined ? undefined : secretIdAt(call, { uid, hash: idHash(salt, { of: uid, id: secretId }) });
+  return salt === undefined ? undefined : findByHash(call, { uid, hash: hashId(salt, { scope: uid, id: secretId }) });
 }
 
 /**
  * Returns the secret ID if an earlier attempt of the same idempotent login exhausted it. Otherwise a lost response
  * would lock out a client with a single-use secret ID.
  */
-export function findSpentBefore(
+export function findConsumedByEarlierAttempt(
   call: Call,
   { uid, secretId }: { readonly uid: string; readonly secretId: string },
 ): FoundSecretId | undefined {
@@ -35,38 +35,38 @@ export function findSpentBefore(
     typeof result?.['spentSecretId'] === 'string' ? [Buffer.from(result['spentSecretId'], 'base64')] : [],
   );
   const salt = call.state.get(saltKey);
-  if (spent === undefined || salt === undefined || !isGood(call, spent)) return undefined;
+  if (spent === undefined || salt === undefined || !isSecretIdLive(call, spent)) return undefined;
   const issued = decodeSecretId(spent);
-  if (issued.uid !== uid || issued.hash !== idHash(salt, { of: uid, id: secretId })) return undefined;
-  return { issued, unchanged: unchanged(call.state, secretIdKey(issued)) };
+  if (issued.uid !== uid || issued.hash !== hashId(salt, { scope: uid, id: secretId })) return undefined;
+  return { issued, unchanged: expectUnchanged(call.state, secretIdKey(issued)) };
 }
 
 export function findByAccessor(call: Call, { uid }: AppRole, accessor: string): FoundSecretId | undefined {
   const hash = call.state.get(accessorKey(uid, accessor));
-  return hash === undefined ? undefined : secretIdAt(call, { uid, hash: Buffer.from(hash).toString('utf8') });
+  return hash === undefined ? undefined : findByHash(call, { uid, hash: Buffer.from(hash).toString('utf8') });
 }
 
-function secretIdAt(call: Call, name: { readonly uid: string; readonly hash: string }): FoundSecretId | undefined {
+function findByHash(call: Call, name: { readonly uid: string; readonly hash: string }): FoundSecretId | undefined {
   const { value, unchanged } = observe(call.state, secretIdKey(name));
-  return isGood(call, value) ? { issued: decodeSecretId(value), unchanged } : undefined;
+  return isSecretIdLive(call, value) ? { issued: decodeSecretId(value), unchanged } : undefined;
 }
 
 /** Reports whether the secret ID record exists and has not expired. */
-export function isGood(call: Call, record: Uint8Array | undefined): record is Uint8Array {
+export function isSecretIdLive(call: Call, record: Uint8Array | undefined): record is Uint8Array {
   if (record === undefined) return false;
   const { expiresMs } = decodeSecretId(record);
   return expiresMs === 0 || call.now < expiresMs;
 }
 
 /** Builds the lookup response for a secret ID. The secret ID itself is not stored, so it is omitted. */
-export function secretIdReply(call: Call, issued: IssuedSecretId): JsonObject {
+export function formatSecretId(call: Call, issued: IssuedSecretId): JsonObject {
   const uses = call.state.get(usesKey(issued));
   const usedMs = uses === undefined ? issued.createdMs : readCounter(uses.subarray(8));
   return {
     cidr_list: issued.boundCidrs,
-    creation_time: isoTime(issued.createdMs),
-    expiration_time: issued.expiresMs === 0 ? '0001-01-01T00:00:00Z' : isoTime(issued.expiresMs),
-    last_updated_time: isoTime(usedMs),
+    creation_time: formatIsoTime(issued.createdMs),
+    expiration_time: issued.expiresMs === 0 ? '0001-01-01T00:00:00Z' : formatIsoTime(issued.expiresMs),
+    last_updated_time: formatIsoTime(usedMs),
     metadata: Object.fromEntries(issued.metadata.map(({ key, value }) => [key, value])),
     secret_id_accessor: issued.accessor,
     secret_id_num_uses: issued.numUses === 0 ? 0 : issued.numUses - readCounter(uses),
@@ -75,6 +75,6 @@ export function secretIdReply(call: Call, issued: IssuedSecretId): JsonObject {
   };
 }
 
-function isoTime(ms: number): string {
+function formatIsoTime(ms: number): string {
   return new Date(ms).toISOString();
 }

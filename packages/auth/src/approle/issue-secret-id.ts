@@ -1,11 +1,11 @@
 import { requireCidr } from '@lockstep/contract/cidr';
 import { isSubnet } from '@lockstep/net/cidr';
-import { type Call, type Decision, type Expect, observe } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expectation, observe } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { requireRole } from './find-role.ts';
-import { isGood } from './find-secret-id.ts';
-import { drawId, idHash } from './id-hash.ts';
+import { isSecretIdLive } from './find-secret-id.ts';
+import { generateId, hashId } from './id-hash.ts';
 import { saltKey, secretIdKey, usesKey } from './keys.ts';
 import { idBytes } from './limits.ts';
 import type { SecretIdValues } from './secret-id-fields.ts';
@@ -23,33 +23,45 @@ export function issueSecretId(
   const salt = call.state.get(saltKey);
   if (salt === undefined) throw new LockstepError('internal', 'the mount has roles but no salt');
 
-  const secretId = fields.secret_id ?? drawId(call.random, idBytes);
-  const ttlSeconds = allowed('ttl', { given: fields.ttl, most: role.secretIdTtlSeconds, of: 'secret_id_ttl' });
+  const secretId = fields.secret_id ?? generateId(call.random, idBytes);
+  const ttlSeconds = resolveLimit('ttl', {
+    given: fields.ttl,
+    max: role.secretIdTtlSeconds,
+    roleField: 'secret_id_ttl',
+  });
   const issued: IssuedSecretId = {
     uid: role.uid,
-    hash: idHash(salt, { of: role.uid, id: secretId }),
-    accessor: drawId(call.random, idBytes),
+    hash: hashId(salt, { scope: role.uid, id: secretId }),
+    accessor: generateId(call.random, idBytes),
     createdMs: call.now,
     ttlSeconds,
     expiresMs: ttlSeconds === 0 ? 0 : call.now + ttlSeconds * 1000,
-    numUses: allowed('num_uses', { given: fields.num_uses, most: role.secretIdNumUses, of: 'secret_id_num_uses' }),
-    boundCidrs: withinRole('cidr_list', fields.cidr_list, role.secretIdBoundCidrs),
-    tokenBoundCidrs: withinRole('token_bound_cidrs', fields.token_bound_cidrs, role.terms?.boundCidrs ?? []),
+    numUses: resolveLimit('num_uses', {
+      given: fields.num_uses,
+      max: role.secretIdNumUses,
+      roleField: 'secret_id_num_uses',
+    }),
+    boundCidrs: requireWithinRoleCidrs('cidr_list', fields.cidr_list, role.secretIdBoundCidrs),
+    tokenBoundCidrs: requireWithinRoleCidrs(
+      'token_bound_cidrs',
+      fields.token_bound_cidrs,
+      role.terms?.boundCidrs ?? [],
+    ),
     metadata: fields.metadata,
   };
   const former = observe(call.state, secretIdKey(issued));
-  const repeated = supersededHashes(call, role);
-  if (isGood(call, former.value) && !repeated.includes(issued.hash))
+  const repeated = listSupersededHashes(call, role);
+  if (isSecretIdLive(call, former.value) && !repeated.includes(issued.hash))
     throw new LockstepError('invalid-input', 'secret_id is already registered');
-  const ended = former.value === undefined ? repeated : [...repeated, issued.hash];
+  const replaced = former.value === undefined ? repeated : [...repeated, issued.hash];
   return {
-    facts: [...forgetting(role.uid, ended), { type: 'secretIdIssued', ...issued }],
+    facts: [...buildDeletionFacts(role.uid, replaced), { type: 'secretIdIssued', ...issued }],
     expects: [unchanged, former.unchanged, ...repeated.flatMap((hash) => requireUnused(call, { uid: role.uid, hash }))],
-    reply: { data: issuedReply(issued, secretId) },
+    reply: { data: formatIssuedSecretId(issued, secretId) },
   };
 }
 
-function issuedReply({ accessor, ttlSeconds, numUses }: IssuedSecretId, secretId: string) {
+function formatIssuedSecretId({ accessor, ttlSeconds, numUses }: IssuedSecretId, secretId: string) {
   return {
     secret_id: secretId,
     secret_id_accessor: accessor,
@@ -59,34 +71,42 @@ function issuedReply({ accessor, ttlSeconds, numUses }: IssuedSecretId, secretId
 }
 
 /** Returns the requested TTL or use count, which defaults to the role's and must not exceed it. 0 means unlimited. */
-function allowed(
+function resolveLimit(
   name: string,
-  { given, most, of }: { readonly given: number | undefined; readonly most: number; readonly of: string },
+  {
+    given,
+    max: most,
+    roleField,
+  }: { readonly given: number | undefined; readonly max: number; readonly roleField: string },
 ): number {
   if (given === undefined) return most;
   if (most > 0 && (given === 0 || given > most))
-    throw fieldError(name, `cannot be ${name === 'ttl' ? 'longer' : 'higher'} than the role's ${of}`);
+    throw fieldError(name, `cannot be ${name === 'ttl' ? 'longer' : 'higher'} than the role's ${roleField}`);
   return given;
 }
 
-function withinRole(name: string, given: readonly string[], ofRole: readonly string[]): readonly string[] {
-  const outside = given.find((cidr) => !isSubnet(requireCidr(name, cidr), ofRole));
-  if (outside !== undefined && ofRole.length > 0)
-    throw fieldError(name, `has ${outside}, which is not within the role's networks ${ofRole.join(', ')}`);
+function requireWithinRoleCidrs(
+  name: string,
+  given: readonly string[],
+  roleCidrs: readonly string[],
+): readonly string[] {
+  const disallowed = given.find((cidr) => !isSubnet(requireCidr(name, cidr), roleCidrs));
+  if (disallowed !== undefined && roleCidrs.length > 0)
+    throw fieldError(name, `has ${disallowed}, which is not within the role's networks ${roleCidrs.join(', ')}`);
   return given;
 }
 
 /** Returns the hashes of the secret IDs issued by an earlier request with this idempotency key. */
-function supersededHashes(call: Call, { uid }: AppRole): readonly string[] {
+function listSupersededHashes(call: Call, { uid }: AppRole): readonly string[] {
   return (call.supersedes ?? []).flatMap((result) =>
     result?.['uid'] === uid && typeof result['hash'] === 'string' ? [result['hash']] : [],
   );
 }
 
 /** A retry must not undo the destruction, expiry or use of the secret ID that it replaces. */
-function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): readonly Expect[] {
+function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): readonly Expectation[] {
   const [record, uses] = [observe(call.state, secretIdKey(name)), observe(call.state, usesKey(name))];
-  if (!isGood(call, record.value) || uses.value !== undefined)
+  if (!isSecretIdLive(call, record.value) || uses.value !== undefined)
     throw new LockstepError(
       'failed-precondition',
       'the secret ID issued under this idempotency key was destroyed, has expired or was used; use a new key',
@@ -94,6 +114,6 @@ function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): 
   return [record.unchanged, uses.unchanged];
 }
 
-function forgetting(uid: string, hashes: readonly string[]): readonly AppRoleFact[] {
+function buildDeletionFacts(uid: string, hashes: readonly string[]): readonly AppRoleFact[] {
   return hashes.length === 0 ? [] : [{ type: 'secretIdsDeleted', uid, hashes, hasMore: false }];
 }

@@ -13,20 +13,20 @@ export function roleIdKey(hash: string): string {
 
 /** Returns the key of a secret ID's record. The same key schedules its expiry. */
 export function secretIdKey({ uid, hash }: { readonly uid: string; readonly hash: string }): string {
-  return `${secretIdsOf(uid)}${hash}`;
+  return `${secretIdPrefix(uid)}${hash}`;
 }
 
-export function secretIdsOf(uid: string): string {
+export function secretIdPrefix(uid: string): string {
   return `secret-id/${uid}/`;
 }
 
-export function accessorsOf(uid: string): string {
+export function accessorPrefix(uid: string): string {
   return `accessor/${uid}/`;
 }
 
 /** Returns the index key that maps an accessor to its secret ID hash. */
 export function accessorKey(uid: string, accessor: string): string {
-  return `${accessorsOf(uid)}${accessor}`;
+  return `${accessorPrefix(uid)}${accessor}`;
 }
 
 /** Returns the key of a limited-use secret ID's use count and last-use time. */
@@ -34,9 +34,9 @@ export function usesKey({ uid, hash }: { readonly uid: string; readonly hash: st
   return `uses/${uid}/${hash}`;
 }
 
-export const goneRolePrefix = 'gone/';
+export const deletedRolePrefix = 'gone/';
 
 /** Returns the key that schedules the cleanup of a deleted role's secret IDs. No value is stored under it. */
-export function goneRoleKey(uid: string): string {
-  return `${goneRolePrefix}${uid}`;
+export function deletedRoleKey(uid: string): string {
+  return `${deletedRolePrefix}${uid}`;
 }

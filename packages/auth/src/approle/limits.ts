@@ -13,7 +13,7 @@ export const metadataKeyLengthMax = 128;
 /** Maximum length of a metadata value, in characters. */
 export const metadataValueLengthMax = 512;
 /** Maximum secret IDs of a deleted role purged per transaction, which keeps the log entry to a few kilobytes. */
-export const forgottenAtOnceMax = 100;
+export const purgeBatchSizeMax = 100;
 /**
  * Retry window for a login with an exhausted secret ID, counted from the first retry. Equals the lifetime of an
  * idempotency key.

@@ -1,7 +1,7 @@
-import { isWithin } from '@lockstep/net/cidr';
-import type { Call, Decision, Held, LoginGrant } from '@lockstep/contract/engine';
+import { isAddressInCidrs } from '@lockstep/net/cidr';
+import type { Call, Decision, IssuedCredential, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { restoredTerms } from '@lockstep/contract/token-terms';
+import { restoreTokenTerms } from '@lockstep/contract/token-terms';
 import {
   type AppRole,
   type AppRoleFact,
@@ -10,7 +10,7 @@ import {
   type IssuedSecretId,
 } from './facts.generated.ts';
 import { appRoles, findByRoleId } from './find-role.ts';
-import { findSecretId, findSpentBefore, type FoundSecretId } from './find-secret-id.ts';
+import { findSecretId, findConsumedByEarlierAttempt, type FoundSecretId } from './find-secret-id.ts';
 import { saltKey } from './keys.ts';
 import { spentRetryMsMax } from './limits.ts';
 
@@ -25,25 +25,28 @@ export function logIn(
   if (fields.role_id === '') throw new LockstepError('invalid-input', 'missing role_id');
   const salt = call.state.get(saltKey) ?? new Uint8Array(1);
   const found = findByRoleId(call.state, { salt, roleId: fields.role_id });
-  const named = { uid: found?.role.uid ?? '', secretId: fields.secret_id };
-  const unspent = findSecretId(call, named);
-  const presented = unspent ?? findSpentBefore(call, named);
+  const credentials = { uid: found?.role.uid ?? '', secretId: fields.secret_id };
+  const unspent = findSecretId(call, credentials);
+  const presented = unspent ?? findConsumedByEarlierAttempt(call, credentials);
   const needsSecretId = found?.role.needsSecretId ?? true;
   if (needsSecretId && fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
-  if (found === undefined || (needsSecretId && presented === undefined)) throw refused();
+  if (found === undefined || (needsSecretId && presented === undefined)) throw invalidCredentialsError();
 
   const { role } = found;
   const secretId = needsSecretId ? presented : undefined;
   const issued = secretId?.issued;
   const bounds = [role.secretIdBoundCidrs, issued?.boundCidrs ?? []].filter((cidrs) => cidrs.length > 0);
-  if (!bounds.every((cidrs) => isWithin(cidrs, call.from?.address ?? ''))) throw refused();
-  if (issued !== undefined && isInDoubt(call, issued)) throw refused();
+  if (!bounds.every((cidrs) => isAddressInCidrs(cidrs, call.from?.address ?? ''))) throw invalidCredentialsError();
+  if (issued !== undefined && mayHaveLostUses(call, issued)) throw invalidCredentialsError();
   return {
-    facts: issued === undefined || issued.numUses === 0 ? [] : [...restored(call, issued, unspent), useOf(issued)],
+    facts:
+      issued === undefined || issued.numUses === 0
+        ? []
+        : [...restoreForRetry(call, issued, unspent), buildUseFact(issued)],
     // The last use deletes the secret ID, so a concurrent login fails this expectation.
     expects: secretId === undefined ? [found.unchanged] : [found.unchanged, secretId.unchanged],
     reply: {},
-    login: grantOf(role, {
+    login: buildGrant(role, {
       roleName: role.name,
       uid: role.uid,
       tokenBoundCidrs: issued?.tokenBoundCidrs ?? [],
@@ -52,23 +55,27 @@ export function logIn(
   };
 }
 
-function refused(): LockstepError {
+function invalidCredentialsError(): LockstepError {
   return new LockstepError('invalid-input', 'invalid role or secret ID');
 }
 
 /** Reports whether a restore or recovery may have lost uses of the secret ID. It then counts as spent. */
-function isInDoubt(call: Call, { numUses, createdMs }: IssuedSecretId): boolean {
+function mayHaveLostUses(call: Call, { numUses, createdMs }: IssuedSecretId): boolean {
   return numUses > 0 && createdMs < call.cluster.rollback().timeMs;
 }
 
 /** Restores an exhausted secret ID for one use during a retry. Consuming it again lets the next retry find it too. */
-function restored(call: Call, issued: IssuedSecretId, unspent: FoundSecretId | undefined): readonly AppRoleFact[] {
+function restoreForRetry(
+  call: Call,
+  issued: IssuedSecretId,
+  unspent: FoundSecretId | undefined,
+): readonly AppRoleFact[] {
   // Each retry extends the idempotency record, so without an expiry the secret ID would work forever.
   const expiresMs = Math.min(issued.expiresMs || Number.POSITIVE_INFINITY, call.now + spentRetryMsMax);
   return unspent === undefined ? [{ type: 'secretIdIssued', ...issued, numUses: 1, expiresMs }] : [];
 }
 
-function useOf({ uid, hash }: IssuedSecretId): AppRoleFact {
+function buildUseFact({ uid, hash }: IssuedSecretId): AppRoleFact {
   return { type: 'secretIdUsed', uid, hash };
 }
 
@@ -76,16 +83,16 @@ function useOf({ uid, hash }: IssuedSecretId): AppRoleFact {
  * Renews a token with the role's current settings. The original role must still exist, but as in Vault, the secret ID
  * need not be valid.
  */
-export async function renewLogin(call: Call, held: Held): Promise<Decision<AppRoleFact>> {
+export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<AppRoleFact>> {
   const login = appRoleLoginCodec.decode(held.payload);
   const found = appRoles.find(call.state, login.roleName);
   if (found?.role.uid !== login.uid)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist`);
-  return { expects: [found.unchanged], reply: {}, login: grantOf(found.role, login) };
+  return { expects: [found.unchanged], reply: {}, login: buildGrant(found.role, login) };
 }
 
-function grantOf(role: AppRole, login: AppRoleLogin): LoginGrant {
-  const terms = restoredTerms(role.terms);
+function buildGrant(role: AppRole, login: AppRoleLogin): LoginGrant {
+  const terms = restoreTokenTerms(role.terms);
   const metadata = Object.fromEntries([
     ...login.metadata.map(({ key, value }) => [key, value]),
     ['role_name', role.name],

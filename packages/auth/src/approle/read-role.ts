@@ -1,38 +1,42 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
-import { restoredTerms } from '@lockstep/contract/token-terms';
-import { termsReplyWithOldNames } from '../roles/old-terms.ts';
+import { restoreTokenTerms } from '@lockstep/contract/token-terms';
+import { formatTermsWithLegacyNames } from '../roles/old-terms.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles } from './find-role.ts';
 
-interface Named {
+interface RoleNameFields {
   readonly role_name: string;
 }
 
-export function readRole(call: Call, { role_name }: Named): Decision<AppRoleFact> {
-  return { reply: { data: roleReply(appRoles.require(call.state, role_name).role) } };
+export function readRole(call: Call, { role_name }: RoleNameFields): Decision<AppRoleFact> {
+  return { reply: { data: formatRole(appRoles.require(call.state, role_name).role) } };
 }
 
 /** Reads selected fields of a role, for the per-field endpoints. */
-export function readSettings(call: Call, { role_name }: Named, names: readonly string[]): Decision<AppRoleFact> {
+export function readSettings(
+  call: Call,
+  { role_name }: RoleNameFields,
+  names: readonly string[],
+): Decision<AppRoleFact> {
   const { role } = appRoles.require(call.state, role_name);
   const all: JsonObject = {
-    ...roleReply(role),
+    ...formatRole(role),
     role_id: role.roleId,
     bound_cidr_list: listOrNull(role.secretIdBoundCidrs),
   };
-  const told = names.filter((name) => all[name] !== undefined).map((name) => [name, all[name]]);
-  return { reply: { data: Object.fromEntries(told) } };
+  const entries = names.filter((name) => all[name] !== undefined).map((name) => [name, all[name]]);
+  return { reply: { data: Object.fromEntries(entries) } };
 }
 
-function roleReply(role: AppRole): JsonObject {
+function formatRole(role: AppRole): JsonObject {
   return {
     bind_secret_id: role.needsSecretId,
     local_secret_ids: role.hasLocalSecretIds,
     secret_id_bound_cidrs: listOrNull(role.secretIdBoundCidrs),
     secret_id_num_uses: role.secretIdNumUses,
     secret_id_ttl: role.secretIdTtlSeconds,
-    ...termsReplyWithOldNames(restoredTerms(role.terms), role.legacyFieldNames),
+    ...formatTermsWithLegacyNames(restoreTokenTerms(role.terms), role.legacyFieldNames),
   };
 }
 

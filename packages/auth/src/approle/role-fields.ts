@@ -9,12 +9,12 @@ import {
 } from '@lockstep/contract/fields';
 import { tokenTermFields } from '@lockstep/contract/token-terms';
 import { aliasField } from '@lockstep/contract/canonical';
-import { oldTermFields } from '../roles/old-terms.ts';
+import { legacyTokenFields } from '../roles/old-terms.ts';
 import { idLengthMax, usesMax } from './limits.ts';
 
 /** Writable fields of a role, excluding its name. Omitted fields keep their values. */
 export const roleFields: typeof tokenTermFields &
-  Pick<typeof oldTermFields, 'policies' | 'period'> & {
+  Pick<typeof legacyTokenFields, 'policies' | 'period'> & {
     readonly role_id: FieldSpec<string | undefined>;
     readonly bind_secret_id: FieldSpec<boolean | undefined>;
     readonly secret_id_bound_cidrs: FieldSpec<readonly string[] | undefined>;
@@ -24,16 +24,20 @@ export const roleFields: typeof tokenTermFields &
     readonly local_secret_ids: FieldSpec<boolean | undefined>;
   } = {
   ...tokenTermFields,
-  policies: oldTermFields.policies,
-  period: oldTermFields.period,
+  policies: legacyTokenFields.policies,
+  period: legacyTokenFields.period,
   role_id: textField({ description: 'Identifier of the role at login; generated if omitted', max: idLengthMax }),
   bind_secret_id: booleanField({ description: 'Require a secret ID at login; defaults to true' }),
   secret_id_bound_cidrs: listField({ description: 'CIDR blocks from which logins are allowed' }),
-  bound_cidr_list: aliasField('secret_id_bound_cidrs', listField({ description: 'Deprecated alias of secret_id_bound_cidrs' })),
+  bound_cidr_list: aliasField(
+    'secret_id_bound_cidrs',
+    listField({ description: 'Deprecated alias of secret_id_bound_cidrs' }),
+  ),
   secret_id_num_uses: integerField({ description: 'Maximum logins per secret ID; 0 means unlimited', max: usesMax }),
   secret_id_ttl: durationField({ description: 'Lifetime of a secret ID; 0 means no expiry' }),
   local_secret_ids: booleanField({
-    description: 'Keep secret IDs local to this cluster, which is always the case. Can be set only when the role is created',
+    description:
+      'Keep secret IDs local to this cluster, which is always the case. Can be set only when the role is created',
   }),
 };
 

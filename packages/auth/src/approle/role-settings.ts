@@ -1,4 +1,4 @@
-import { type Route, routesOf } from '@lockstep/contract/engine';
+import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, parseFields } from '@lockstep/contract/fields';
 import { roleNameField } from '../roles/role-name.ts';
@@ -6,7 +6,7 @@ import type { AppRoleFact } from './facts.generated.ts';
 import { appRoles } from './find-role.ts';
 import { readSettings } from './read-role.ts';
 import { roleFields, type RoleValues } from './role-fields.ts';
-import { changeRole } from './write-role.ts';
+import { updateRole } from './write-role.ts';
 
 type SettingName = keyof typeof roleFields;
 
@@ -25,11 +25,11 @@ const settings: readonly (readonly [path: string, ...names: readonly [SettingNam
   ['secret-id-ttl', 'secret_id_ttl'],
 ];
 
-const route = routesOf<AppRoleFact>();
-const named = { role_name: roleNameField };
-const nothingGiven: RoleValues = parseFields(roleFields, {}).values;
+const route = createRouteFactory<AppRoleFact>();
+const nameFields = { role_name: roleNameField };
+const emptyValues: RoleValues = parseFields(roleFields, {}).values;
 
-function unset(name: SettingName): unknown {
+function getDefaultValue(name: SettingName): unknown {
   if (name === 'bind_secret_id') return true;
   return roleFields[name].type === 'list' ? [] : 0;
 }
@@ -39,7 +39,7 @@ function readRoute(path: string, names: readonly SettingName[]): Route<AppRoleFa
     operation: 'read',
     path: `role/:role_name/${path}`,
     summary: `Read a role's ${names[0]}`,
-    fields: named,
+    fields: nameFields,
     handle: (call, fields) => readSettings(call, fields, names),
   });
 }
@@ -50,12 +50,12 @@ function writeRoute(path: string, names: readonly SettingName[]): Route<AppRoleF
     operation: 'write',
     path: `role/:role_name/${path}`,
     summary: `Update a role's ${names[0]}`,
-    fields: { ...own, ...named },
-    handle: (call, fields: FieldValues<typeof named>) => {
-      const given: RoleValues & FieldValues<typeof named> = { ...nothingGiven, ...fields };
+    fields: { ...own, ...nameFields },
+    handle: (call, fields: FieldValues<typeof nameFields>) => {
+      const given: RoleValues & FieldValues<typeof nameFields> = { ...emptyValues, ...fields };
       if (names.every((name) => given[name] === undefined))
         throw new LockstepError('invalid-input', `missing ${names[0]}`);
-      return changeRole(call, given);
+      return updateRole(call, given);
     },
   });
 }
@@ -65,11 +65,11 @@ function deleteRoute(path: string, names: readonly [SettingName, ...SettingName[
     operation: 'delete',
     path: `role/:role_name/${path}`,
     summary: `Reset a role's ${names[0]}`,
-    fields: named,
+    fields: nameFields,
     handle: (call, fields) =>
       appRoles.find(call.state, fields.role_name) === undefined
         ? { reply: {} }
-        : changeRole(call, { ...nothingGiven, [names[0]]: unset(names[0]), ...fields }),
+        : updateRole(call, { ...emptyValues, [names[0]]: getDefaultValue(names[0]), ...fields }),
   });
 }
 

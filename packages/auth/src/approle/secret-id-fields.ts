@@ -27,8 +27,11 @@ export const secretIdFields: {
   },
   cidr_list: listField({ description: 'CIDR blocks from which this secret ID may log in', default: [] }),
   token_bound_cidrs: listField({ description: 'CIDR blocks from which issued tokens may be used', default: [] }),
-  num_uses: integerField({ description: 'Maximum number of logins; defaults to the role\'s secret_id_num_uses', max: usesMax }),
-  ttl: durationField({ description: 'Lifetime of the secret ID; defaults to the role\'s secret_id_ttl' }),
+  num_uses: integerField({
+    description: "Maximum number of logins; defaults to the role's secret_id_num_uses",
+    max: usesMax,
+  }),
+  ttl: durationField({ description: "Lifetime of the secret ID; defaults to the role's secret_id_ttl" }),
 };
 export type SecretIdValues = FieldValues<typeof secretIdFields>;
 
@@ -45,7 +48,7 @@ export const accessorField: FieldSpec<string> = textField({
 
 /** Parses secret ID metadata. Vault clients send a JSON string; a plain object is also accepted. */
 function parseMetadata(field: string, raw: unknown): readonly MetadataPair[] {
-  const pairs = Object.entries(isObject(raw) ? raw : objectOf(field, raw)).map(([key, value]) => {
+  const pairs = Object.entries(isObject(raw) ? raw : parseMetadataString(field, raw)).map(([key, value]) => {
     if (typeof value !== 'string') throw fieldError(field, `must contain only strings; "${key}" is not a string`);
     return { key, value };
   });
@@ -65,11 +68,11 @@ function parseMetadata(field: string, raw: unknown): readonly MetadataPair[] {
   return pairs;
 }
 
-function objectOf(field: string, raw: unknown): { readonly [key: string]: unknown } {
+function parseMetadataString(field: string, raw: unknown): { readonly [key: string]: unknown } {
   if (typeof raw !== 'string') throw fieldError(field, 'must be a JSON object in a string');
   const spelled = raw.trim();
   if (spelled === '') return {};
-  if (!spelled.startsWith('{')) return Object.fromEntries(spelled.split(',').map((pair) => pairOf(field, pair)));
+  if (!spelled.startsWith('{')) return Object.fromEntries(spelled.split(',').map((pair) => parsePair(field, pair)));
   try {
     return JSON.parse(spelled);
   } catch (cause) {
@@ -77,7 +80,7 @@ function objectOf(field: string, raw: unknown): { readonly [key: string]: unknow
   }
 }
 
-function pairOf(field: string, spelled: string): readonly [string, string] {
+function parsePair(field: string, spelled: string): readonly [string, string] {
   const at = spelled.indexOf('=');
   if (at < 1) throw fieldError(field, 'must be a JSON object in a string, or "key=value,key=value"');
   return [spelled.slice(0, at).trim(), spelled.slice(at + 1).trim()];

@@ -1,12 +1,12 @@
-import type { Call, Decision, Expect } from '@lockstep/contract/engine';
+import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { requireCidr } from '@lockstep/contract/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { changedTerms, restoredTerms, type TokenTerms } from '@lockstep/contract/token-terms';
-import { oldNamesUsed, underNewNames } from '../roles/old-terms.ts';
+import { updateTokenTerms, restoreTokenTerms, type TokenTerms } from '@lockstep/contract/token-terms';
+import { trackLegacyNames, resolveLegacyFields } from '../roles/old-terms.ts';
 import { roleKey } from '../roles/role-name.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
-import { drawId, idHash } from './id-hash.ts';
+import { generateId, hashId } from './id-hash.ts';
 import { roleIdKey, saltKey } from './keys.ts';
 import { idBytes, saltBytes } from './limits.ts';
 import type { RoleValues } from './role-fields.ts';
@@ -19,23 +19,23 @@ export function writeRole(call: Call, fields: RoleValues & { readonly role_name:
   if (before !== undefined && (fields.local_secret_ids ?? before.hasLocalSecretIds) !== before.hasLocalSecretIds)
     throw fieldError('local_secret_ids', 'can only be modified during role creation');
 
-  const salt = requireSalt(call);
-  const roleId = fields.role_id ?? before?.roleId ?? drawId(call.random, idBytes);
+  const salt = getOrCreateSalt(call);
+  const roleId = fields.role_id ?? before?.roleId ?? generateId(call.random, idBytes);
   if (roleId === '') throw fieldError('role_id', 'must not be empty');
-  const roleIdHash = idHash(salt.value, { of: 'role', id: roleId });
-  const terms = changedTerms(restoredTerms(before?.terms), underNewNames(fields));
+  const roleIdHash = hashId(salt.value, { scope: 'role', id: roleId });
+  const terms = updateTokenTerms(restoreTokenTerms(before?.terms), resolveLegacyFields(fields));
   const role: AppRole = {
     name: before?.name ?? name,
     uid: before?.uid ?? call.random(idBytes).toString('base64url'),
     roleId,
     roleIdHash,
     needsSecretId: fields.bind_secret_id ?? before?.needsSecretId ?? true,
-    secretIdBoundCidrs: boundCidrs(fields) ?? before?.secretIdBoundCidrs ?? [],
+    secretIdBoundCidrs: parseBoundCidrs(fields) ?? before?.secretIdBoundCidrs ?? [],
     secretIdNumUses: fields.secret_id_num_uses ?? before?.secretIdNumUses ?? 0,
     secretIdTtlSeconds: fields.secret_id_ttl ?? before?.secretIdTtlSeconds ?? 0,
     hasLocalSecretIds: fields.local_secret_ids ?? before?.hasLocalSecretIds ?? false,
     terms,
-    legacyFieldNames: oldNamesUsed(before?.legacyFieldNames ?? [], fields),
+    legacyFieldNames: trackLegacyNames(before?.legacyFieldNames ?? [], fields),
   };
   if (!role.needsSecretId && role.secretIdBoundCidrs.length === 0 && terms.boundCidrs.length === 0)
     throw new LockstepError('invalid-input', 'at least one constraint should be enabled on the role');
@@ -44,22 +44,22 @@ export function writeRole(call: Call, fields: RoleValues & { readonly role_name:
     expects: [
       found?.unchanged ?? { kind: 'absent', key: roleKey(name) },
       ...salt.expects,
-      ...expectedFree(call, { roleIdHash, before }),
+      ...requireUniqueRoleId(call, { roleIdHash, before }),
     ],
-    reply: warningsOf(call, terms),
+    reply: buildWarnings(call, terms),
   };
 }
 
 /** Updates an existing role. Throws `not-found` if it does not exist. */
-export function changeRole(call: Call, fields: RoleValues & { readonly role_name: string }): Decision<AppRoleFact> {
+export function updateRole(call: Call, fields: RoleValues & { readonly role_name: string }): Decision<AppRoleFact> {
   requireRole(call.state, fields.role_name);
   return writeRole(call, fields);
 }
 
-function requireSalt(call: Call): {
+function getOrCreateSalt(call: Call): {
   readonly value: Uint8Array;
   readonly facts: readonly AppRoleFact[];
-  readonly expects: readonly Expect[];
+  readonly expects: readonly Expectation[];
 } {
   const known = call.state.get(saltKey);
   if (known !== undefined) return { value: known, facts: [], expects: [] };
@@ -68,22 +68,22 @@ function requireSalt(call: Call): {
 }
 
 /** Throws if another role in the mount has this role ID. Returns the expectation that the ID is still unused. */
-function expectedFree(
+function requireUniqueRoleId(
   call: Call,
   { roleIdHash, before }: { readonly roleIdHash: string; readonly before: AppRole | undefined },
-): readonly Expect[] {
+): readonly Expectation[] {
   if (before?.roleIdHash === roleIdHash) return [];
   const key = roleIdKey(roleIdHash);
   if (call.state.get(key) !== undefined) throw new LockstepError('invalid-input', 'role_id already in use');
   return [{ kind: 'absent', key }];
 }
 
-function boundCidrs(fields: RoleValues): readonly string[] | undefined {
+function parseBoundCidrs(fields: RoleValues): readonly string[] | undefined {
   const given = fields.secret_id_bound_cidrs ?? fields.bound_cidr_list;
   return given?.map((cidr) => requireCidr('secret_id_bound_cidrs', cidr));
 }
 
-function warningsOf(call: Call, { maxTtlSeconds }: TokenTerms): { readonly warnings?: readonly string[] } {
+function buildWarnings(call: Call, { maxTtlSeconds }: TokenTerms): { readonly warnings?: readonly string[] } {
   if (maxTtlSeconds <= call.mount.maxLeaseTtlSeconds) return {};
   return {
     warnings: [

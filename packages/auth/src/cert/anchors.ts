@@ -1,28 +1,28 @@
 import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type PathCertificate, parsePathCertificate } from '@lockstep/x509/path/path-certificate';
 import { trustedCertificateCodec } from './facts.generated.ts';
 
-const cacheOf = memoise((): { anchors?: readonly PathCertificate[] } => ({}));
+const getCache = memoizeParser((): { anchors?: readonly PathCertificate[] } => ({}));
 
 /** Returns the trust anchors of the role at `key`. Yields after parsing them, because one request may read every role. */
 export async function loadAnchors(state: ReadableState, key: string): Promise<readonly PathCertificate[]> {
   const stored = state.get(key);
   if (stored === undefined) return [];
-  const cache = cacheOf(stored);
+  const cache = getCache(stored);
   if (cache.anchors === undefined) {
     const blocks = trustedCertificateCodec
       .decode(stored)
       .certificate.matchAll(/-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----/g);
-    cache.anchors = parseSupported([...blocks].map(([, base64 = '']) => Buffer.from(base64, 'base64')));
+    cache.anchors = parseSupportedCertificates([...blocks].map(([, base64 = '']) => Buffer.from(base64, 'base64')));
     await setImmediate();
   }
   return cache.anchors;
 }
 
 /** Parses DER certificates, omitting those that are malformed or have an unsupported key. */
-export function parseSupported(certificates: readonly Uint8Array[]): readonly PathCertificate[] {
+export function parseSupportedCertificates(certificates: readonly Uint8Array[]): readonly PathCertificate[] {
   return certificates.flatMap((der) => {
     try {
       return [parsePathCertificate(der, 'certificate')];

@@ -1,7 +1,7 @@
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { roleKey } from '../roles/role-name.ts';
 import { certConfigCodec, type CertFact, storedCrlCodec, trustedCertificateCodec } from './facts.generated.ts';
-import { configKey, crlEditionKey, crlKey } from './keys.ts';
+import { configKey, crlVersionKey, crlKey } from './keys.ts';
 
 export function apply(state: WritableState, fact: CertFact): undefined {
   switch (fact.type) {
@@ -16,12 +16,12 @@ export function apply(state: WritableState, fact: CertFact): undefined {
       return undefined;
     case 'crlStored':
       state.put(crlKey(fact.name), storedCrlCodec.encode(fact));
-      state.put(crlEditionKey, emptyValue);
+      state.put(crlVersionKey, emptyValue);
       state.wake(crlKey(fact.name), fact.refreshMs === 0 ? undefined : fact.refreshMs);
       return undefined;
     case 'crlDeleted':
       state.delete(crlKey(fact.name));
-      state.put(crlEditionKey, emptyValue);
+      state.put(crlVersionKey, emptyValue);
       state.wake(crlKey(fact.name), undefined);
       return undefined;
     default:

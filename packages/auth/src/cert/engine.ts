@@ -1,5 +1,5 @@
 // Routes of the cert auth method, which authenticates clients by their TLS client certificates.
-import { defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { listNames, pageFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
@@ -8,10 +8,10 @@ import { crlRoutes, refreshCrl } from './crls.ts';
 import { type CertFact, certFacts } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { configRoutes } from './settings.ts';
-import { trusted, trustedFields, trustedReply, writeTrusted } from './trusted.ts';
+import { certRoles, certRoleFields, formatCertRole, writeCertRole } from './trusted.ts';
 
-const route = routesOf<CertFact>();
-const named = { name: roleNameField };
+const route = createRouteFactory<CertFact>();
+const nameFields = { name: roleNameField };
 
 export const cert: Engine = defineEngine<CertFact>({
   class: 'auth',
@@ -32,27 +32,27 @@ export const cert: Engine = defineEngine<CertFact>({
       operation: 'write',
       path: 'certs/:name',
       summary: 'Create or update a role that trusts a CA or a single certificate',
-      fields: trustedFields,
-      handle: writeTrusted,
+      fields: certRoleFields,
+      handle: writeCertRole,
     }),
     route({
       operation: 'read',
       path: 'certs/:name',
       summary: 'Read a certificate role',
-      fields: named,
-      handle: (call, fields) => ({ reply: { data: trustedReply(trusted.require(call.state, fields.name).role) } }),
+      fields: nameFields,
+      handle: (call, fields) => ({ reply: { data: formatCertRole(certRoles.require(call.state, fields.name).role) } }),
     }),
     route({
       operation: 'delete',
       path: 'certs/:name',
       summary: 'Delete a certificate role',
-      fields: named,
+      fields: nameFields,
       handle: (_call, fields) => ({ facts: [{ type: 'certificateDeleted', name: fields.name }], reply: {} }),
     }),
     route({
       operation: 'write',
       path: 'login',
-      summary: 'Log in with the connection\'s client certificate',
+      summary: "Log in with the connection's client certificate",
       fields: { name: textField({ description: 'Role name; defaults to the first matching role', default: '' }) },
       isPublic: true,
       handle: logIn,

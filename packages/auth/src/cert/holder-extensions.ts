@@ -1,6 +1,6 @@
 import { fieldError } from '@lockstep/contract/errors';
-import { matchesGlob, requireMatchable } from '@lockstep/contract/glob';
-import { oidTextOf } from '@lockstep/x509/der';
+import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
+import { decodeOid } from '@lockstep/x509/der';
 import { DerReader } from '@lockstep/x509/der-reader';
 import type { ParsedCertificate } from '@lockstep/x509/parse-certificate';
 
@@ -13,25 +13,25 @@ interface Extension {
   readonly text: string;
 }
 
-function extensionsOf(holder: ParsedCertificate): readonly Extension[] {
-  return holder.extensions.map(({ id, der }) => {
-    const value = valueOf(der);
-    const hex = Buffer.from(bytesOf(der)).toString('hex');
+function parseExtensions(leaf: ParsedCertificate): readonly Extension[] {
+  return leaf.extensions.map(({ id, der }) => {
+    const value = openExtensionValue(der);
+    const hex = Buffer.from(readExtensionBytes(der)).toString('hex');
     // ASN.1 tags of UTF8String, PrintableString and IA5String.
     const isText = value.peek === 0x0c || value.peek === 0x13 || value.peek === 0x16;
-    return { id: oidTextOf(id) ?? '', hex, text: isText ? Buffer.from(value.any().content).toString('utf8') : '' };
+    return { id: decodeOid(id) ?? '', hex, text: isText ? Buffer.from(value.any().content).toString('utf8') : '' };
   });
 }
 
-function valueOf(extension: Uint8Array): DerReader {
+function openExtensionValue(extension: Uint8Array): DerReader {
   const reader = new DerReader(extension, 'certificate').enter(0x30);
   reader.next(0x06);
   reader.optional(0x01);
   return reader.enter(0x04);
 }
 
-function bytesOf(extension: Uint8Array): Uint8Array {
-  const value = valueOf(extension);
+function readExtensionBytes(extension: Uint8Array): Uint8Array {
+  const value = openExtensionValue(extension);
   return value.isAtEnd ? new Uint8Array(0) : value.any().whole;
 }
 
@@ -48,16 +48,16 @@ export function requireExtensionRules(rules: readonly string[]): readonly string
 }
 
 export function requireOids(field: string, oids: readonly string[]): readonly string[] {
-  const strange = oids.find((oid) => !oidPattern.test(oid));
-  if (strange !== undefined) throw fieldError(field, `has "${strange}", which is not an OID such as 1.2.3.4`);
+  const invalid = oids.find((oid) => !oidPattern.test(oid));
+  if (invalid !== undefined) throw fieldError(field, `has "${invalid}", which is not an OID such as 1.2.3.4`);
   return oids;
 }
 
 /** Reports whether the certificate satisfies every required-extension rule. */
-export function hasExtensions(holder: ParsedCertificate, rules: readonly string[]): boolean {
+export function hasExtensions(leaf: ParsedCertificate, rules: readonly string[]): boolean {
   if (rules.length === 0) return true;
-  const present = extensionsOf(holder);
-  requireMatchable('required_extensions', { patterns: rules, texts: present.map(({ hex }) => hex) });
+  const present = parseExtensions(leaf);
+  checkGlobCost('required_extensions', { patterns: rules, texts: present.map(({ hex }) => hex) });
   return rules.every((rule) => {
     const isHex = rule.startsWith('hex:');
     const [oid, pattern = ''] = rule.replace(/^hex:/, '').split(/:(.*)/s);
@@ -68,11 +68,11 @@ export function hasExtensions(holder: ParsedCertificate, rules: readonly string[
 }
 
 /** Returns the values of these extensions as token metadata. As in Vault, OID 1.2.3.4 becomes the key `1-2-3-4`. */
-export function extensionMetadata(
-  holder: ParsedCertificate,
+export function buildExtensionMetadata(
+  leaf: ParsedCertificate,
   oids: readonly string[],
 ): { readonly [key: string]: string } {
   if (oids.length === 0) return {};
-  const found = extensionsOf(holder).filter(({ id }) => oids.includes(id));
+  const found = parseExtensions(leaf).filter(({ id }) => oids.includes(id));
   return Object.fromEntries(found.map(({ id, text }) => [id.replaceAll('.', '-'), text]));
 }

@@ -7,4 +7,4 @@ export function crlKey(name: string): string {
 }
 
 /** Empty marker rewritten on every CRL change, so that a login checked against outdated CRLs is retried. */
-export const crlEditionKey = 'crl-edition';
+export const crlVersionKey = 'crl-edition';

@@ -3,7 +3,7 @@ export const certificateLengthMax: number = 64 * 1024;
 /** Maximum roles tried by a login that names no role. Each costs a signature check. */
 export const rolesTriedMax = 256;
 /** Maximum entries in each of a role's lists of allowed names. */
-export const namesMax = 256;
+export const allowedNamesMax = 256;
 /** Maximum CRLs per mount. Every login checks all of them. */
 export const crlsMax = 64;
 /** Maximum size of a CRL: roughly ten thousand entries, and well below the log entry size limit. */
@@ -12,13 +12,13 @@ export const crlBytesMax: number = 512 * 1024;
 export const crlRefreshMsMin = 60_000;
 export const crlRefreshMsMax = 86_400_000;
 /** Timeout for OCSP and CRL requests, so that a login does not outlast the client's own timeout. */
-export const answerMsMax = 5_000;
+export const fetchTimeoutMs = 5_000;
 /** Maximum size of an OCSP response, which may include a few certificates. */
-export const ocspAnswerBytesMax: number = 64 * 1024;
+export const ocspResponseBytesMax: number = 64 * 1024;
 /** Maximum OCSP responders per role or certificate. */
 export const ocspServersMax = 8;
 /** Default number of OCSP results cached per node, as in Vault. */
-export const ocspCacheUsual = 100;
+export const defaultOcspCacheSize = 100;
 /** Allowed difference between our clock and that of an OCSP responder or a CRL issuer. */
 export const clockSkewMs = 300_000;
 /** Lifetime of an OCSP response without `nextUpdate`, which could otherwise be replayed forever. */

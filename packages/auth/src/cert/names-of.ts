@@ -3,7 +3,7 @@ import * as oids from '@lockstep/x509/oids';
 import { attributeValues } from '@lockstep/x509/path/distinguished-name';
 
 /** Subject attributes and subject alternative names of a certificate. */
-export interface HolderNames {
+export interface CertificateNames {
   readonly commonName: string;
   readonly dns: readonly string[];
   readonly emails: readonly string[];
@@ -17,16 +17,16 @@ const kinds = { dns: 'DNS', emails: 'email', uris: 'URI' } as const;
  * Extracts a certificate's names. The DER `subject` is decoded here because Node 24's `toLegacyObject` crashes the
  * process on a key that OpenSSL cannot decode.
  */
-export function namesOf(certificate: X509Certificate, subject: Uint8Array): HolderNames {
-  const alternatives = alternativeNames(certificate.subjectAltName ?? '');
-  const of = (kind: string): readonly string[] =>
+export function readCertificateNames(certificate: X509Certificate, subject: Uint8Array): CertificateNames {
+  const alternatives = parseAlternativeNames(certificate.subjectAltName ?? '');
+  const filterByKind = (kind: string): readonly string[] =>
     alternatives.filter((name) => name.kind === kind).map((name) => name.value);
   return {
     commonName: attributeValues(subject, oids.commonName).at(-1) ?? '',
     organizationalUnits: attributeValues(subject, oids.organizationalUnit),
-    dns: of(kinds.dns),
-    emails: of(kinds.emails),
-    uris: of(kinds.uris),
+    dns: filterByKind(kinds.dns),
+    emails: filterByKind(kinds.emails),
+    uris: filterByKind(kinds.uris),
   };
 }
 
@@ -34,7 +34,7 @@ export function namesOf(certificate: X509Certificate, subject: Uint8Array): Hold
  * Parses Node's `subjectAltName` string. Node JSON-quotes names with commas or quotes, so one name cannot be read as
  * two.
  */
-function alternativeNames(text: string): readonly { readonly kind: string; readonly value: string }[] {
+function parseAlternativeNames(text: string): readonly { readonly kind: string; readonly value: string }[] {
   const names = text.matchAll(/(?:^|, )([\w ]+):("(?:[^"\\]|\\.)*"|[^,]*)/g);
   return [...names].map(([, kind = '', value = '']) => ({
     kind,

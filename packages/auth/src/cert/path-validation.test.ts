@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { afterAll, expect, it } from 'vitest';
-import { refusal } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/refusal.fixture.ts';
 import { cert } from './engine.ts';
 
 const cwd = mkdtempSync(join(tmpdir(), 'lockstep-chains-'));
@@ -72,7 +72,8 @@ it.for(cases)('agrees with OpenSSL on %s', async ([, isValid, extensions, leafOp
   expect(await logIn(chain)).toContain(isValid ? 'no refusal: undefined' : 'invalid-input: invalid certificate');
 });
 
-const many = (prefix: string): string => Array.from({ length: 600 }, (_, index) => `${prefix}${index}.test`).join();
+const buildNameList = (prefix: string): string =>
+  Array.from({ length: 600 }, (_, index) => `${prefix}${index}.test`).join();
 
 // biome-ignore format: a table
 it.for<readonly [string, readonly string[], string]>([
@@ -81,7 +82,7 @@ it.for<readonly [string, readonly string[], string]>([
   ['a mailbox below an excluded host', [exclude('email:shop.test'), san('email:ann@pay.shop.test')], 'invalid certificate'],
   ['a URI below an excluded host', [exclude('URI:shop.test'), san('URI:spiffe://pay.shop.test/web')], 'invalid certificate'],
   ['a leaf without the policy that the anchor requires', [explicitPolicy, web], 'invalid certificate'],
-  ['too many name comparisons', [ca(`nameConstraints=${many('excluded;DNS:a')}`), san(many('DNS:b'))], 'too complex'],
+  ['too many name comparisons', [ca(`nameConstraints=${buildNameList('excluded;DNS:a')}`), san(buildNameList('DNS:b'))], 'too complex'],
 ])('rejects %s', async ([, extensions, message], context) => {
   if (!hasOpenssl) context.skip('openssl is not installed');
   expect(await logIn(generateChain(extensions))).toContain(message);
@@ -117,5 +118,5 @@ async function logIn(chain: readonly string[]): Promise<string> {
   const from = { address: '127.0.0.1', certificate, authorities };
   const mount = tryEngine(cert, { random: randomBytes, startMs: Date.now(), from });
   await mount.request('write', 'certs/web', { certificate: chain[0] });
-  return await refusal(mount.logIn('login', {}));
+  return await captureError(mount.logIn('login', {}));
 }

@@ -5,7 +5,7 @@ import { delimiter, join } from 'node:path';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { pem } from '@lockstep/x509/pem';
 import { expect, it } from 'vitest';
-import { refusal } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/refusal.fixture.ts';
 import { cert } from './engine.ts';
 
 const folder = (process.env['PATH'] ?? '')
@@ -30,13 +30,13 @@ function readFiles(directory: string) {
 }
 
 /** Normalizes a name more loosely than RFC 5280, so that the client also presents CAs whose names nearly match. */
-const looseName = (name = ''): string => name.toLowerCase().replaceAll(/[ \\]/g, '').split('\n').sort().join();
+const normalizeName = (name = ''): string => name.toLowerCase().replaceAll(/[ \\]/g, '').split('\n').sort().join();
 
 it('certificate login gives the results that PKITS specifies', async (context) => {
   if (folder === undefined) return context.skip('PKITS is not installed: see .ci/install-tools');
   const files = readFiles(join(folder, 'certs')).map((file) => {
     const { subject, issuer } = new X509Certificate(file.der);
-    return { ...file, subject: looseName(subject), issuer: looseName(issuer) };
+    return { ...file, subject: normalizeName(subject), issuer: normalizeName(issuer) };
   });
   const crls = readFiles(join(folder, 'crls')).filter(({ name }) => crlFiles.test(name));
   const anchor = pem('CERTIFICATE', readFileSync(join(folder, 'certs/TrustAnchorRootCertificate.crt')));
@@ -54,7 +54,7 @@ it('certificate login gives the results that PKITS specifies', async (context) =
       await mount.request('write', `crls/${index}`, { crl: pem('X509 CRL', der) });
     const isRejected = [invalid, unsupported, belowExcludedHost].some((names) => names.test(leaf.name));
     const expected = isRejected ? 'invalid-input' : 'no refusal: undefined';
-    const outcome = await refusal(mount.logIn('login', {}));
+    const outcome = await captureError(mount.logIn('login', {}));
     if (!outcome.startsWith(expected)) wrong.push(`${leaf.name}: ${outcome}`);
   }
   expect({ cases: leaves.length, wrong }).toEqual({ cases: 184, wrong: [] });

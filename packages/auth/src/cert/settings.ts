@@ -1,32 +1,32 @@
-import { type Call, type Decision, type Route, routesOf } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField } from '@lockstep/contract/fields';
-import { memoise } from '@lockstep/contract/state';
+import { memoizeParser } from '@lockstep/contract/state';
 import { type CertConfig, certConfigCodec, type CertFact } from './facts.generated.ts';
 import { configKey } from './keys.ts';
 
-const route = routesOf<CertFact>();
-const decode = memoise((bytes) => certConfigCodec.decode(bytes));
+const route = createRouteFactory<CertFact>();
+const decode = memoizeParser((bytes) => certConfigCodec.decode(bytes));
 
 export function readConfig(call: Pick<Call, 'state'>): CertConfig {
   const stored = call.state.get(configKey);
   return stored === undefined ? certConfigCodec.initial : decode(stored);
 }
 
-interface Given {
+interface ConfigInput {
   readonly disable_binding: boolean | undefined;
   readonly enable_identity_alias_metadata: boolean | undefined;
   readonly ocsp_cache_size: number | undefined;
 }
 
-function writeConfig(call: Call, given: Given): Decision<CertFact> {
+function writeConfig(call: Call, input: ConfigInput): Decision<CertFact> {
   const before = readConfig(call);
-  const size = given.ocsp_cache_size;
+  const size = input.ocsp_cache_size;
   if (size !== undefined && (size < 2 || size > 100_000))
     throw new LockstepError('invalid-input', 'invalid cache size, must be >= 2 and <= 100000');
   const config: CertConfig = {
-    renewsWithoutCertificate: given.disable_binding ?? before.renewsWithoutCertificate,
-    hasAliasMetadata: given.enable_identity_alias_metadata ?? before.hasAliasMetadata,
+    renewsWithoutCertificate: input.disable_binding ?? before.renewsWithoutCertificate,
+    hasAliasMetadata: input.enable_identity_alias_metadata ?? before.hasAliasMetadata,
     ocspCacheSize: size ?? before.ocspCacheSize,
   };
   return { facts: [{ type: 'configWritten', ...config }], reply: {} };

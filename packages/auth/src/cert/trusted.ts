@@ -1,5 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -9,24 +9,29 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import { type JsonObject, orNull } from '@lockstep/contract/json';
-import { changedTerms, restoredTerms, tokenTermFields } from '@lockstep/contract/token-terms';
+import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
+import { updateTokenTerms, restoreTokenTerms, tokenTermFields } from '@lockstep/contract/token-terms';
 import { aliasField } from '@lockstep/contract/canonical';
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
-import { type Roles, rolesOf } from '../roles/find-role.ts';
-import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
+import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
+import {
+  trackLegacyNames,
+  legacyTokenFields,
+  formatTermsWithLegacyNames,
+  resolveLegacyFields,
+} from '../roles/old-terms.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type TrustedCertificate, trustedCertificateCodec } from './facts.generated.ts';
 import { requireExtensionRules, requireOids } from './holder-extensions.ts';
-import { certificateLengthMax, extensionsMax, namesMax, ocspServersMax } from './limits.ts';
+import { certificateLengthMax, extensionsMax, allowedNamesMax, ocspServersMax } from './limits.ts';
 
-export const trusted: Roles<TrustedCertificate> = rolesOf(trustedCertificateCodec);
+export const certRoles: RoleReader<TrustedCertificate> = createRoleReader(trustedCertificateCodec);
 
-const names = (of: string): FieldSpec<readonly string[] | undefined> =>
-  listField({ description: `${of} to allow, with * wildcards; an empty list allows all`, max: namesMax });
+const allowedNamesField = (label: string): FieldSpec<readonly string[] | undefined> =>
+  listField({ description: `${label} to allow, with * wildcards; an empty list allows all`, max: allowedNamesMax });
 
-export const trustedFields: typeof tokenTermFields &
-  typeof oldTermFields & {
+export const certRoleFields: typeof tokenTermFields &
+  typeof legacyTokenFields & {
     readonly name: FieldSpec<string>;
     readonly lease: FieldSpec<number | undefined>;
     readonly certificate: FieldSpec<string | undefined>;
@@ -46,7 +51,7 @@ export const trustedFields: typeof tokenTermFields &
     readonly ocsp_query_all_servers: FieldSpec<boolean | undefined>;
   } = {
   ...tokenTermFields,
-  ...oldTermFields,
+  ...legacyTokenFields,
   name: roleNameField,
   lease: aliasField('token_ttl', durationField({ description: 'Deprecated alias of token_ttl' })),
   certificate: textField({
@@ -54,12 +59,12 @@ export const trustedFields: typeof tokenTermFields &
     max: certificateLengthMax,
   }),
   display_name: textField({ description: 'Display name of issued tokens' }),
-  allowed_names: names('Common names, DNS names and e-mail addresses'),
-  allowed_common_names: names('Common names'),
-  allowed_dns_sans: names('DNS names'),
-  allowed_email_sans: names('E-mail addresses'),
-  allowed_uri_sans: names('URIs'),
-  allowed_organizational_units: names('Organizational units'),
+  allowed_names: allowedNamesField('Common names, DNS names and e-mail addresses'),
+  allowed_common_names: allowedNamesField('Common names'),
+  allowed_dns_sans: allowedNamesField('DNS names'),
+  allowed_email_sans: allowedNamesField('E-mail addresses'),
+  allowed_uri_sans: allowedNamesField('URIs'),
+  allowed_organizational_units: allowedNamesField('Organizational units'),
   required_extensions: listField({
     description: 'Required certificate extensions, as oid:value or hex:oid:bytes, with * wildcards',
     max: extensionsMax,
@@ -82,11 +87,11 @@ export const trustedFields: typeof tokenTermFields &
 };
 
 /** Creates a certificate role, or updates the supplied fields of an existing one. */
-export function writeTrusted(call: Call, fields: FieldValues<typeof trustedFields>): Decision<CertFact> {
-  const before = trusted.find(call.state, fields.name)?.role;
+export function writeCertRole(call: Call, fields: FieldValues<typeof certRoleFields>): Decision<CertFact> {
+  const before = certRoles.find(call.state, fields.name)?.role;
   const certificate = fields.certificate ?? before?.certificate ?? '';
   if (certificate === '') throw new LockstepError('invalid-input', 'certificate is required');
-  if (certificatesIn(certificate).length === 0) throw fieldError('certificate', 'must hold certificates in PEM');
+  if (tryParseCertificates(certificate).length === 0) throw fieldError('certificate', 'must hold certificates in PEM');
   const given = { ...fields, ttl: fields.ttl ?? fields.lease };
   const stored: TrustedCertificate = {
     name: before?.name ?? fields.name,
@@ -98,18 +103,18 @@ export function writeTrusted(call: Call, fields: FieldValues<typeof trustedField
     emailSans: fields.allowed_email_sans ?? before?.emailSans ?? [],
     uriSans: fields.allowed_uri_sans ?? before?.uriSans ?? [],
     organizationalUnits: fields.allowed_organizational_units ?? before?.organizationalUnits ?? [],
-    terms: changedTerms(restoredTerms(before?.terms), underNewNames(given)),
-    legacyFieldNames: oldNamesUsed(before?.legacyFieldNames ?? [], given),
+    terms: updateTokenTerms(restoreTokenTerms(before?.terms), resolveLegacyFields(given)),
+    legacyFieldNames: trackLegacyNames(before?.legacyFieldNames ?? [], given),
     requiredExtensions: requireExtensionRules(fields.required_extensions ?? before?.requiredExtensions ?? []),
     metadataExtensions: requireOids(
       'allowed_metadata_extensions',
       fields.allowed_metadata_extensions ?? before?.metadataExtensions ?? [],
     ),
-    ...ocspOptions(fields, before),
+    ...resolveOcspOptions(fields, before),
   };
   return {
     facts: [{ type: 'certificateTrusted', ...stored }],
-    expects: [unchanged(call.state, roleKey(fields.name))],
+    expects: [expectUnchanged(call.state, roleKey(fields.name))],
     reply: {},
   };
 }
@@ -119,7 +124,7 @@ type OcspOptions = Pick<
   'ocspEnabled' | 'ocspCaCertificates' | 'ocspServers' | 'ocspFailOpen' | 'ocspQueryAllServers'
 >;
 
-function ocspOptions(fields: FieldValues<typeof trustedFields>, before: OcspOptions | undefined): OcspOptions {
+function resolveOcspOptions(fields: FieldValues<typeof certRoleFields>, before: OcspOptions | undefined): OcspOptions {
   const options = {
     ocspEnabled: fields.ocsp_enabled ?? before?.ocspEnabled ?? false,
     ocspCaCertificates: fields.ocsp_ca_certificates ?? before?.ocspCaCertificates ?? '',
@@ -127,7 +132,7 @@ function ocspOptions(fields: FieldValues<typeof trustedFields>, before: OcspOpti
     ocspFailOpen: fields.ocsp_fail_open ?? before?.ocspFailOpen ?? false,
     ocspQueryAllServers: fields.ocsp_query_all_servers ?? before?.ocspQueryAllServers ?? false,
   };
-  if (options.ocspCaCertificates !== '' && certificatesIn(options.ocspCaCertificates).length === 0)
+  if (options.ocspCaCertificates !== '' && tryParseCertificates(options.ocspCaCertificates).length === 0)
     throw fieldError('ocsp_ca_certificates', 'must hold certificates in PEM');
   if (!options.ocspServers.every((url) => /^https?:\/\/[^/]/.test(url)))
     throw fieldError('ocsp_servers_override', 'must be addresses such as http://ocsp.example.com');
@@ -135,7 +140,7 @@ function ocspOptions(fields: FieldValues<typeof trustedFields>, before: OcspOpti
 }
 
 /** Parses a PEM bundle. Returns an empty list if any certificate is malformed. */
-export function certificatesIn(text: string): readonly X509Certificate[] {
+export function tryParseCertificates(text: string): readonly X509Certificate[] {
   try {
     return parseUntrustedCertificates(text, 'certificate');
   } catch {
@@ -143,23 +148,23 @@ export function certificatesIn(text: string): readonly X509Certificate[] {
   }
 }
 
-export function trustedReply(role: TrustedCertificate): JsonObject {
+export function formatCertRole(role: TrustedCertificate): JsonObject {
   return {
     certificate: role.certificate,
     display_name: role.displayName === '' ? role.name : role.displayName,
-    allowed_names: orNull(role.allowedNames),
-    allowed_common_names: orNull(role.commonNames),
-    allowed_dns_sans: orNull(role.dnsSans),
-    allowed_email_sans: orNull(role.emailSans),
-    allowed_uri_sans: orNull(role.uriSans),
-    allowed_organizational_units: orNull(role.organizationalUnits),
-    required_extensions: orNull(role.requiredExtensions),
-    allowed_metadata_extensions: orNull(role.metadataExtensions),
+    allowed_names: nullIfEmpty(role.allowedNames),
+    allowed_common_names: nullIfEmpty(role.commonNames),
+    allowed_dns_sans: nullIfEmpty(role.dnsSans),
+    allowed_email_sans: nullIfEmpty(role.emailSans),
+    allowed_uri_sans: nullIfEmpty(role.uriSans),
+    allowed_organizational_units: nullIfEmpty(role.organizationalUnits),
+    required_extensions: nullIfEmpty(role.requiredExtensions),
+    allowed_metadata_extensions: nullIfEmpty(role.metadataExtensions),
     ocsp_enabled: role.ocspEnabled,
     ocsp_ca_certificates: role.ocspCaCertificates,
-    ocsp_servers_override: orNull(role.ocspServers),
+    ocsp_servers_override: nullIfEmpty(role.ocspServers),
     ocsp_fail_open: role.ocspFailOpen,
     ocsp_query_all_servers: role.ocspQueryAllServers,
-    ...termsReplyWithOldNames(restoredTerms(role.terms), role.legacyFieldNames),
+    ...formatTermsWithLegacyNames(restoreTokenTerms(role.terms), role.legacyFieldNames),
   };
 }

@@ -22,23 +22,24 @@ export async function verifyCrl(call: Call, der: Uint8Array, previousDer?: Uint8
   const previous = previousDer === undefined ? crl : readCrl(previousDer, 'crl');
   const issuerName = canonicalName(crl.issuer);
   if (issuerName !== canonicalName(previous.issuer))
-    throw rejected('has another issuer than the stored one; write its url again to accept it');
-  if (crl.thisUpdateMs < previous.thisUpdateMs) throw rejected('is older than the stored one');
-  if (crl.thisUpdateMs > call.now + clockSkewMs) throw rejected('is dated in the future');
+    throw invalidCrlError('has another issuer than the stored one; write its url again to accept it');
+  if (crl.thisUpdateMs < previous.thisUpdateMs) throw invalidCrlError('is older than the stored one');
+  if (crl.thisUpdateMs > call.now + clockSkewMs) throw invalidCrlError('is dated in the future');
   let isIssuerKnown = false;
-  for await (const anchor of allAnchors(call.state)) {
+  for await (const anchor of iterateAnchors(call.state)) {
     if (anchor.subjectName !== issuerName) continue;
     if (anchor.signsCrls && isSignedBy(crl, anchor)) return [];
     isIssuerKnown = true;
     await setImmediate();
   }
-  if (isIssuerKnown) throw rejected('is not signed by a trusted CA that may sign CRLs');
+  if (isIssuerKnown) throw invalidCrlError('is not signed by a trusted CA that may sign CRLs');
   return ["the CRL's signature is not verified until a role has its issuer's certificate"];
 }
 
-const rejected = (reason: string): LockstepError => new LockstepError('invalid-input', `the downloaded CRL ${reason}`);
+const invalidCrlError = (reason: string): LockstepError =>
+  new LockstepError('invalid-input', `the downloaded CRL ${reason}`);
 
-async function* allAnchors(state: ReadableState): AsyncGenerator<PathCertificate> {
+async function* iterateAnchors(state: ReadableState): AsyncGenerator<PathCertificate> {
   for (let from: string | undefined = rolePrefix; from !== undefined; ) {
     const keys: readonly string[] = await state.keys({ prefix: rolePrefix, from, limit: rolesTriedMax + 1 });
     for (const key of keys.slice(0, rolesTriedMax)) yield* await loadAnchors(state, key);

@@ -3,16 +3,16 @@ import { LogIndex, TimeMs } from '@lockstep/contract/ids';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { identity } from './engine.ts';
-import { aliasKnownAs } from './read-identity.ts';
+import { findAliasByName } from './read-identity.ts';
 
 async function createAlias(name: string, factVersion: number) {
-  const trial = tryEngine(identity, { random: randomBytes, factVersion });
-  const { facts = [] } = await trial.decide('write', 'entity-alias', { name, mount_accessor: 'm' });
+  const harness = tryEngine(identity, { random: randomBytes, factVersion });
+  const { facts = [] } = await harness.decide('write', 'entity-alias', { name, mount_accessor: 'm' });
   const at = { index: LogIndex(1), timeMs: TimeMs(1), factVersion };
-  trial.state.transact(1, (state) => facts.map((fact) => identity.apply(state, fact, at)));
+  harness.state.transact(1, (state) => facts.map((fact) => identity.apply(state, fact, at)));
   const find = (wanted: string) =>
-    aliasKnownAs(trial.state.readable, { name: wanted, mountAccessor: 'm', isGroupAlias: false });
-  return { trial, find };
+    findAliasByName(harness.state.readable, { name: wanted, mountAccessor: 'm', isGroupAlias: false });
+  return { trial: harness, find };
 }
 
 test.each(['käte', 'Käte'])('finds the alias %s in any case, but not by a look-alike', async (name) => {
@@ -21,8 +21,8 @@ test.each(['käte', 'Käte'])('finds the alias %s in any case, but not by a look
 });
 
 test('indexes an alias from fact version 3 when its entity is next written', async () => {
-  const { trial, find } = await createAlias('Ann', 3);
+  const { trial: harness, find } = await createAlias('Ann', 3);
   expect(find('ann')).toBeUndefined();
-  await trial.request('write', 'entity', { id: find('Ann')?.ownerId, disabled: true });
+  await harness.request('write', 'entity', { id: find('Ann')?.ownerId, disabled: true });
   expect(find('ann')?.name).toBe('Ann');
 });

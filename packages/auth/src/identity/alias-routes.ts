@@ -1,4 +1,11 @@
-import { type Call, type Decision, type Expect, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import {
+  type Call,
+  type Decision,
+  type Expectation,
+  type Route,
+  createRouteFactory,
+  expectUnchanged,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
@@ -6,24 +13,27 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { requireMetadata } from './checked-values.ts';
 import type { Alias, IdentityFact } from './facts.generated.ts';
-import { aliasKey, aliasLookupKeys, aliasPrefix, groupKey, knownAsKey, membershipsKey } from './keys.ts';
+import { aliasKey, aliasLookupKeys, aliasPrefix, groupKey, aliasNameKey, membershipsKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
-import { groupChanges } from './log-in-entity.ts';
-import { aliasKnownAs, readAlias, readEntity, readGroup } from './read-identity.ts';
-import { aliasReply } from './replies.ts';
+import { diffExternalGroups } from './log-in-entity.ts';
+import { findAliasByName, readAlias, readEntity, readGroup } from './read-identity.ts';
+import { formatAlias } from './replies.ts';
 
-const route = routesOf<IdentityFact>();
+const route = createRouteFactory<IdentityFact>();
 const fields = {
   id: textField({ description: 'ID of the alias', default: '' }),
   name: textField({ description: 'Name of the user or group in the auth method', default: '', max: nameLengthMax }),
   mount_accessor: textField({ description: 'Accessor of the auth mount', default: '' }),
-  canonical_id: textField({ description: 'ID of the entity or group that owns the alias; an entity is created if omitted', default: '' }),
+  canonical_id: textField({
+    description: 'ID of the entity or group that owns the alias; an entity is created if omitted',
+    default: '',
+  }),
   entity_id: aliasField('canonical_id', textField({ description: 'Deprecated alias of canonical_id', default: '' })),
   custom_metadata: mapField({ description: 'Custom metadata, also available in policy templates' }),
 };
 
-interface Given {
+interface AliasInput {
   readonly id: string;
   readonly name: string;
   readonly mount_accessor: string;
@@ -36,24 +46,24 @@ interface Given {
  * Creates or updates an entity or group alias. A group alias maps a group reported by an auth method to an external
  * group.
  */
-function writeAlias(call: Call, given: Given, isOfGroup: boolean): Decision<IdentityFact> {
-  const before = given.id === '' ? undefined : readAlias(call.state, given.id);
-  if (given.id !== '' && before?.isGroupAlias !== isOfGroup)
-    throw new LockstepError('invalid-input', `no alias has the id "${given.id}"`);
-  const name = given.name === '' ? (before?.name ?? '') : given.name;
-  const mountAccessor = given.mount_accessor === '' ? (before?.mountAccessor ?? '') : given.mount_accessor;
+function writeAlias(call: Call, input: AliasInput, isOfGroup: boolean): Decision<IdentityFact> {
+  const before = input.id === '' ? undefined : readAlias(call.state, input.id);
+  if (input.id !== '' && before?.isGroupAlias !== isOfGroup)
+    throw new LockstepError('invalid-input', `no alias has the id "${input.id}"`);
+  const name = input.name === '' ? (before?.name ?? '') : input.name;
+  const mountAccessor = input.mount_accessor === '' ? (before?.mountAccessor ?? '') : input.mount_accessor;
   if (name === '') throw new LockstepError('invalid-input', 'missing alias name');
   if (mountAccessor === '') throw new LockstepError('invalid-input', 'missing mount_accessor');
-  const known = aliasKnownAs(call.state, { mountAccessor, name, isGroupAlias: isOfGroup });
-  const former = before ?? known;
-  if (known !== undefined && known.id !== former?.id)
+  const existing = findAliasByName(call.state, { mountAccessor, name, isGroupAlias: isOfGroup });
+  const former = before ?? existing;
+  if (existing !== undefined && existing.id !== former?.id)
     throw new LockstepError('invalid-input', 'alias with combination of mount accessor and name already exists');
   if (call.cluster.loginMount(mountAccessor) === undefined)
     throw new LockstepError('invalid-input', `invalid mount accessor "${mountAccessor}"`);
-  const wantedId = given.canonical_id || given.entity_id || former?.ownerId;
-  const isAlone = wantedId === undefined && !isOfGroup;
-  const ownerId = wantedId ?? (isAlone ? generateUuid(call.random) : '');
-  if (!isAlone) requireOwner(call, { id: former?.id, ownerId, mountAccessor, isGroupAlias: isOfGroup });
+  const wantedId = input.canonical_id || input.entity_id || former?.ownerId;
+  const needsNewEntity = wantedId === undefined && !isOfGroup;
+  const ownerId = wantedId ?? (needsNewEntity ? generateUuid(call.random) : '');
+  if (!needsNewEntity) requireOwner(call, { id: former?.id, ownerId, mountAccessor, isGroupAlias: isOfGroup });
   const alias: Alias = {
     id: former?.id ?? generateUuid(call.random),
     name,
@@ -61,19 +71,23 @@ function writeAlias(call: Call, given: Given, isOfGroup: boolean): Decision<Iden
     ownerId,
     metadata: former?.metadata ?? [],
     customMetadata:
-      given.custom_metadata === undefined
+      input.custom_metadata === undefined
         ? (former?.customMetadata ?? [])
-        : requireMetadata('custom_metadata', given.custom_metadata),
+        : requireMetadata('custom_metadata', input.custom_metadata),
     createdMs: former?.createdMs ?? call.now,
     updatedMs: call.now,
     isGroupAlias: isOfGroup,
   };
   const reset = resetGroups(call, former, alias);
   return {
-    facts: [...(isAlone ? [entityOf(call, ownerId)] : []), ...reset.facts, { type: 'aliasStored', ...alias }],
+    facts: [
+      ...(needsNewEntity ? [buildEntityFact(call, ownerId)] : []),
+      ...reset.facts,
+      { type: 'aliasStored', ...alias },
+    ],
     expects: [
-      unchanged(call.state, aliasKey(alias.id)),
-      ...aliasLookupKeys(alias).map((key) => unchanged(call.state, key)),
+      expectUnchanged(call.state, aliasKey(alias.id)),
+      ...aliasLookupKeys(alias).map((key) => expectUnchanged(call.state, key)),
       ...reset.expects,
     ],
     reply: { data: { id: alias.id, canonical_id: ownerId } },
@@ -82,7 +96,7 @@ function writeAlias(call: Call, given: Given, isOfGroup: boolean): Decision<Iden
 
 interface MembershipChanges {
   readonly facts: readonly IdentityFact[];
-  readonly expects: readonly Expect[];
+  readonly expects: readonly Expectation[];
 }
 
 /**
@@ -92,7 +106,7 @@ interface MembershipChanges {
 function resetGroups(call: Call, before: Alias | undefined, after: Alias | undefined): MembershipChanges {
   if (before?.isGroupAlias === false) return leaveExternalGroups(call, before, after);
   const ids = [...new Set([before, after].flatMap((alias) => (alias?.isGroupAlias === true ? [alias.ownerId] : [])))];
-  const hasSameName = before !== undefined && after !== undefined && knownAsKey(before) === knownAsKey(after);
+  const hasSameName = before !== undefined && after !== undefined && aliasNameKey(before) === aliasNameKey(after);
   const facts: IdentityFact[] = [];
   for (const group of ids.flatMap((id) => readGroup(call.state, id) ?? [])) {
     const isTarget = group.id === after?.ownerId;
@@ -101,7 +115,7 @@ function resetGroups(call: Call, before: Alias | undefined, after: Alias | undef
     if (call.factVersion >= 4) facts.push({ type: 'groupStored', ...group, memberEpoch: group.memberEpoch + 1 });
     if (isTarget && !keepsAlias && group.aliasId !== '') facts.push({ type: 'aliasRemoved', id: group.aliasId });
   }
-  return { facts, expects: ids.map((id) => unchanged(call.state, groupKey(id))) };
+  return { facts, expects: ids.map((id) => expectUnchanged(call.state, groupKey(id))) };
 }
 
 /** An entity that loses its alias on a mount leaves that mount's groups, because no later login could remove it. */
@@ -109,8 +123,8 @@ function leaveExternalGroups(call: Call, before: Alias, after: Alias | undefined
   const { ownerId: entityId, mountAccessor } = before;
   if (after?.ownerId === entityId && after.mountAccessor === mountAccessor) return { facts: [], expects: [] };
   return {
-    facts: groupChanges(call.state, { entityId, mountAccessor, groups: [] }),
-    expects: [aliasKey(before.id), membershipsKey(entityId)].map((key) => unchanged(call.state, key)),
+    facts: diffExternalGroups(call.state, { entityId, mountAccessor, groups: [] }),
+    expects: [aliasKey(before.id), membershipsKey(entityId)].map((key) => expectUnchanged(call.state, key)),
   };
 }
 
@@ -120,10 +134,10 @@ function deleteAlias(call: Call, alias: Alias | undefined): Decision<IdentityFac
   return { facts: [...facts, { type: 'aliasRemoved', id: alias.id }], expects, reply: {} };
 }
 
-function entityOf(call: Call, id: string): IdentityFact {
+function buildEntityFact(call: Call, id: string): IdentityFact {
   const name = `entity_${call.random(4).toString('hex')}`;
-  const nothing = { metadata: [], policies: [], mergedIds: [], aliasIds: [], isDisabled: false };
-  return { type: 'entityStored', id, name, ...nothing, createdMs: call.now, updatedMs: call.now };
+  const defaults = { metadata: [], policies: [], mergedIds: [], aliasIds: [], isDisabled: false };
+  return { type: 'entityStored', id, name, ...defaults, createdMs: call.now, updatedMs: call.now };
 }
 
 function requireOwner(
@@ -151,47 +165,47 @@ function requireOwner(
   if (!group.isExternal) throw new LockstepError('invalid-input', 'alias can only be set on external groups');
 }
 
-function routesFor(at: string, isOfGroup: boolean): readonly Route<IdentityFact>[] {
-  const found = (call: Call, id: string): Alias | undefined => {
+function buildAliasRoutes(basePath: string, isOfGroup: boolean): readonly Route<IdentityFact>[] {
+  const findAlias = (call: Call, id: string): Alias | undefined => {
     const alias = readAlias(call.state, id);
     return alias?.isGroupAlias === isOfGroup ? alias : undefined;
   };
   return [
-    ...[at, `${at}/id/:id`].map((path) =>
+    ...[basePath, `${basePath}/id/:id`].map((path) =>
       route({
         operation: 'write',
         path,
         summary: 'Create or update an alias',
         fields,
-        handle: (call, given) => writeAlias(call, given, isOfGroup),
+        handle: (call, input) => writeAlias(call, input, isOfGroup),
       }),
     ),
     route({
       operation: 'read',
-      path: `${at}/id/:id`,
+      path: `${basePath}/id/:id`,
       summary: 'Read an alias',
       fields: { id: fields.id },
-      handle: (call, given) => {
-        const alias = found(call, given.id);
+      handle: (call, input) => {
+        const alias = findAlias(call, input.id);
         if (alias === undefined) throw new LockstepError('not-found', '');
-        return { reply: { data: aliasReply(call, alias) } };
+        return { reply: { data: formatAlias(call, alias) } };
       },
     }),
     route({
       operation: 'delete',
-      path: `${at}/id/:id`,
+      path: `${basePath}/id/:id`,
       summary: 'Delete an alias',
       fields: { id: fields.id },
-      handle: (call, given) => deleteAlias(call, found(call, given.id)),
+      handle: (call, input) => deleteAlias(call, findAlias(call, input.id)),
     }),
     route({
       operation: 'list',
-      path: `${at}/id`,
+      path: `${basePath}/id`,
       summary: 'List aliases',
       fields: listPageFields,
       handle: async (call, page) => {
-        const aliases = await listRecords(call, aliasPrefix, page, (id) => found(call, id));
-        const info = Object.fromEntries(aliases.map((one) => [one.id, aliasReply(call, one)]));
+        const aliases = await listRecords(call, aliasPrefix, page, (id) => findAlias(call, id));
+        const info = Object.fromEntries(aliases.map((one) => [one.id, formatAlias(call, one)]));
         return { reply: { data: { keys: aliases.map((one) => one.id), key_info: info } } };
       },
     }),
@@ -199,8 +213,8 @@ function routesFor(at: string, isOfGroup: boolean): readonly Route<IdentityFact>
 }
 
 export const aliasRoutes: readonly Route<IdentityFact>[] = [
-  ...routesFor('entity-alias', false),
+  ...buildAliasRoutes('entity-alias', false),
   // Legacy path of `entity-alias`, which some clients still use.
-  ...routesFor('alias', false),
-  ...routesFor('group-alias', true),
+  ...buildAliasRoutes('alias', false),
+  ...buildAliasRoutes('group-alias', true),
 ];

@@ -1,4 +1,4 @@
-import { counterValue } from '@lockstep/contract/counter';
+import { encodeCounter } from '@lockstep/contract/counter';
 import type { AppliedAt } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import {
@@ -9,11 +9,11 @@ import {
   foldedAliasKey,
   groupKey,
   groupNameKey,
-  knownAsKey,
+  aliasNameKey,
   membershipsKey,
   membersPrefix,
   oidcConfigKey,
-  oidcKeyKey,
+  oidcSigningKeyKey,
   oidcRoleKey,
 } from './keys.ts';
 import {
@@ -43,7 +43,7 @@ export function apply(state: WritableState, fact: IdentityFact, at: Pick<Applied
     case 'aliasRemoved':
       return removeAlias(state, fact.id);
     case 'aliasMetadataUpdated':
-      return describeAlias(state, fact);
+      return updateAliasMetadata(state, fact);
     case 'groupStored':
       return storeGroup(state, fact);
     case 'groupRemoved':
@@ -53,12 +53,12 @@ export function apply(state: WritableState, fact: IdentityFact, at: Pick<Applied
       for (const member of fact.added) join(state, member, fact.groupId);
       return undefined;
     case 'oidcKeyStored':
-      state.put(oidcKeyKey(fact.name), oidcKeyCodec.encode(fact));
-      state.wake(oidcKeyKey(fact.name), fact.nextRotationMs);
+      state.put(oidcSigningKeyKey(fact.name), oidcKeyCodec.encode(fact));
+      state.wake(oidcSigningKeyKey(fact.name), fact.nextRotationMs);
       return undefined;
     case 'oidcKeyDeleted':
-      state.delete(oidcKeyKey(fact.name));
-      state.wake(oidcKeyKey(fact.name), undefined);
+      state.delete(oidcSigningKeyKey(fact.name));
+      state.wake(oidcSigningKeyKey(fact.name), undefined);
       return undefined;
     case 'oidcRoleStored':
       state.put(oidcRoleKey(fact.name), oidcRoleCodec.encode(fact));
@@ -103,11 +103,11 @@ function storeAlias(state: WritableState, stored: Alias): undefined {
   const before = read(state, aliasKey(stored.id), aliasCodec);
   if (before !== undefined) {
     unindexAlias(state, before);
-    if (before.ownerId !== stored.ownerId) disown(state, before);
+    if (before.ownerId !== stored.ownerId) unlinkFromOwner(state, before);
   }
   state.put(aliasKey(stored.id), aliasCodec.encode(stored));
-  state.put(knownAsKey(stored), Buffer.from(stored.id));
-  own(state, stored);
+  state.put(aliasNameKey(stored), Buffer.from(stored.id));
+  linkToOwner(state, stored);
 }
 
 /** Adds aliases to the case-insensitive index. An older alias is added when it or its entity is next written. */
@@ -125,24 +125,24 @@ function indexAliases(
 }
 
 function unindexAlias(state: WritableState, stored: Alias): void {
-  state.delete(knownAsKey(stored));
+  state.delete(aliasNameKey(stored));
   const id = state.get(foldedAliasKey(stored));
   if (id !== undefined && Buffer.from(stored.id).equals(id)) state.delete(foldedAliasKey(stored));
 }
 
 /** Updates only the alias record. Concurrent logins depend only on its index keys, so they do not conflict. */
-function describeAlias(state: WritableState, described: Pick<Alias, 'id' | 'metadata' | 'updatedMs'>): undefined {
-  const before = read(state, aliasKey(described.id), aliasCodec);
+function updateAliasMetadata(state: WritableState, update: Pick<Alias, 'id' | 'metadata' | 'updatedMs'>): undefined {
+  const before = read(state, aliasKey(update.id), aliasCodec);
   if (before === undefined) return;
-  const { metadata, updatedMs } = described;
-  state.put(aliasKey(described.id), aliasCodec.encode({ ...before, metadata, updatedMs }));
+  const { metadata, updatedMs } = update;
+  state.put(aliasKey(update.id), aliasCodec.encode({ ...before, metadata, updatedMs }));
 }
 
 function removeAlias(state: WritableState, id: string): undefined {
   const before = read(state, aliasKey(id), aliasCodec);
   if (before === undefined) return;
   dropAlias(state, id);
-  disown(state, before);
+  unlinkFromOwner(state, before);
 }
 
 function dropAlias(state: WritableState, id: string): void {
@@ -152,7 +152,7 @@ function dropAlias(state: WritableState, id: string): void {
   state.delete(aliasKey(id));
 }
 
-function own(state: WritableState, { id, ownerId, isGroupAlias: isOfGroup }: Alias): void {
+function linkToOwner(state: WritableState, { id, ownerId, isGroupAlias: isOfGroup }: Alias): void {
   if (isOfGroup) {
     const owner = read(state, groupKey(ownerId), groupCodec);
     if (owner !== undefined) state.put(groupKey(ownerId), groupCodec.encode({ ...owner, aliasId: id }));
@@ -163,7 +163,7 @@ function own(state: WritableState, { id, ownerId, isGroupAlias: isOfGroup }: Ali
     state.put(entityKey(ownerId), entityCodec.encode({ ...owner, aliasIds: [...owner.aliasIds, id] }));
 }
 
-function disown(state: WritableState, { id, ownerId, isGroupAlias: isOfGroup }: Alias): void {
+function unlinkFromOwner(state: WritableState, { id, ownerId, isGroupAlias: isOfGroup }: Alias): void {
   if (isOfGroup) {
     const owner = read(state, groupKey(ownerId), groupCodec);
     if (owner !== undefined) state.put(groupKey(ownerId), groupCodec.encode({ ...owner, aliasId: '' }));
@@ -192,26 +192,26 @@ function removeGroup(state: WritableState, id: string): undefined {
   state.delete(groupKey(id));
 }
 
-function groupsOf(state: WritableState, member: string): readonly string[] {
+function readGroupIds(state: WritableState, member: string): readonly string[] {
   return read(state, membershipsKey(member), membershipsCodec)?.groupIds ?? [];
 }
 
 function join(state: WritableState, member: string, groupId: string): void {
-  const groupIds = groupsOf(state, member);
+  const groupIds = readGroupIds(state, member);
   const epoch = read(state, groupKey(groupId), groupCodec)?.memberEpoch ?? 0;
-  state.put(membersPrefix(groupId) + member, epoch === 0 ? emptyValue : counterValue(epoch));
+  state.put(membersPrefix(groupId) + member, epoch === 0 ? emptyValue : encodeCounter(epoch));
   if (!groupIds.includes(groupId))
     state.put(membershipsKey(member), membershipsCodec.encode({ groupIds: [...groupIds, groupId] }));
 }
 
 function leave(state: WritableState, member: string, groupId: string): void {
-  const groupIds = groupsOf(state, member).filter((id) => id !== groupId);
+  const groupIds = readGroupIds(state, member).filter((id) => id !== groupId);
   state.delete(membersPrefix(groupId) + member);
   if (groupIds.length === 0) state.delete(membershipsKey(member));
   else state.put(membershipsKey(member), membershipsCodec.encode({ groupIds }));
 }
 
 function leaveAll(state: WritableState, member: string): void {
-  for (const groupId of groupsOf(state, member)) state.delete(membersPrefix(groupId) + member);
+  for (const groupId of readGroupIds(state, member)) state.delete(membersPrefix(groupId) + member);
   state.delete(membershipsKey(member));
 }

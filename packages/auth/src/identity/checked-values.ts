@@ -1,11 +1,11 @@
 import { fieldError } from '@lockstep/contract/errors';
 import type { Pair } from './facts.generated.ts';
 import { metadataKeyLengthMax, metadataKeysMax, metadataValueLengthMax, policiesMax } from './limits.ts';
-import { pairsOf } from './log-in-entity.ts';
+import { toMetadataPairs } from './log-in-entity.ts';
 
 /** Validates metadata sizes and returns the entries sorted by key. */
 export function requireMetadata(field: string, given: { readonly [key: string]: string }): readonly Pair[] {
-  const pairs = pairsOf(given);
+  const pairs = toMetadataPairs(given);
   if (pairs.length > metadataKeysMax) throw fieldError(field, `must have at most ${metadataKeysMax} keys`);
   const bad = pairs.find(
     ({ key, value }) => key === '' || key.length > metadataKeyLengthMax || value.length > metadataValueLengthMax,

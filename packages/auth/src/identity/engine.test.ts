@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { describe, expect, it } from 'vitest';
 import { identity } from './engine.ts';
-import { listedMax } from './limits.ts';
+import { listResultsMax } from './limits.ts';
 
 describe('writing a group by name', () => {
   it('ignores an ID in the request body', async () => {
@@ -19,43 +19,45 @@ describe('writing a group by name', () => {
 });
 
 describe('merging entities', () => {
-  class People {
-    readonly tried: TriedEngine = tryEngine(identity, { random: randomBytes, mountPath: 'identity/' });
+  class EntityFixture {
+    readonly harness: EngineHarness = tryEngine(identity, { random: randomBytes, mountPath: 'identity/' });
 
     /** Creates an entity with an alias on `mount`, and returns the entity's ID. */
     async add(name: string, mount: string, more: object = {}): Promise<string> {
-      const { data = {} } = await this.tried.request('write', 'entity', { name, ...more });
+      const { data = {} } = await this.harness.request('write', 'entity', { name, ...more });
       const id = data['id'] as string;
-      await this.tried.request('write', 'entity-alias', { name, canonical_id: id, mount_accessor: mount });
+      await this.harness.request('write', 'entity-alias', { name, canonical_id: id, mount_accessor: mount });
       return id;
     }
 
     async merge(to: string, from: string): Promise<void> {
-      await this.tried.request('write', 'entity/merge', { to_entity_id: to, from_entity_ids: [from] });
+      await this.harness.request('write', 'entity/merge', { to_entity_id: to, from_entity_ids: [from] });
     }
   }
 
-  it('moves the source\'s aliases and groups to the target, but not its policies', async () => {
-    const people = new People();
-    const [ann, admin] = [await people.add('ann', 'a'), await people.add('admin', 'b', { policies: ['admin'] })];
-    await people.tried.request('write', 'group', { name: 'ops', member_entity_ids: [admin], policies: ['ops'] });
-    await people.merge(ann, admin);
-    const { data: found = {} } = await people.tried.request('read', `entity/id/${ann}`);
+  it("moves the source's aliases and groups to the target, but not its policies", async () => {
+    const fixture = new EntityFixture();
+    const [ann, admin] = [await fixture.add('ann', 'a'), await fixture.add('admin', 'b', { policies: ['admin'] })];
+    await fixture.harness.request('write', 'group', { name: 'ops', member_entity_ids: [admin], policies: ['ops'] });
+    await fixture.merge(ann, admin);
+    const { data: found = {} } = await fixture.harness.request('read', `entity/id/${ann}`);
     expect(found).toMatchObject({ id: ann, name: 'ann', policies: [], merged_entity_ids: [admin] });
     expect([found['aliases'], found['group_ids']].map((list) => (list as readonly unknown[]).length)).toEqual([2, 1]);
   });
 
   it('rejects conflicting aliases and merging an entity into itself', async () => {
-    const people = new People();
-    const [ann, other] = [await people.add('ann', 'a'), await people.add('other', 'a')];
-    await expect(people.merge(ann, other)).rejects.toThrow('aliases of the same mount are in conflict');
-    await expect(people.merge(ann, ann)).rejects.toThrow('to_entity_id should not be present in from_entity_ids');
+    const fixture = new EntityFixture();
+    const [ann, other] = [await fixture.add('ann', 'a'), await fixture.add('other', 'a')];
+    await expect(fixture.merge(ann, other)).rejects.toThrow('aliases of the same mount are in conflict');
+    await expect(fixture.merge(ann, ann)).rejects.toThrow('to_entity_id should not be present in from_entity_ids');
   });
 
   it('rejects merging a disabled entity into an enabled one', async () => {
-    const people = new People();
-    const [ann, gone] = [await people.add('ann', 'a'), await people.add('gone', 'b', { disabled: true })];
-    await expect(people.merge(ann, gone)).rejects.toThrow('entity "gone" is disabled: enable it first, or delete it');
+    const fixture = new EntityFixture();
+    const [ann, disabled] = [await fixture.add('ann', 'a'), await fixture.add('gone', 'b', { disabled: true })];
+    await expect(fixture.merge(ann, disabled)).rejects.toThrow(
+      'entity "gone" is disabled: enable it first, or delete it',
+    );
   });
 });
 
@@ -69,7 +71,7 @@ describe('lists', () => {
 
   it('fail instead of truncating when they exceed the limit', async () => {
     const tried = tryEngine(identity, { random: randomBytes, mountPath: 'identity/' });
-    for (let n = 0; n <= listedMax; n++) await tried.request('write', 'entity', { name: `e${n}` });
+    for (let n = 0; n <= listResultsMax; n++) await tried.request('write', 'entity', { name: `e${n}` });
     await expect(tried.request('list', 'entity/id')).rejects.toThrow('in pages');
   });
 });

@@ -1,5 +1,5 @@
 // The identity store, mounted at identity/. It maps logins from all auth methods to entities and groups.
-import { type Call, defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
+import { type Call, defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { aliasRoutes } from './alias-routes.ts';
@@ -9,34 +9,42 @@ import { type IdentityFact, identityFacts } from './facts.generated.ts';
 import { groupRoutes } from './group-routes.ts';
 import { keyRoutes } from './oidc/key-routes.ts';
 import { roleRoutes } from './oidc/role-routes.ts';
-import { rotateDue } from './oidc/signing-keys.ts';
+import { rotateKeyIfDue } from './oidc/signing-keys.ts';
 import { tokenRoutes } from './oidc/token-routes.ts';
-import { aliasKnownAs, entityNamed, groupNamed, readAlias, readEntity, readGroup } from './read-identity.ts';
-import { entityReply, groupReply } from './replies.ts';
+import {
+  findAliasByName,
+  findEntityByName,
+  findGroupByName,
+  readAlias,
+  readEntity,
+  readGroup,
+} from './read-identity.ts';
+import { formatEntity, formatGroup } from './replies.ts';
 
-const route = routesOf<IdentityFact>();
+const route = createRouteFactory<IdentityFact>();
 const lookupFields = {
   id: textField({ description: 'ID of the entity or group', default: '' }),
   name: textField({ description: 'Name of the entity or group', default: '' }),
   alias_id: textField({ description: 'ID of an alias', default: '' }),
   alias_name: textField({ description: 'Name of an alias; requires alias_mount_accessor', default: '' }),
-  alias_mount_accessor: textField({ description: 'Accessor of the alias\'s auth mount', default: '' }),
+  alias_mount_accessor: textField({ description: "Accessor of the alias's auth mount", default: '' }),
 };
-type Named = { readonly [K in keyof typeof lookupFields]: string };
+type LookupCriteria = { readonly [K in keyof typeof lookupFields]: string };
 
 /** Resolves lookup criteria to an entity or group ID. */
-function meant(call: Call, by: Named, isOfGroup: boolean): string | undefined {
-  if (by.id !== '') return by.id;
-  if (by.name !== '') return (isOfGroup ? groupNamed(call.state, by.name) : entityNamed(call.state, by.name))?.id;
-  if (by.alias_id !== '') return readAlias(call.state, by.alias_id)?.ownerId;
-  if (by.alias_name === '' || by.alias_mount_accessor === '')
+function resolveLookupId(call: Call, criteria: LookupCriteria, isOfGroup: boolean): string | undefined {
+  if (criteria.id !== '') return criteria.id;
+  if (criteria.name !== '')
+    return (isOfGroup ? findGroupByName(call.state, criteria.name) : findEntityByName(call.state, criteria.name))?.id;
+  if (criteria.alias_id !== '') return readAlias(call.state, criteria.alias_id)?.ownerId;
+  if (criteria.alias_name === '' || criteria.alias_mount_accessor === '')
     throw new LockstepError(
       'invalid-input',
       'id, name, alias_id, or alias_name with alias_mount_accessor must be given',
     );
-  return aliasKnownAs(call.state, {
-    name: by.alias_name,
-    mountAccessor: by.alias_mount_accessor,
+  return findAliasByName(call.state, {
+    name: criteria.alias_name,
+    mountAccessor: criteria.alias_mount_accessor,
     isGroupAlias: isOfGroup,
   })?.ownerId;
 }
@@ -57,9 +65,9 @@ export const identity: Engine = defineEngine<IdentityFact>({
       path: 'lookup/entity',
       summary: 'Look up an entity',
       fields: lookupFields,
-      handle: (call, by) => {
-        const found = readEntity(call.state, meant(call, by, false) ?? '');
-        return { reply: found === undefined ? {} : { data: entityReply(call, found) } };
+      handle: (call, criteria) => {
+        const found = readEntity(call.state, resolveLookupId(call, criteria, false) ?? '');
+        return { reply: found === undefined ? {} : { data: formatEntity(call, found) } };
       },
     }),
     route({
@@ -67,12 +75,12 @@ export const identity: Engine = defineEngine<IdentityFact>({
       path: 'lookup/group',
       summary: 'Look up a group',
       fields: lookupFields,
-      handle: async (call, by) => {
-        const found = readGroup(call.state, meant(call, by, true) ?? '');
-        return { reply: found === undefined ? {} : { data: await groupReply(call, found) } };
+      handle: async (call, criteria) => {
+        const found = readGroup(call.state, resolveLookupId(call, criteria, true) ?? '');
+        return { reply: found === undefined ? {} : { data: await formatGroup(call, found) } };
       },
     }),
   ],
   apply,
-  due: rotateDue,
+  due: rotateKeyIfDue,
 });

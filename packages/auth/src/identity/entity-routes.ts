@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
@@ -10,19 +10,19 @@ import { entityKey, entityNameKey, entityPrefix } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { mergeEntities, mergeFields } from './merge-entities.ts';
-import { entityNamed, readEntity } from './read-identity.ts';
-import { entityHead, entityReply } from './replies.ts';
+import { findEntityByName, readEntity } from './read-identity.ts';
+import { summarizeEntity, formatEntity } from './replies.ts';
 
-const route = routesOf<IdentityFact>();
+const route = createRouteFactory<IdentityFact>();
 const name = caseInsensitiveField(textField({ description: 'Name of the entity', default: '', max: nameLengthMax }));
 const id = textField({ description: 'ID of the entity', default: '', max: nameLengthMax });
 const settings = {
   metadata: mapField({ description: 'Metadata, also available in policy templates' }),
-  policies: listField({ description: 'Additional policies for the entity\'s tokens' }),
-  disabled: booleanField({ description: 'Deny all requests made with the entity\'s tokens' }),
+  policies: listField({ description: "Additional policies for the entity's tokens" }),
+  disabled: booleanField({ description: "Deny all requests made with the entity's tokens" }),
 };
 
-interface Given {
+interface EntityInput {
   readonly id: string;
   readonly name: string;
   readonly metadata: { readonly [key: string]: string } | undefined;
@@ -31,18 +31,18 @@ interface Given {
 }
 
 /** Creates an entity, or updates the one with this ID or name. */
-function writeEntity(call: Call, given: Given): Decision<IdentityFact> {
-  const before = given.id === '' ? entityNamed(call.state, given.name) : requireEntity(call, given.id);
-  const newName = given.name === '' ? (before?.name ?? `entity_${call.random(4).toString('hex')}`) : given.name;
-  const named = entityNamed(call.state, newName);
-  if (named !== undefined && named.id !== before?.id)
+function writeEntity(call: Call, input: EntityInput): Decision<IdentityFact> {
+  const before = input.id === '' ? findEntityByName(call.state, input.name) : requireEntity(call, input.id);
+  const newName = input.name === '' ? (before?.name ?? `entity_${call.random(4).toString('hex')}`) : input.name;
+  const sameName = findEntityByName(call.state, newName);
+  if (sameName !== undefined && sameName.id !== before?.id)
     throw new LockstepError('invalid-input', 'entity name is already in use');
   const entity: Entity = {
     id: before?.id ?? generateUuid(call.random),
     name: newName,
-    metadata: given.metadata === undefined ? (before?.metadata ?? []) : requireMetadata('metadata', given.metadata),
-    policies: given.policies === undefined ? (before?.policies ?? []) : requirePolicies(given.policies),
-    isDisabled: given.disabled ?? before?.isDisabled ?? false,
+    metadata: input.metadata === undefined ? (before?.metadata ?? []) : requireMetadata('metadata', input.metadata),
+    policies: input.policies === undefined ? (before?.policies ?? []) : requirePolicies(input.policies),
+    isDisabled: input.disabled ?? before?.isDisabled ?? false,
     createdMs: before?.createdMs ?? call.now,
     updatedMs: call.now,
     mergedIds: before?.mergedIds ?? [],
@@ -50,27 +50,27 @@ function writeEntity(call: Call, given: Given): Decision<IdentityFact> {
   };
   return {
     facts: [{ type: 'entityStored', ...entity }],
-    expects: [unchanged(call.state, entityKey(entity.id)), unchanged(call.state, entityNameKey(newName))],
+    expects: [expectUnchanged(call.state, entityKey(entity.id)), expectUnchanged(call.state, entityNameKey(newName))],
     reply: before === undefined ? { data: { id: entity.id, name: newName, aliases: null } } : {},
   };
 }
 
-function requireEntity(call: Call, wanted: string): Entity {
-  const found = readEntity(call.state, wanted);
-  if (found === undefined) throw new LockstepError('invalid-input', `no entity has the id "${wanted}"`);
+function requireEntity(call: Call, entityId: string): Entity {
+  const found = readEntity(call.state, entityId);
+  if (found === undefined) throw new LockstepError('invalid-input', `no entity has the id "${entityId}"`);
   return found;
 }
 
-function show(call: Call, found: Entity | undefined): Decision<IdentityFact> {
+function replyWithEntity(call: Call, found: Entity | undefined): Decision<IdentityFact> {
   if (found === undefined) throw new LockstepError('not-found', '');
-  return { reply: { data: entityReply(call, found) } };
+  return { reply: { data: formatEntity(call, found) } };
 }
 
 function remove(found: Entity | undefined): Decision<IdentityFact> {
   return { facts: found === undefined ? [] : [{ type: 'entityRemoved', id: found.id }], reply: {} };
 }
 
-const listing: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((by) =>
+const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((by) =>
   route({
     operation: 'list',
     path: `entity/${by}`,
@@ -80,9 +80,9 @@ const listing: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((b
       const entities =
         by === 'id'
           ? await listRecords(call, entityPrefix, page, (id) => readEntity(call.state, id))
-          : await listRecords(call, entityNameKey(''), page, (name) => entityNamed(call.state, name));
+          : await listRecords(call, entityNameKey(''), page, (name) => findEntityByName(call.state, name));
       if (by === 'name') return { reply: { data: { keys: entities.map((entity) => entity.name) } } };
-      const info = entities.map((entity) => [entity.id, entityHead(call, entity)] as const);
+      const info = entities.map((entity) => [entity.id, summarizeEntity(call, entity)] as const);
       return { reply: { data: { keys: entities.map((entity) => entity.id), key_info: Object.fromEntries(info) } } };
     },
   }),
@@ -115,21 +115,21 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     path: 'entity/name/:name',
     summary: 'Read an entity by name',
     fields: { name },
-    handle: (call, fields) => show(call, entityNamed(call.state, fields.name)),
+    handle: (call, fields) => replyWithEntity(call, findEntityByName(call.state, fields.name)),
   }),
   route({
     operation: 'read',
     path: 'entity/id/:id',
     summary: 'Read an entity by ID',
     fields: { id },
-    handle: (call, fields) => show(call, readEntity(call.state, fields.id)),
+    handle: (call, fields) => replyWithEntity(call, readEntity(call.state, fields.id)),
   }),
   route({
     operation: 'delete',
     path: 'entity/name/:name',
     summary: 'Delete an entity and its aliases by name',
     fields: { name },
-    handle: (call, fields) => remove(entityNamed(call.state, fields.name)),
+    handle: (call, fields) => remove(findEntityByName(call.state, fields.name)),
   }),
   route({
     operation: 'delete',
@@ -145,8 +145,8 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     fields: { entity_ids: listField({ description: 'IDs of the entities to delete', required: true }) },
     handle: (call, fields) => ({
       facts: fields.entity_ids
-        .filter((one) => readEntity(call.state, one) !== undefined)
-        .map((one): IdentityFact => ({ type: 'entityRemoved', id: one })),
+        .filter((entityId) => readEntity(call.state, entityId) !== undefined)
+        .map((entityId): IdentityFact => ({ type: 'entityRemoved', id: entityId })),
       reply: {},
     }),
   }),
@@ -157,5 +157,5 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     fields: mergeFields,
     handle: mergeEntities,
   }),
-  ...listing,
+  ...listRoutes,
 ];

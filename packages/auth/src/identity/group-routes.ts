@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { listField, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
@@ -9,12 +9,12 @@ import { generateUuid } from '@lockstep/contract/uuid';
 import { requireMetadata, requirePolicies } from './checked-values.ts';
 import type { Group, IdentityFact } from './facts.generated.ts';
 import { groupKey, groupNameKey, groupPrefix } from './keys.ts';
-import { groupsOfMemberMax, membersAtOnceMax, nameLengthMax } from './limits.ts';
+import { groupsPerMemberMax, memberChangesMax, nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
-import { directGroups, groupNamed, readEntity, readGroup } from './read-identity.ts';
-import { groupHead, groupReply, membersOf } from './replies.ts';
+import { listDirectGroups, findGroupByName, readEntity, readGroup } from './read-identity.ts';
+import { summarizeGroup, formatGroup, listMemberIds } from './replies.ts';
 
-const route = routesOf<IdentityFact>();
+const route = createRouteFactory<IdentityFact>();
 const name = caseInsensitiveField(textField({ description: 'Name of the group', default: '', max: nameLengthMax }));
 const id = textField({ description: 'ID of the group', default: '', max: nameLengthMax });
 const settings = {
@@ -24,14 +24,14 @@ const settings = {
   }),
   metadata: mapField({ description: 'Metadata, also available in policy templates' }),
   policies: listField({ description: 'Policies granted to all members' }),
-  member_entity_ids: listField({ description: 'IDs of the member entities', max: membersAtOnceMax }),
+  member_entity_ids: listField({ description: 'IDs of the member entities', max: memberChangesMax }),
   member_group_ids: listField({
     description: 'IDs of the subgroups, whose members inherit this group',
-    max: membersAtOnceMax,
+    max: memberChangesMax,
   }),
 };
 
-interface Given {
+interface GroupInput {
   readonly id: string;
   readonly name: string;
   readonly type: string | undefined;
@@ -41,38 +41,38 @@ interface Given {
   readonly member_group_ids: readonly string[] | undefined;
 }
 
-async function writeGroup(call: Call, given: Given): Promise<Decision<IdentityFact>> {
-  const before = given.id === '' ? groupNamed(call.state, given.name) : requireGroup(call, given.id);
-  const newName = given.name === '' ? (before?.name ?? `group_${call.random(4).toString('hex')}`) : given.name;
-  const named = groupNamed(call.state, newName);
-  if (named !== undefined && named.id !== before?.id)
+async function writeGroup(call: Call, input: GroupInput): Promise<Decision<IdentityFact>> {
+  const before = input.id === '' ? findGroupByName(call.state, input.name) : requireGroup(call, input.id);
+  const newName = input.name === '' ? (before?.name ?? `group_${call.random(4).toString('hex')}`) : input.name;
+  const sameName = findGroupByName(call.state, newName);
+  if (sameName !== undefined && sameName.id !== before?.id)
     throw new LockstepError('invalid-input', 'group name is already in use');
-  const isExternal = (given.type ?? (before?.isExternal === true ? 'external' : 'internal')) === 'external';
+  const isExternal = (input.type ?? (before?.isExternal === true ? 'external' : 'internal')) === 'external';
   if (before !== undefined && before.isExternal !== isExternal)
     throw new LockstepError('invalid-input', 'group type cannot be changed');
   const group: Group = {
     id: before?.id ?? generateUuid(call.random),
     name: newName,
     isExternal,
-    metadata: given.metadata === undefined ? (before?.metadata ?? []) : requireMetadata('metadata', given.metadata),
-    policies: given.policies === undefined ? (before?.policies ?? []) : requirePolicies(given.policies),
+    metadata: input.metadata === undefined ? (before?.metadata ?? []) : requireMetadata('metadata', input.metadata),
+    policies: input.policies === undefined ? (before?.policies ?? []) : requirePolicies(input.policies),
     createdMs: before?.createdMs ?? call.now,
     updatedMs: call.now,
     revision: (before?.revision ?? 0) + 1,
     aliasId: before?.aliasId ?? '',
     memberEpoch: before?.memberEpoch ?? 0,
   };
-  const members = await changedMembers(call, group, given);
+  const members = await diffMembers(call, group, input);
   return {
     facts: [{ type: 'groupStored', ...group }, ...members],
-    expects: [unchanged(call.state, groupKey(group.id)), unchanged(call.state, groupNameKey(newName))],
+    expects: [expectUnchanged(call.state, groupKey(group.id)), expectUnchanged(call.state, groupNameKey(newName))],
     reply: before === undefined ? { data: { id: group.id, name: newName } } : {},
   };
 }
 
 /** Computes membership changes. A supplied member list replaces the current one; an omitted list is unchanged. */
-async function changedMembers(call: Call, group: Group, given: Given): Promise<readonly IdentityFact[]> {
-  const { member_entity_ids: entities, member_group_ids: groups } = given;
+async function diffMembers(call: Call, group: Group, input: GroupInput): Promise<readonly IdentityFact[]> {
+  const { member_entity_ids: entities, member_group_ids: groups } = input;
   if (group.isExternal && (entities?.length ?? 0) > 0)
     throw new LockstepError('invalid-input', "member entities can't be set manually for external groups");
   for (const entity of entities ?? [])
@@ -80,7 +80,7 @@ async function changedMembers(call: Call, group: Group, given: Given): Promise<r
       throw new LockstepError('invalid-input', `invalid entity ID "${entity}"`);
   if (groups !== undefined) requireNoCycle(call, group.id, new Set(groups));
   if (entities === undefined && groups === undefined) return [];
-  const present = await membersOf(call, group);
+  const present = await listMemberIds(call, group);
   const isEntity = (member: string): boolean => readEntity(call.state, member) !== undefined;
   const wanted = new Set([
     ...(entities ?? present.filter(isEntity)),
@@ -89,11 +89,11 @@ async function changedMembers(call: Call, group: Group, given: Given): Promise<r
   const before = new Set(present);
   const added = [...wanted].filter((member) => !before.has(member));
   const removed = present.filter((member) => !wanted.has(member));
-  if (added.length + removed.length > membersAtOnceMax)
-    throw fieldError('member_entity_ids', `changes more than ${membersAtOnceMax} members at once`);
+  if (added.length + removed.length > memberChangesMax)
+    throw fieldError('member_entity_ids', `changes more than ${memberChangesMax} members at once`);
   await mapYielding(added, (member) => {
-    if (directGroups(call.state, member).length >= groupsOfMemberMax)
-      throw fieldError('member_entity_ids', `has "${member}", which is in ${groupsOfMemberMax} groups already`);
+    if (listDirectGroups(call.state, member).length >= groupsPerMemberMax)
+      throw fieldError('member_entity_ids', `has "${member}", which is in ${groupsPerMemberMax} groups already`);
   });
   if (added.length + removed.length === 0) return [];
   return [{ type: 'membersChanged', groupId: group.id, added, removed }];
@@ -103,13 +103,14 @@ function requireNoCycle(call: Call, groupId: string, members: ReadonlySet<string
   for (const member of members)
     if (readGroup(call.state, member) === undefined)
       throw new LockstepError('invalid-input', `invalid group ID "${member}"`);
-  const waiting = [groupId];
+  const pending = [groupId];
   const seen = new Set<string>();
-  for (let one = waiting.pop(); one !== undefined; one = waiting.pop()) {
-    if (members.has(one)) throw new LockstepError('invalid-input', 'cyclic relationship detected for member group ID');
-    if (seen.has(one) || seen.size > groupsOfMemberMax) continue;
-    seen.add(one);
-    waiting.push(...directGroups(call.state, one).map((parent) => parent.id));
+  for (let current = pending.pop(); current !== undefined; current = pending.pop()) {
+    if (members.has(current))
+      throw new LockstepError('invalid-input', 'cyclic relationship detected for member group ID');
+    if (seen.has(current) || seen.size > groupsPerMemberMax) continue;
+    seen.add(current);
+    pending.push(...listDirectGroups(call.state, current).map((parent) => parent.id));
   }
 }
 
@@ -119,9 +120,9 @@ function requireGroup(call: Call, wanted: string): Group {
   return found;
 }
 
-async function show(call: Call, found: Group | undefined): Promise<Decision<IdentityFact>> {
+async function replyWithGroup(call: Call, found: Group | undefined): Promise<Decision<IdentityFact>> {
   if (found === undefined) throw new LockstepError('not-found', '');
-  return { reply: { data: await groupReply(call, found) } };
+  return { reply: { data: await formatGroup(call, found) } };
 }
 
 const remove = (found: Group | undefined): Decision<IdentityFact> => ({
@@ -129,7 +130,7 @@ const remove = (found: Group | undefined): Decision<IdentityFact> => ({
   reply: {},
 });
 
-const listing: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((by) =>
+const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((by) =>
   route({
     operation: 'list',
     path: `group/${by}`,
@@ -139,15 +140,15 @@ const listing: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((b
       const groups =
         by === 'id'
           ? await listRecords(call, groupPrefix, page, (id) => readGroup(call.state, id))
-          : await listRecords(call, groupNameKey(''), page, (name) => groupNamed(call.state, name));
+          : await listRecords(call, groupNameKey(''), page, (name) => findGroupByName(call.state, name));
       if (by === 'name') return { reply: { data: { keys: groups.map((group) => group.name) } } };
-      const heads: { [id: string]: JsonObject } = {};
+      const summaries: { [id: string]: JsonObject } = {};
       for (const group of groups) {
         if (call.signal.aborted)
           throw new LockstepError('deadline-exceeded', 'the list did not finish in time; list the groups by name');
-        heads[group.id] = await groupHead(call, group);
+        summaries[group.id] = await summarizeGroup(call, group);
       }
-      return { reply: { data: { keys: groups.map((group) => group.id), key_info: heads } } };
+      return { reply: { data: { keys: groups.map((group) => group.id), key_info: summaries } } };
     },
   }),
 );
@@ -172,21 +173,21 @@ export const groupRoutes: readonly Route<IdentityFact>[] = [
     path: 'group/name/:name',
     summary: 'Read a group by name',
     fields: { name },
-    handle: async (call, fields) => await show(call, groupNamed(call.state, fields.name)),
+    handle: async (call, fields) => await replyWithGroup(call, findGroupByName(call.state, fields.name)),
   }),
   route({
     operation: 'read',
     path: 'group/id/:id',
     summary: 'Read a group by ID',
     fields: { id },
-    handle: async (call, fields) => await show(call, readGroup(call.state, fields.id)),
+    handle: async (call, fields) => await replyWithGroup(call, readGroup(call.state, fields.id)),
   }),
   route({
     operation: 'delete',
     path: 'group/name/:name',
     summary: 'Delete a group by name',
     fields: { name },
-    handle: (call, fields) => remove(groupNamed(call.state, fields.name)),
+    handle: (call, fields) => remove(findGroupByName(call.state, fields.name)),
   }),
   route({
     operation: 'delete',
@@ -195,5 +196,5 @@ export const groupRoutes: readonly Route<IdentityFact>[] = [
     fields: { id },
     handle: (call, fields) => remove(readGroup(call.state, fields.id)),
   }),
-  ...listing,
+  ...listRoutes,
 ];

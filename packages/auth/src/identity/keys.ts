@@ -27,25 +27,31 @@ export function groupNameKey(name: string): string {
 }
 
 /** Returns the index key that maps a mount accessor and alias name to the alias ID. */
-export function knownAsKey(by: {
+export function aliasNameKey(alias: {
   readonly mountAccessor: string;
   readonly name: string;
   readonly isGroupAlias: boolean;
 }): string {
-  return `${by.isGroupAlias ? 'group' : 'entity'}-known-as/${by.mountAccessor}/${by.name}`;
+  return `${alias.isGroupAlias ? 'group' : 'entity'}-known-as/${alias.mountAccessor}/${alias.name}`;
 }
 
 /** Returns the lowercase index key for an alias whose name contains capitals. Written since fact version 4. */
-export function foldedAliasKey(by: Parameters<typeof knownAsKey>[0]): string {
-  return `folded-${knownAsKey({ ...by, name: foldAliasName(by.name) })}`;
+export function foldedAliasKey(alias: Parameters<typeof aliasNameKey>[0]): string {
+  return `folded-${aliasNameKey({ ...alias, name: foldAliasName(alias.name) })}`;
 }
 
 /**
  * Returns the index keys that may hold an alias's ID. The exact name is first, because older data may have both `Ann`
  * and `ann`.
  */
-export function aliasLookupKeys(by: Parameters<typeof knownAsKey>[0]): readonly string[] {
-  return [...new Set([knownAsKey(by), knownAsKey({ ...by, name: foldAliasName(by.name) }), foldedAliasKey(by)])];
+export function aliasLookupKeys(alias: Parameters<typeof aliasNameKey>[0]): readonly string[] {
+  return [
+    ...new Set([
+      aliasNameKey(alias),
+      aliasNameKey({ ...alias, name: foldAliasName(alias.name) }),
+      foldedAliasKey(alias),
+    ]),
+  ];
 }
 
 /** Folds only reversible case pairs, so that a look-alike such as the Kelvin sign cannot claim another user's entity. */
@@ -72,7 +78,7 @@ export const oidcConfigKey = 'oidc-config';
 export const oidcKeyPrefix = 'oidc-key/';
 export const oidcRolePrefix = 'oidc-role/';
 
-export function oidcKeyKey(name: string): string {
+export function oidcSigningKeyKey(name: string): string {
   return `${oidcKeyPrefix}${name}`;
 }
 

@@ -9,15 +9,15 @@ export const nameLengthMax = 512;
 /** Maximum policies per entity or group. */
 export const policiesMax = 64;
 /** Direct memberships of one member. */
-export const groupsOfMemberMax = 128;
+export const groupsPerMemberMax = 128;
 /** Direct and inherited groups of one entity. Every request reads them all. */
 export const effectiveGroupsMax = 512;
 /** Maximum members added or removed by one request. */
-export const membersAtOnceMax = 1_000;
+export const memberChangesMax = 1_000;
 /** Maximum aliases per entity. */
 export const aliasesMax = 64;
 /** Maximum results of one list request. Larger lists require pagination. */
-export const listedMax = 10_000;
+export const listResultsMax = 10_000;
 /** Maximum number of OIDC signing keys or roles. Token verification reads all keys. */
 export const oidcNamesMax = 1_000;
 /** Maximum allowed client IDs per signing key. */
@@ -28,6 +28,6 @@ export const clientIdsMax = 1_000;
  */
 export const keyVersionsMax = 32;
 /** Cache lifetime of the JWKS. The next key is published well before it is used to sign. */
-export const jwksSeconds = 30;
+export const jwksCacheSeconds = 30;
 /** Maximum length of an identity token, in characters. */
 export const signedTokenLengthMax = 65_536;

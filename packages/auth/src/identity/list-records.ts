@@ -2,7 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { mapYielding } from '@lockstep/contract/work-budget';
-import { listedMax } from './limits.ts';
+import { listResultsMax } from './limits.ts';
 
 /**
  * Returns one page of the records under `prefix`. Keys for which `read` returns undefined do not count toward the
@@ -18,7 +18,7 @@ export async function listRecords<T>(
   // Keys hold names in lower case.
   let last = after.toLowerCase();
   for (;;) {
-    const names = await listPage(call.state, prefix, { after: last, limit }, listedMax);
+    const names = await listPage(call.state, prefix, { after: last, limit }, listResultsMax);
     records.push(...(await mapYielding(names, read)).filter((record) => record !== undefined));
     if (limit === 0) return records;
     if (records.length >= limit || names.length < limit) return records.slice(0, limit);

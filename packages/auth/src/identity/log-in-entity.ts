@@ -4,8 +4,8 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { IdentityFact, Pair } from './facts.generated.ts';
 import { aliasLookupKeys, groupKey, membershipsKey } from './keys.ts';
-import { groupsOfMemberMax } from './limits.ts';
-import { aliasKnownAs, directGroups, readAlias, readEntity, readGroup } from './read-identity.ts';
+import { groupsPerMemberMax } from './limits.ts';
+import { findAliasByName, listDirectGroups, readAlias, readEntity, readGroup } from './read-identity.ts';
 
 /** The entity resolved for a login, the facts to record, and the state keys that the result depends on. */
 export interface EntityLogin {
@@ -21,7 +21,7 @@ export interface EntityLogin {
  *
  * @throws {LockstepError} `denied` if the entity is disabled.
  */
-export function logInEntity(of: {
+export function resolveLoginEntity(of: {
   readonly state: Pick<ReadableState, 'get'>;
   readonly mountAccessor: string;
   readonly login: Pick<LoginGrant, 'alias' | 'groups'>;
@@ -31,15 +31,16 @@ export function logInEntity(of: {
   const { state, mountAccessor, login, now, random } = of;
   if (login.alias === undefined) return { entityId: '', facts: [], keys: [] };
   const { name } = login.alias;
-  const metadata = pairsOf(login.alias.metadata);
-  const known = aliasKnownAs(state, { mountAccessor, name, isGroupAlias: false });
-  const entityId = known?.ownerId ?? generateUuid(random);
+  const metadata = toMetadataPairs(login.alias.metadata);
+  const existing = findAliasByName(state, { mountAccessor, name, isGroupAlias: false });
+  const entityId = existing?.ownerId ?? generateUuid(random);
   const facts: IdentityFact[] = [];
-  if (known === undefined) facts.push(...newcomer({ entityId, mountAccessor, name, metadata, now, random }));
+  if (existing === undefined)
+    facts.push(...buildNewEntityFacts({ entityId, mountAccessor, name, metadata, now, random }));
   else if (readEntity(state, entityId)?.isDisabled === true) throw new LockstepError('denied', 'permission denied');
-  else if (JSON.stringify(known.metadata) !== JSON.stringify(metadata))
-    facts.push({ type: 'aliasMetadataUpdated', id: known.id, metadata, updatedMs: now });
-  facts.push(...groupChanges(state, { mountAccessor, groups: login.groups, entityId }));
+  else if (JSON.stringify(existing.metadata) !== JSON.stringify(metadata))
+    facts.push({ type: 'aliasMetadataUpdated', id: existing.id, metadata, updatedMs: now });
+  facts.push(...diffExternalGroups(state, { mountAccessor, groups: login.groups, entityId }));
   // A concurrent alias change must not admit the entity to the group's new epoch.
   const groupKeys = facts.flatMap((fact) => (fact.type === 'membersChanged' ? [groupKey(fact.groupId)] : []));
   return {
@@ -49,7 +50,7 @@ export function logInEntity(of: {
   };
 }
 
-function newcomer(of: {
+function buildNewEntityFacts(of: {
   readonly entityId: string;
   readonly mountAccessor: string;
   readonly name: string;
@@ -68,30 +69,30 @@ function newcomer(of: {
 }
 
 /** Returns the facts that sync an entity's external groups on this mount with those the auth method reported. */
-export function groupChanges(
+export function diffExternalGroups(
   state: Pick<ReadableState, 'get'>,
   of: { readonly mountAccessor: string; readonly groups: readonly string[]; readonly entityId: string },
 ): readonly IdentityFact[] {
   const { mountAccessor, entityId } = of;
-  const named = [...new Set(of.groups)]
-    .flatMap((name) => aliasKnownAs(state, { mountAccessor, name, isGroupAlias: true }) ?? [])
+  const reportedIds = [...new Set(of.groups)]
+    .flatMap((name) => findAliasByName(state, { mountAccessor, name, isGroupAlias: true }) ?? [])
     // Earlier versions left replaced aliases in the state.
     .filter(({ id, ownerId }) => readGroup(state, ownerId)?.aliasId === id)
     .map(({ ownerId }) => ownerId);
   // Dropping the excess could drop a deny rule.
-  if (named.length > groupsOfMemberMax)
-    throw new LockstepError('failed-precondition', `a login may match at most ${groupsOfMemberMax} group aliases`);
-  const present = directGroups(state, entityId).filter((group) => group.isExternal);
-  const ofMount = present.filter(({ aliasId }) => readAlias(state, aliasId)?.mountAccessor === mountAccessor);
-  const added = named.filter((id) => !present.some((group) => group.id === id));
-  const gone = ofMount.filter((group) => !named.includes(group.id)).map((group) => group.id);
+  if (reportedIds.length > groupsPerMemberMax)
+    throw new LockstepError('failed-precondition', `a login may match at most ${groupsPerMemberMax} group aliases`);
+  const present = listDirectGroups(state, entityId).filter((group) => group.isExternal);
+  const mountGroups = present.filter(({ aliasId }) => readAlias(state, aliasId)?.mountAccessor === mountAccessor);
+  const added = reportedIds.filter((id) => !present.some((group) => group.id === id));
+  const removed = mountGroups.filter((group) => !reportedIds.includes(group.id)).map((group) => group.id);
   return [
     ...added.map((groupId): IdentityFact => ({ type: 'membersChanged', groupId, added: [entityId], removed: [] })),
-    ...gone.map((groupId): IdentityFact => ({ type: 'membersChanged', groupId, added: [], removed: [entityId] })),
+    ...removed.map((groupId): IdentityFact => ({ type: 'membersChanged', groupId, added: [], removed: [entityId] })),
   ];
 }
 
-export function pairsOf(metadata: { readonly [key: string]: string }): readonly Pair[] {
+export function toMetadataPairs(metadata: { readonly [key: string]: string }): readonly Pair[] {
   return Object.entries(metadata)
     .map(([key, value]) => ({ key, value }))
     .sort((a, b) => (a.key < b.key ? -1 : 1));

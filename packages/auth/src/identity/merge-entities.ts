@@ -1,19 +1,19 @@
-import { type Call, type Decision, type Expect, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldsOf, listField, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldSpecs, listField, textField } from '@lockstep/contract/fields';
 import type { Alias, Entity, IdentityFact } from './facts.generated.ts';
 import { entityKey, groupKey, membershipsKey } from './keys.ts';
 import { aliasesMax } from './limits.ts';
-import { directGroups, readAlias, readEntity } from './read-identity.ts';
+import { listDirectGroups, readAlias, readEntity } from './read-identity.ts';
 
-interface Given {
+interface MergeInput {
   readonly to_entity_id: string;
   readonly from_entity_ids: readonly string[];
   readonly conflicting_alias_ids_to_keep: readonly string[];
   readonly force: boolean;
 }
 
-export const mergeFields: FieldsOf<Given> = {
+export const mergeFields: FieldSpecs<MergeInput> = {
   to_entity_id: textField({ description: 'ID of the entity to merge into', required: true }),
   from_entity_ids: listField({ description: 'IDs of the entities to merge', required: true, max: aliasesMax }),
   conflicting_alias_ids_to_keep: listField({
@@ -28,8 +28,8 @@ export const mergeFields: FieldsOf<Given> = {
  * Moves the source entities' aliases and group memberships to the target and deletes the sources. As in Vault, their
  * policies are dropped.
  */
-export function mergeEntities(call: Call, given: Given): Decision<IdentityFact> {
-  const { to_entity_id: to, from_entity_ids: from } = given;
+export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityFact> {
+  const { to_entity_id: to, from_entity_ids: from } = input;
   const target = requireEntity(call, to, 'to');
   const merged = [...new Set(from)].map((one) => requireEntity(call, one, 'from'));
   if (merged.some((one) => one.id === to))
@@ -40,53 +40,54 @@ export function mergeEntities(call: Call, given: Given): Decision<IdentityFact> 
     throw new LockstepError('invalid-input', `entity "${disabled.name}" is disabled: enable it first, or delete it`);
   const all = [target, ...merged];
   const aliases = all.flatMap((one) => one.aliasIds.map((id) => readAlias(call.state, id)));
-  const { kept, dropped } = withoutConflicts(
+  const { retained, dropped } = resolveAliasConflicts(
     aliases.filter((one) => one !== undefined),
-    given.conflicting_alias_ids_to_keep,
+    input.conflicting_alias_ids_to_keep,
   );
-  if (kept.length > aliasesMax) throw new LockstepError('invalid-input', `an entity has at most ${aliasesMax} aliases`);
-  const expects: readonly Expect[] = all.flatMap((one) =>
-    [entityKey(one.id), membershipsKey(one.id)].map((key) => unchanged(call.state, key)),
+  if (retained.length > aliasesMax)
+    throw new LockstepError('invalid-input', `an entity has at most ${aliasesMax} aliases`);
+  const expects: readonly Expectation[] = all.flatMap((one) =>
+    [entityKey(one.id), membershipsKey(one.id)].map((key) => expectUnchanged(call.state, key)),
   );
   const mergedIds = [...new Set([...target.mergedIds, ...merged.flatMap((one) => [one.id, ...one.mergedIds])])];
-  const groups = new Set(merged.flatMap((one) => directGroups(call.state, one.id).map(({ id }) => id)));
+  const groups = new Set(merged.flatMap((one) => listDirectGroups(call.state, one.id).map(({ id }) => id)));
   return {
     facts: [
       { type: 'entityStored', ...target, updatedMs: call.now, mergedIds },
       ...dropped.map((one): IdentityFact => ({ type: 'aliasRemoved', id: one.id })),
-      ...kept
+      ...retained
         .filter((one) => one.ownerId !== to)
         .map((one): IdentityFact => ({ type: 'aliasStored', ...one, ownerId: to, updatedMs: call.now })),
       ...[...groups].map((groupId): IdentityFact => ({ type: 'membersChanged', groupId, added: [to], removed: [] })),
       ...merged.map((one): IdentityFact => ({ type: 'entityRemoved', id: one.id })),
     ],
-    expects: [...expects, ...[...groups].map((id) => unchanged(call.state, groupKey(id)))],
+    expects: [...expects, ...[...groups].map((id) => expectUnchanged(call.state, groupKey(id)))],
     reply: {},
   };
 }
 
-function requireEntity(call: Call, wanted: string, which: 'to' | 'from'): Entity {
-  const found = readEntity(call.state, wanted);
+function requireEntity(call: Call, entityId: string, which: 'to' | 'from'): Entity {
+  const found = readEntity(call.state, entityId);
   if (found === undefined)
-    throw new LockstepError('invalid-input', `entity id to merge ${which} is invalid: no entity has "${wanted}"`);
+    throw new LockstepError('invalid-input', `entity id to merge ${which} is invalid: no entity has "${entityId}"`);
   return found;
 }
 
 /** Keeps one alias per mount. Throws `invalid-input` if `keep` does not resolve every conflict. */
-function withoutConflicts(
+function resolveAliasConflicts(
   aliases: readonly Alias[],
   keep: readonly string[],
-): { readonly kept: readonly Alias[]; readonly dropped: readonly Alias[] } {
-  const isAlone = (alias: Alias): boolean =>
+): { readonly retained: readonly Alias[]; readonly dropped: readonly Alias[] } {
+  const hasNoConflict = (alias: Alias): boolean =>
     !aliases.some((other) => other.id !== alias.id && other.mountAccessor === alias.mountAccessor);
-  const kept = aliases.filter((alias) => isAlone(alias) || keep.includes(alias.id));
+  const retained = aliases.filter((alias) => hasNoConflict(alias) || keep.includes(alias.id));
   const accessors = new Set(aliases.map((alias) => alias.mountAccessor));
-  if (kept.length !== accessors.size) {
-    const inConflict = aliases.filter((alias) => !isAlone(alias)).map(({ id, name }) => `${name} (${id})`);
+  if (retained.length !== accessors.size) {
+    const inConflict = aliases.filter((alias) => !hasNoConflict(alias)).map(({ id, name }) => `${name} (${id})`);
     throw new LockstepError(
       'invalid-input',
       `aliases of the same mount are in conflict: ${inConflict.join(', ')}; list one alias per mount in conflicting_alias_ids_to_keep`,
     );
   }
-  return { kept, dropped: aliases.filter((alias) => !kept.includes(alias)) };
+  return { retained, dropped: aliases.filter((alias) => !retained.includes(alias)) };
 }

@@ -1,5 +1,5 @@
 import { readCounter } from '@lockstep/contract/counter';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type Alias,
   aliasCodec,
@@ -22,53 +22,60 @@ import {
 } from './keys.ts';
 import { effectiveGroupsMax } from './limits.ts';
 
-type Points = Pick<ReadableState, 'get'>;
+type PointReader = Pick<ReadableState, 'get'>;
 
-const decodeEntity = memoise((bytes): Entity => entityCodec.decode(bytes));
-const decodeAlias = memoise((bytes): Alias => aliasCodec.decode(bytes));
-const decodeGroup = memoise((bytes): Group => groupCodec.decode(bytes));
-const decodeMemberships = memoise((bytes) => membershipsCodec.decode(bytes));
+const decodeEntity = memoizeParser((bytes): Entity => entityCodec.decode(bytes));
+const decodeAlias = memoizeParser((bytes): Alias => aliasCodec.decode(bytes));
+const decodeGroup = memoizeParser((bytes): Group => groupCodec.decode(bytes));
+const decodeMemberships = memoizeParser((bytes) => membershipsCodec.decode(bytes));
 
-function read<T>(state: Points, key: string, decode: (bytes: Uint8Array) => T): T | undefined {
+function read<T>(state: PointReader, key: string, decode: (bytes: Uint8Array) => T): T | undefined {
   const stored = state.get(key);
   return stored === undefined ? undefined : decode(stored);
 }
 
-const textAt = (state: Points, key: string): string | undefined =>
+const readText = (state: PointReader, key: string): string | undefined =>
   read(state, key, (bytes) => Buffer.from(bytes).toString());
 
-export function readEntity(state: Points, id: string): Entity | undefined {
+export function readEntity(state: PointReader, id: string): Entity | undefined {
   return read(state, entityKey(id), decodeEntity);
 }
 
-export function entityNamed(state: Points, name: string): Entity | undefined {
-  const id = textAt(state, entityNameKey(name));
+export function findEntityByName(state: PointReader, name: string): Entity | undefined {
+  const id = readText(state, entityNameKey(name));
   return id === undefined ? undefined : readEntity(state, id);
 }
 
-export function readAlias(state: Points, id: string): Alias | undefined {
+export function readAlias(state: PointReader, id: string): Alias | undefined {
   return read(state, aliasKey(id), decodeAlias);
 }
 
 /** Finds a mount's alias by name, ignoring case as OpenBao does. */
-export function aliasKnownAs(state: Points, by: Parameters<typeof aliasLookupKeys>[0]): Alias | undefined {
-  const id = aliasLookupKeys(by)
-    .map((key) => textAt(state, key))
+export function findAliasByName(
+  state: PointReader,
+  criteria: Parameters<typeof aliasLookupKeys>[0],
+): Alias | undefined {
+  const id = aliasLookupKeys(criteria)
+    .map((key) => readText(state, key))
     .find((found) => found !== undefined);
   return id === undefined ? undefined : readAlias(state, id);
 }
 
-export function readGroup(state: Points, id: string): Group | undefined {
+export function readGroup(state: PointReader, id: string): Group | undefined {
   return read(state, groupKey(id), decodeGroup);
 }
 
-export function groupNamed(state: Points, name: string): Group | undefined {
-  const id = textAt(state, groupNameKey(name));
+export function findGroupByName(state: PointReader, name: string): Group | undefined {
+  const id = readText(state, groupNameKey(name));
   return id === undefined ? undefined : readGroup(state, id);
 }
 
 /** The groups that a member is in itself; one that is gone is left out. Does not read the groups in `known`. */
-export function directGroups(state: Points, memberId: string, known?: ReadonlyMap<string, Group>): readonly Group[] {
+export function listDirectGroups(
+  state: PointReader,
+  memberId: string,
+  known?: ReadonlyMap<string, Group>,
+): readonly Group[] {
   const groupIds = read(state, membershipsKey(memberId), decodeMemberships)?.groupIds ?? [];
   return groupIds
     .filter((id) => known?.has(id) !== true)
@@ -81,12 +88,12 @@ export function directGroups(state: Points, memberId: string, known?: ReadonlyMa
  * Reports whether a recorded membership is still valid. An entity's external membership ends with the alias that
  * granted it.
  */
-export function isCurrentMember(state: Points, of: Group, memberId: string): boolean {
-  if (!of.isExternal) return true;
-  const joined = of.memberEpoch === 0 ? undefined : state.get(membersPrefix(of.id) + memberId);
+export function isCurrentMember(state: PointReader, parent: Group, memberId: string): boolean {
+  if (!parent.isExternal) return true;
+  const joined = parent.memberEpoch === 0 ? undefined : state.get(membersPrefix(parent.id) + memberId);
   const epoch = joined === undefined || joined.length === 0 ? 0 : readCounter(joined);
   // Member groups are set by an operator and do not depend on the alias.
-  return (of.aliasId !== '' && epoch === of.memberEpoch) || readGroup(state, memberId) !== undefined;
+  return (parent.aliasId !== '' && epoch === parent.memberEpoch) || readGroup(state, memberId) !== undefined;
 }
 
 export interface Identity {
@@ -110,35 +117,35 @@ export interface Identity {
  * Resolves an entity's aliases and groups using only point reads. Returns undefined if the entity does not exist. Omits
  * memberships from disabled auth methods.
  */
-export function identityOf(
-  state: Points,
+export function resolveIdentity(
+  state: PointReader,
   entityId: string,
   isMountEnabled: (accessor: string) => boolean,
 ): Identity | undefined {
   const keys: string[] = [];
-  const noted: Points = {
+  const trackingReader: PointReader = {
     get: (key) => {
       keys.push(key);
       return state.get(key);
     },
   };
-  const found = readEntity(noted, entityId);
+  const found = readEntity(trackingReader, entityId);
   if (found === undefined) return undefined;
   const aliases = found.aliasIds.map((id) => readAlias(state, id)).filter((known) => known !== undefined);
   const groups = new Map<string, Group>();
-  const waiting = [entityId];
-  for (let member = waiting.shift(); member !== undefined; member = waiting.shift()) {
+  const pending = [entityId];
+  for (let member = pending.shift(); member !== undefined; member = pending.shift()) {
     if (groups.size > effectiveGroupsMax) break;
-    for (const one of directGroups(noted, member, groups)) {
-      const isFromLogin = one.isExternal && member === entityId;
-      if (isFromLogin && !isMountEnabled(readAlias(noted, one.aliasId)?.mountAccessor ?? '')) continue;
-      groups.set(one.id, one);
-      waiting.push(one.id);
+    for (const parent of listDirectGroups(trackingReader, member, groups)) {
+      const isFromLogin = parent.isExternal && member === entityId;
+      if (isFromLogin && !isMountEnabled(readAlias(trackingReader, parent.aliasId)?.mountAccessor ?? '')) continue;
+      groups.set(parent.id, parent);
+      pending.push(parent.id);
     }
   }
   return { entity: found, aliases, groups: [...groups.values()], keys, aliasKeys: found.aliasIds.map(aliasKey) };
 }
 
-export function mapOf(pairs: readonly Pair[]): ReadonlyMap<string, string> {
+export function toMetadataMap(pairs: readonly Pair[]): ReadonlyMap<string, string> {
   return new Map(pairs.map(({ key, value }) => [key, value]));
 }

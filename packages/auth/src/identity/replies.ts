@@ -1,46 +1,46 @@
 import type { Call } from '@lockstep/contract/engine';
-import { type JsonObject, orNull } from '@lockstep/contract/json';
+import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
 import type { Alias, Entity, Group, Pair } from './facts.generated.ts';
 import { groupKey, membersPrefix } from './keys.ts';
-import { listedMax } from './limits.ts';
-import { directGroups, identityOf, isCurrentMember, readAlias, readEntity } from './read-identity.ts';
+import { listResultsMax } from './limits.ts';
+import { listDirectGroups, resolveIdentity, isCurrentMember, readAlias, readEntity } from './read-identity.ts';
 
-const rfc3339 = (ms: number): string => new Date(ms).toISOString();
-const objectOf = (pairs: readonly Pair[]): JsonObject | null =>
+const formatRfc3339 = (ms: number): string => new Date(ms).toISOString();
+const formatMetadata = (pairs: readonly Pair[]): JsonObject | null =>
   pairs.length === 0 ? null : Object.fromEntries(pairs.map(({ key, value }) => [key, value]));
 
 /** Returns the path and type of an auth mount, or empty strings if it no longer exists. */
-function mountOf(call: Call, accessor: string): { readonly mount_path: string; readonly mount_type: string } {
+function describeMount(call: Call, accessor: string): { readonly mount_path: string; readonly mount_type: string } {
   const mount = call.cluster.loginMount(accessor);
   return { mount_path: mount?.path ?? '', mount_type: mount?.kind ?? '' };
 }
 
 /** Returns the short form of an alias for list responses. */
-function aliasHead(call: Call, { id, name, mountAccessor }: Alias): JsonObject {
-  return { id, name, mount_accessor: mountAccessor, ...mountOf(call, mountAccessor) };
+function summarizeAlias(call: Call, { id, name, mountAccessor }: Alias): JsonObject {
+  return { id, name, mount_accessor: mountAccessor, ...describeMount(call, mountAccessor) };
 }
 
-export function aliasReply(call: Call, alias: Alias): JsonObject {
+export function formatAlias(call: Call, alias: Alias): JsonObject {
   return {
-    ...mountOf(call, alias.mountAccessor),
+    ...describeMount(call, alias.mountAccessor),
     namespace_id: 'root',
     id: alias.id,
     canonical_id: alias.ownerId,
     name: alias.name,
     mount_accessor: alias.mountAccessor,
-    metadata: objectOf(alias.metadata),
-    custom_metadata: objectOf(alias.customMetadata),
-    creation_time: rfc3339(alias.createdMs),
-    last_update_time: rfc3339(alias.updatedMs),
+    metadata: formatMetadata(alias.metadata),
+    custom_metadata: formatMetadata(alias.customMetadata),
+    creation_time: formatRfc3339(alias.createdMs),
+    last_update_time: formatRfc3339(alias.updatedMs),
     local: false,
     merged_from_canonical_ids: null,
   };
 }
 
-export function entityReply(call: Call, entity: Entity): JsonObject {
+export function formatEntity(call: Call, entity: Entity): JsonObject {
   const isEnabled = (accessor: string): boolean => call.cluster.loginMount(accessor) !== undefined;
-  const groups = identityOf(call.state, entity.id, isEnabled)?.groups.map(({ id }) => id) ?? [];
-  const direct = directGroups(call.state, entity.id)
+  const groups = resolveIdentity(call.state, entity.id, isEnabled)?.groups.map(({ id }) => id) ?? [];
+  const direct = listDirectGroups(call.state, entity.id)
     .map(({ id }) => id)
     .filter((id) => groups.includes(id));
   return {
@@ -49,13 +49,13 @@ export function entityReply(call: Call, entity: Entity): JsonObject {
     aliases: entity.aliasIds
       .map((id) => readAlias(call.state, id))
       .filter((alias) => alias !== undefined)
-      .map((alias) => aliasReply(call, alias)),
-    creation_time: rfc3339(entity.createdMs),
-    last_update_time: rfc3339(entity.updatedMs),
+      .map((alias) => formatAlias(call, alias)),
+    creation_time: formatRfc3339(entity.createdMs),
+    last_update_time: formatRfc3339(entity.updatedMs),
     disabled: entity.isDisabled,
-    metadata: objectOf(entity.metadata),
+    metadata: formatMetadata(entity.metadata),
     policies: entity.policies,
-    merged_entity_ids: orNull(entity.mergedIds),
+    merged_entity_ids: nullIfEmpty(entity.mergedIds),
     group_ids: groups,
     direct_group_ids: direct,
     inherited_group_ids: groups.filter((id) => !direct.includes(id)),
@@ -64,48 +64,48 @@ export function entityReply(call: Call, entity: Entity): JsonObject {
 }
 
 /** Returns an entity's `key_info` entry for list responses. */
-export function entityHead(call: Call, { name, aliasIds }: Entity): JsonObject {
+export function summarizeEntity(call: Call, { name, aliasIds }: Entity): JsonObject {
   const aliases = aliasIds.map((id) => readAlias(call.state, id)).filter((alias) => alias !== undefined);
-  return { name, ...(aliases.length === 0 ? {} : { aliases: aliases.map((alias) => aliasHead(call, alias)) }) };
+  return { name, ...(aliases.length === 0 ? {} : { aliases: aliases.map((alias) => summarizeAlias(call, alias)) }) };
 }
 
 /** Returns a group's `key_info` entry for list responses. */
-export async function groupHead(call: Call, group: Group): Promise<JsonObject> {
-  const members = await membersOf(call, group);
+export async function summarizeGroup(call: Call, group: Group): Promise<JsonObject> {
+  const members = await listMemberIds(call, group);
   const alias = group.aliasId === '' ? undefined : readAlias(call.state, group.aliasId);
   return {
     name: group.name,
     num_member_entities: members.filter((id) => call.state.version(groupKey(id)) === 0).length,
-    num_parent_groups: directGroups(call.state, group.id).length,
-    ...(alias === undefined ? {} : { alias: aliasHead(call, alias) }),
+    num_parent_groups: listDirectGroups(call.state, group.id).length,
+    ...(alias === undefined ? {} : { alias: summarizeAlias(call, alias) }),
   };
 }
 
 /** Returns the IDs of a group's direct members. */
-export async function membersOf(call: Call, group: Group): Promise<readonly string[]> {
+export async function listMemberIds(call: Call, group: Group): Promise<readonly string[]> {
   const prefix = membersPrefix(group.id);
-  return (await call.state.keys({ prefix, limit: listedMax }))
+  return (await call.state.keys({ prefix, limit: listResultsMax }))
     .map((key) => key.slice(prefix.length))
     .filter((id) => isCurrentMember(call.state, group, id));
 }
 
-export async function groupReply(call: Call, group: Group): Promise<JsonObject> {
-  const members = await membersOf(call, group);
+export async function formatGroup(call: Call, group: Group): Promise<JsonObject> {
+  const members = await listMemberIds(call, group);
   const isEntity = (id: string): boolean => readEntity(call.state, id) !== undefined;
   const alias = group.aliasId === '' ? undefined : readAlias(call.state, group.aliasId);
   return {
     id: group.id,
     name: group.name,
     type: group.isExternal ? 'external' : 'internal',
-    alias: alias === undefined ? {} : aliasReply(call, alias),
-    creation_time: rfc3339(group.createdMs),
-    last_update_time: rfc3339(group.updatedMs),
+    alias: alias === undefined ? {} : formatAlias(call, alias),
+    creation_time: formatRfc3339(group.createdMs),
+    last_update_time: formatRfc3339(group.updatedMs),
     modify_index: group.revision,
-    metadata: objectOf(group.metadata),
-    policies: orNull(group.policies),
-    member_entity_ids: orNull(members.filter(isEntity)),
-    member_group_ids: orNull(members.filter((id) => !isEntity(id))),
-    parent_group_ids: orNull(directGroups(call.state, group.id).map(({ id }) => id)),
+    metadata: formatMetadata(group.metadata),
+    policies: nullIfEmpty(group.policies),
+    member_entity_ids: nullIfEmpty(members.filter(isEntity)),
+    member_group_ids: nullIfEmpty(members.filter((id) => !isEntity(id))),
+    parent_group_ids: nullIfEmpty(listDirectGroups(call.state, group.id).map(({ id }) => id)),
     namespace_id: 'root',
   };
 }

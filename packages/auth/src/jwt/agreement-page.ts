@@ -1,6 +1,6 @@
 import type { Decision, Reply } from '@lockstep/contract/engine';
 import type { JwtFact } from './facts.generated.ts';
-import type { Flow } from './flow-state.ts';
+import type { OidcFlow } from './flow-state.ts';
 
 /** Security headers that block external resources and framing, to prevent clickjacking. */
 const headers = {
@@ -9,29 +9,32 @@ const headers = {
   'X-Content-Type-Options': 'nosniff',
 };
 
-function page(body: string): Reply {
+function renderPage(body: string): Reply {
   const html = `<!doctype html><html lang="en"><meta charset="utf-8"><title>Lockstep</title>\n${body}\n`;
   return { raw: { contentType: 'text/html; charset=utf-8', body: Buffer.from(html) }, http: { status: 200, headers } };
 }
 
-function escaped(text: string): string {
+function escapeHtml(text: string): string {
   return text.replaceAll(/[^\w .:-]/g, (character) => `&#${character.codePointAt(0)};`);
 }
 
 /** Renders a page that asks the user to confirm the login before the authorization code is redeemed. */
-export function askUser(flow: Flow, sent: { readonly state: string; readonly code: string }): Decision<JwtFact> {
-  const hidden = { state: sent.state, code: sent.code, confirmation: flow.confirmation };
+export function renderConfirmationPage(
+  flow: OidcFlow,
+  callback: { readonly state: string; readonly code: string },
+): Decision<JwtFact> {
+  const hidden = { state: callback.state, code: callback.code, confirmation: flow.confirmation };
   const inputs = Object.entries(hidden).map(
-    ([name, value]) => `<input type="hidden" name="${name}" value="${escaped(value)}">`,
+    ([name, value]) => `<input type="hidden" name="${name}" value="${escapeHtml(value)}">`,
   );
   return {
-    reply: page(`<h1>Log in?</h1>
-<p>An application at <b>${escaped(flow.clientAddress)}</b> wants to log in as you with the role <b>${escaped(flow.roleName)}</b>.</p>
+    reply: renderPage(`<h1>Log in?</h1>
+<p>An application at <b>${escapeHtml(flow.clientAddress)}</b> wants to log in as you with the role <b>${escapeHtml(flow.roleName)}</b>.</p>
 <p>If you did not start this login, close this window.</p>
 <form method="get">${inputs.join('')}<button>Confirm login</button></form>`),
   };
 }
 
-export const tellUser: Reply = page(
+export const loginSuccessPage: Reply = renderPage(
   '<h1>Logged in</h1>\n<p>Return to the application. You can close this window.</p>',
 );

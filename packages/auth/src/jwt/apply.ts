@@ -1,7 +1,7 @@
 import type { WritableState } from '@lockstep/contract/state';
 import { roleKey } from '../roles/role-name.ts';
 import { confirmedLoginCodec, jwtConfigCodec, type JwtFact, jwtRoleCodec } from './facts.generated.ts';
-import { agreedKey, configKey } from './keys.ts';
+import { confirmedLoginKey, configKey } from './keys.ts';
 
 export function apply(state: WritableState, fact: JwtFact): undefined {
   switch (fact.type) {
@@ -15,12 +15,12 @@ export function apply(state: WritableState, fact: JwtFact): undefined {
       state.delete(roleKey(fact.name));
       return undefined;
     case 'loginConfirmed':
-      state.put(agreedKey(fact.id), confirmedLoginCodec.encode(fact));
-      state.wake(agreedKey(fact.id), fact.expiresMs);
+      state.put(confirmedLoginKey(fact.id), confirmedLoginCodec.encode(fact));
+      state.wake(confirmedLoginKey(fact.id), fact.expiresMs);
       return undefined;
     case 'confirmedLoginDeleted':
-      state.delete(agreedKey(fact.id));
-      state.wake(agreedKey(fact.id), undefined);
+      state.delete(confirmedLoginKey(fact.id));
+      state.wake(confirmedLoginKey(fact.id), undefined);
       return undefined;
     default:
       return fact satisfies never;

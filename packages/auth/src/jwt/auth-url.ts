@@ -4,9 +4,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { findConfig } from './config.ts';
 import { postForm } from './exchange-code.ts';
 import type { JwtConfig, JwtFact, JwtRole } from './facts.generated.ts';
-import { beginFlow, type CallbackMode, modeOf } from './flow-state.ts';
-import { discover, type Provider } from './issuer.ts';
-import { flowBytes, pollSecondsUsual } from './limits.ts';
+import { beginFlow, type CallbackMode, getCallbackMode } from './flow-state.ts';
+import { discoverProvider, type ProviderMetadata } from './issuer.ts';
+import { flowRandomBytes, defaultPollSeconds } from './limits.ts';
 import { roles } from './write-role.ts';
 
 interface AuthUrlValues {
@@ -15,9 +15,9 @@ interface AuthUrlValues {
   readonly client_nonce: string;
 }
 
-interface Asking {
+interface FlowContext {
   readonly config: JwtConfig;
-  readonly provider: Provider;
+  readonly provider: ProviderMetadata;
   readonly role: JwtRole;
 }
 
@@ -30,38 +30,38 @@ export async function makeAuthUrl(call: Call, fields: AuthUrlValues): Promise<De
   const name = fields.role === '' ? config.defaultRole : fields.role;
   if (name === '') throw new LockstepError('invalid-input', 'missing role');
   const role = roles.find(call.state, name)?.role;
-  const mode = role === undefined ? 'client' : modeOf(role);
+  const mode = role === undefined ? 'client' : getCallbackMode(role);
   if (fields.redirect_uri === '' && mode !== 'device') throw new LockstepError('invalid-input', 'missing redirect_uri');
   // Use one error for both cases, so that an unauthenticated client cannot probe for role names.
-  if (role?.kind !== 'oidc' || (mode !== 'device' && !isAllowed(role, fields.redirect_uri)))
+  if (role?.kind !== 'oidc' || (mode !== 'device' && !isRedirectAllowed(role, fields.redirect_uri)))
     throw new LockstepError('invalid-input', `role "${name}" could not be found, or does not allow that redirect_uri`);
-  const asking = { config, provider: await discover(call, config), role };
-  if (mode === 'device') return await beginOnDevice(call, asking, fields);
-  const { state, flow } = begin(call, asking, { ...fields, mode, deviceCode: '' });
-  const url = new URL(asking.provider.authorizationUrl);
-  const asked = {
+  const context = { config, provider: await discoverProvider(call, config), role };
+  if (mode === 'device') return await beginDeviceFlow(call, context, fields);
+  const { state, flow } = begin(call, context, { ...fields, mode, deviceCode: '' });
+  const url = new URL(context.provider.authorizationUrl);
+  const requested = {
     client_id: config.clientId,
     code_challenge: createHash('sha256').update(flow.codeVerifier).digest('base64url'),
     code_challenge_method: 'S256',
     nonce: flow.nonce,
     redirect_uri: flow.redirectUri,
     response_type: 'code',
-    scope: scopeOf(role),
+    scope: buildScope(role),
     state,
     ...(role.maxAgeSeconds === 0 ? {} : { max_age: String(role.maxAgeSeconds) }),
   };
-  for (const [parameter, value] of Object.entries(asked)) url.searchParams.set(parameter, value);
-  const polled = { state, poll_interval: String(role.pollSeconds || pollSecondsUsual) };
-  return { reply: { data: { auth_url: url.href, ...(mode === 'direct' ? polled : {}) } } };
+  for (const [parameter, value] of Object.entries(requested)) url.searchParams.set(parameter, value);
+  const polling = { state, poll_interval: String(role.pollSeconds || defaultPollSeconds) };
+  return { reply: { data: { auth_url: url.href, ...(mode === 'direct' ? polling : {}) } } };
 }
 
-function scopeOf(role: JwtRole): string {
+function buildScope(role: JwtRole): string {
   return [...new Set(['openid', ...role.scopes])].join(' ');
 }
 
 function begin(
   call: Call,
-  { config, role }: Asking,
+  { config, role }: FlowContext,
   fields: AuthUrlValues & { readonly mode: CallbackMode; readonly deviceCode: string },
 ) {
   return beginFlow(
@@ -74,29 +74,29 @@ function begin(
       clientAddress: call.from?.address ?? '',
       deviceCode: fields.deviceCode,
     },
-    { nowMs: call.now, drawn: call.random(flowBytes) },
+    { nowMs: call.now, entropy: call.random(flowRandomBytes) },
   );
 }
 
 /** Starts the device authorization flow (RFC 8628), in which the user enters a code in a browser on another device. */
-async function beginOnDevice(call: Call, asking: Asking, fields: AuthUrlValues): Promise<Decision<JwtFact>> {
-  const { config, provider, role } = asking;
+async function beginDeviceFlow(call: Call, context: FlowContext, fields: AuthUrlValues): Promise<Decision<JwtFact>> {
+  const { config, provider, role } = context;
   if (provider.deviceUrl === undefined)
     throw new LockstepError('failed-precondition', 'the provider does not support the device flow');
-  const form = { client_id: config.clientId, scope: scopeOf(role) };
-  const { isOk, said } = await postForm(call, config, { provider, url: provider.deviceUrl, form });
-  const { device_code: deviceCode, user_code: userCode, verification_uri: address } = said;
+  const form = { client_id: config.clientId, scope: buildScope(role) };
+  const { isOk, body } = await postForm(call, config, { provider, url: provider.deviceUrl, form });
+  const { device_code: deviceCode, user_code: userCode, verification_uri: address } = body;
   if (!isOk || typeof deviceCode !== 'string' || typeof userCode !== 'string' || typeof address !== 'string')
     throw new LockstepError('unavailable', 'the provider did not start the device flow');
-  const { state } = begin(call, asking, { ...fields, redirect_uri: '', mode: 'device', deviceCode });
-  const { verification_uri_complete: whole, interval } = said;
+  const { state } = begin(call, context, { ...fields, redirect_uri: '', mode: 'device', deviceCode });
+  const { verification_uri_complete: completeUri, interval } = body;
   return {
     reply: {
       data: {
-        auth_url: typeof whole === 'string' ? whole : address,
+        auth_url: typeof completeUri === 'string' ? completeUri : address,
         user_code: userCode,
         state,
-        poll_interval: String(typeof interval === 'number' ? interval : role.pollSeconds || pollSecondsUsual),
+        poll_interval: String(typeof interval === 'number' ? interval : role.pollSeconds || defaultPollSeconds),
       },
     },
   };
@@ -110,9 +110,9 @@ export function requireOidc(call: Call): JwtConfig {
 }
 
 /** Reports whether the role lists this redirect URI. Loopback URIs may use any port (RFC 8252 §7.3). */
-function isAllowed({ redirectUris }: JwtRole, asked: string): boolean {
-  if (redirectUris.includes(asked)) return true;
-  const url = URL.parse(asked);
+function isRedirectAllowed({ redirectUris }: JwtRole, requested: string): boolean {
+  if (redirectUris.includes(requested)) return true;
+  const url = URL.parse(requested);
   if (url === null || !/^(localhost|127\.0\.0\.1|\[::1\])$/.test(url.hostname)) return false;
   return redirectUris.some((listed) => {
     const known = URL.parse(listed);

@@ -4,7 +4,7 @@ import { requireBoundClaims } from './claims.ts';
 import type { JwtRole } from './facts.generated.ts';
 import { boundClaimsLengthMax } from './limits.ts';
 
-const roleOf = (bound: JsonObject, matchesGlobs: boolean): JwtRole =>
+const buildRole = (bound: JsonObject, matchesGlobs: boolean): JwtRole =>
   ({ boundClaims: JSON.stringify(bound), matchesGlobs }) as JwtRole;
 
 describe('bound claim matching stays fast for large inputs', () => {
@@ -14,7 +14,9 @@ describe('bound claim matching stays fast for large inputs', () => {
 
   test.each([true, false])('with globs: %s', (matchesGlobs) => {
     const start = performance.now();
-    expect(() => requireBoundClaims(roleOf({ groups: allowed }, matchesGlobs), { groups: claimed })).toThrow(/groups/);
+    expect(() => requireBoundClaims(buildRole({ groups: allowed }, matchesGlobs), { groups: claimed })).toThrow(
+      /groups/,
+    );
     expect(performance.now() - start).toBeLessThan(1_000);
   });
 });
@@ -22,9 +24,9 @@ describe('bound claim matching stays fast for large inputs', () => {
 test('compares any JSON value exactly, and applies globs only to strings', () => {
   const claims = { list: ['a', 5, { b: 1 }] };
   for (const one of ['a', 5, { b: 1 }])
-    expect(() => requireBoundClaims(roleOf({ list: [one] }, false), claims)).not.toThrow();
+    expect(() => requireBoundClaims(buildRole({ list: [one] }, false), claims)).not.toThrow();
   for (const one of ['5', 'a*', { b: 2 }])
-    expect(() => requireBoundClaims(roleOf({ list: [one] }, false), claims)).toThrow();
-  expect(() => requireBoundClaims(roleOf({ list: 'a*' }, true), claims)).not.toThrow();
-  expect(() => requireBoundClaims(roleOf({ list: [5] }, true), claims)).toThrow();
+    expect(() => requireBoundClaims(buildRole({ list: [one] }, false), claims)).toThrow();
+  expect(() => requireBoundClaims(buildRole({ list: 'a*' }, true), claims)).not.toThrow();
+  expect(() => requireBoundClaims(buildRole({ list: [5] }, true), claims)).toThrow();
 });

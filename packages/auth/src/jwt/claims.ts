@@ -1,24 +1,24 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { matchesGlob, requireMatchable } from '@lockstep/contract/glob';
+import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
 import { isObject } from '@lockstep/contract/fields';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import type { JwtRole, MetadataPair } from './facts.generated.ts';
 import { groupsMax, nameLengthMax } from './limits.ts';
 
 /** Returns a claim by name, or by JSON pointer (RFC 6901) if `name` starts with a slash. */
-export function claimAt(claims: JsonObject, name: string): Json | undefined {
-  return name.startsWith('/') ? pointedAt(claims, name) : ownValue(claims, name);
+export function getClaim(claims: JsonObject, name: string): Json | undefined {
+  return name.startsWith('/') ? resolvePointer(claims, name) : getOwnValue(claims, name);
 }
 
-function pointedAt(claims: JsonObject, pointer: string): Json | undefined {
+function resolvePointer(claims: JsonObject, pointer: string): Json | undefined {
   const steps = pointer.slice(1).split('/');
   return steps.reduce<Json | undefined>(
-    (value, step) => ownValue(value, step.replaceAll('~1', '/').replaceAll('~0', '~')),
+    (value, step) => getOwnValue(value, step.replaceAll('~1', '/').replaceAll('~0', '~')),
     claims,
   );
 }
 
-function ownValue(value: unknown, name: string): Json | undefined {
+function getOwnValue(value: unknown, name: string): Json | undefined {
   if (Array.isArray(value)) return /^(0|[1-9]\d*)$/.test(name) ? value[Number(name)] : undefined;
   return isObject(value) && Object.hasOwn(value, name) ? (value[name] as Json) : undefined;
 }
@@ -28,19 +28,19 @@ export function requireBoundClaims(role: JwtRole, claims: JsonObject): void {
   if (role.boundClaims === '') return;
   const bound: JsonObject = JSON.parse(role.boundClaims);
   for (const [name, allowed] of Object.entries(bound)) {
-    const claimed = claimAt(claims, name);
-    if (claimed === undefined) throw refused(`claim "${name}" is missing`);
-    const values = listOf(claimed);
-    if (!(role.matchesGlobs ? isAnyLike(name, { values, allowed }) : isAnyAmong(values, allowed)))
-      throw refused(`claim "${name}" does not match any associated bound claim values`);
+    const claimed = getClaim(claims, name);
+    if (claimed === undefined) throw invalidClaimsError(`claim "${name}" is missing`);
+    const values = toList(claimed);
+    if (!(role.matchesGlobs ? matchesAnyGlob(name, { values, allowed }) : matchesAnyValue(values, allowed)))
+      throw invalidClaimsError(`claim "${name}" does not match any associated bound claim values`);
   }
 }
 
-function refused(why: string): LockstepError {
+function invalidClaimsError(why: string): LockstepError {
   return new LockstepError('invalid-input', `error validating claims: ${why}`);
 }
 
-function listOf(value: Json | undefined): readonly (Json | undefined)[] {
+function toList(value: Json | undefined): readonly (Json | undefined)[] {
   return Array.isArray(value) ? value : [value];
 }
 
@@ -48,25 +48,25 @@ function listOf(value: Json | undefined): readonly (Json | undefined)[] {
  * Reports whether any value matches any glob. Throws if matching would be too expensive, since both lists can have
  * thousands of entries.
  */
-function isAnyLike(
+function matchesAnyGlob(
   name: string,
   of: { readonly values: readonly (Json | undefined)[]; readonly allowed: Json | undefined },
 ): boolean {
-  const patterns = listOf(of.allowed).filter((pattern) => typeof pattern === 'string');
+  const patterns = toList(of.allowed).filter((pattern) => typeof pattern === 'string');
   const texts = of.values.filter((value) => typeof value === 'string');
-  requireMatchable(name, { patterns, texts });
+  checkGlobCost(name, { patterns, texts });
   return texts.some((text) => patterns.some((pattern) => matchesGlob(pattern, text)));
 }
 
-function isAnyAmong(values: readonly (Json | undefined)[], allowed: Json | undefined): boolean {
-  const known = new Set(listOf(allowed).map((one) => JSON.stringify(one)));
+function matchesAnyValue(values: readonly (Json | undefined)[], allowed: Json | undefined): boolean {
+  const known = new Set(toList(allowed).map((one) => JSON.stringify(one)));
   return values.some((value) => known.has(JSON.stringify(value)));
 }
 
 /** Returns the value of the role's `user_claim`. Throws `invalid-input` if it is missing or not a valid string. */
 export function requireUser(role: JwtRole, claims: JsonObject): string {
   const { userClaim } = role;
-  const user = role.isUserClaimPointer ? claimAt(claims, userClaim) : ownValue(claims, userClaim);
+  const user = role.isUserClaimPointer ? getClaim(claims, userClaim) : getOwnValue(claims, userClaim);
   if (user === undefined) throw new LockstepError('invalid-input', `claim "${userClaim}" not found in token`);
   if (typeof user !== 'string' || user === '' || user.length > nameLengthMax)
     throw new LockstepError('invalid-input', `claim "${userClaim}" could not be converted to string`);
@@ -76,20 +76,20 @@ export function requireUser(role: JwtRole, claims: JsonObject): string {
 export function requireGroups(role: JwtRole, claims: JsonObject): readonly string[] {
   const { groupsClaim } = role;
   if (groupsClaim === '') return [];
-  const claimed = claimAt(claims, groupsClaim);
+  const claimed = getClaim(claims, groupsClaim);
   if (claimed === undefined)
     throw new LockstepError('invalid-input', `failed to fetch groups: "${groupsClaim}" claim not found in token`);
-  const groups = listOf(claimed).filter((group) => typeof group === 'string');
-  const isSound = groups.length === listOf(claimed).length && groups.every((group) => group.length <= nameLengthMax);
+  const groups = toList(claimed).filter((group) => typeof group === 'string');
+  const isSound = groups.length === toList(claimed).length && groups.every((group) => group.length <= nameLengthMax);
   if (!isSound || groups.length > groupsMax)
     throw new LockstepError('invalid-input', `"${groupsClaim}" claim must be a list of at most ${groupsMax} strings`);
   return [...new Set(groups)];
 }
 
 /** Converts claims to token metadata using the role's `claim_mappings`. Missing claims are skipped. */
-export function mappedClaims(role: JwtRole, claims: JsonObject): readonly MetadataPair[] {
+export function mapClaimsToMetadata(role: JwtRole, claims: JsonObject): readonly MetadataPair[] {
   return role.claimMappings.flatMap(({ claim, key }) => {
-    const value = claimAt(claims, claim);
+    const value = getClaim(claims, claim);
     if (value === undefined) return [];
     if (typeof value !== 'string' || value.length > nameLengthMax)
       throw new LockstepError('invalid-input', `error converting claim '${claim}' to string`);

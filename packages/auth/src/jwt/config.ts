@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Expect, observe } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expectation, observe } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -9,15 +9,15 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { pemLengthMax } from '../signed-token/limits.ts';
-import { algorithms, pemKeys } from '../signed-token/verify-signature.ts';
+import { supportedAlgorithms, parsePemKeys } from '../signed-token/verify-signature.ts';
 import { type JwtConfig, jwtConfigCodec, type JwtFact } from './facts.generated.ts';
 import { requireReachable } from './issuer.ts';
 import { configKey } from './keys.ts';
-import { addressLengthMax, flowBytes, nameLengthMax } from './limits.ts';
+import { urlLengthMax, flowRandomBytes, nameLengthMax } from './limits.ts';
 
 export const configFields: {
   readonly oidc_discovery_url: FieldSpec<string>;
@@ -40,29 +40,42 @@ export const configFields: {
   oidc_discovery_url: textField({
     description: 'OIDC discovery URL, without /.well-known/openid-configuration',
     default: '',
-    max: addressLengthMax,
+    max: urlLengthMax,
   }),
-  oidc_discovery_ca_pem: textField({ description: 'CA certificate for the discovery URL, in PEM', default: '', max: pemLengthMax }),
+  oidc_discovery_ca_pem: textField({
+    description: 'CA certificate for the discovery URL, in PEM',
+    default: '',
+    max: pemLengthMax,
+  }),
   oidc_client_id: textField({ description: 'OAuth client ID', default: '', max: nameLengthMax }),
   oidc_client_secret: textField({ description: 'OAuth client secret', default: '', max: nameLengthMax }),
-  jwks_url: textField({ description: 'URL of the issuer\'s JSON Web Key Set', default: '', max: addressLengthMax }),
+  jwks_url: textField({ description: "URL of the issuer's JSON Web Key Set", default: '', max: urlLengthMax }),
   jwks_ca_pem: textField({ description: 'CA certificate for the JWKS URL, in PEM', default: '', max: pemLengthMax }),
-  jwt_validation_pubkeys: listField({ description: 'Public keys that verify tokens, in PEM; an alternative to the URLs', default: [] }),
+  jwt_validation_pubkeys: listField({
+    description: 'Public keys that verify tokens, in PEM; an alternative to the URLs',
+    default: [],
+  }),
   jwt_supported_algs: listField({
     description: 'Allowed signature algorithms; defaults to all supported asymmetric algorithms',
     default: [],
   }),
-  bound_issuer: textField({ description: 'Required issuer (iss) claim', default: '', max: addressLengthMax }),
+  bound_issuer: textField({ description: 'Required issuer (iss) claim', default: '', max: urlLengthMax }),
   default_role: textField({ description: 'Role to use if a login specifies none', default: '', max: nameLengthMax }),
-  skip_jwks_validation: booleanField({ description: 'Save the configuration even if the issuer is unreachable', default: false }),
-  namespace_in_state: booleanField({ description: 'Accepted for compatibility; has no effect, since there is only one namespace', default: true }),
+  skip_jwks_validation: booleanField({
+    description: 'Save the configuration even if the issuer is unreachable',
+    default: false,
+  }),
+  namespace_in_state: booleanField({
+    description: 'Accepted for compatibility; has no effect, since there is only one namespace',
+    default: true,
+  }),
   oidc_response_mode: unsupportedField('the authorization code is always returned in the query string', 'query'),
   oidc_response_types: unsupportedField('tokens never pass through the browser', ['code']),
   provider_config: mapField({
     description: 'Set to {"provider": "azure"} to fetch groups that Entra ID omits from large tokens',
     default: {},
   }),
-  override_allowed_server_names: unsupportedField('the server\'s certificate must match its host name', []),
+  override_allowed_server_names: unsupportedField("the server's certificate must match its host name", []),
 };
 
 /** Checks that the issuer is reachable, then replaces the whole configuration, as Vault does. */
@@ -78,17 +91,17 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
     defaultRole: fields.default_role,
     clientId: fields.oidc_client_id,
     clientSecret: fields.oidc_client_secret,
-    flowKey: call.random(flowBytes),
+    flowKey: call.random(flowRandomBytes),
     hasNamespaceInState: fields.namespace_in_state,
     isAzure: isAzure(fields.provider_config),
   };
   requireConsistent(config);
   try {
     await requireReachable(call, config);
-  } catch (fault) {
-    if (!(fault instanceof LockstepError)) throw fault;
-    if (!fields.skip_jwks_validation) throw new LockstepError('invalid-input', fault.message, { cause: fault });
-    return { facts: [{ type: 'configWritten', ...config }], reply: { warnings: [fault.message] } };
+  } catch (error) {
+    if (!(error instanceof LockstepError)) throw error;
+    if (!fields.skip_jwks_validation) throw new LockstepError('invalid-input', error.message, { cause: error });
+    return { facts: [{ type: 'configWritten', ...config }], reply: { warnings: [error.message] } };
   }
   return { facts: [{ type: 'configWritten', ...config }], reply: {} };
 }
@@ -114,26 +127,27 @@ function requireConsistent(config: JwtConfig): void {
     throw new LockstepError('invalid-input', "both 'oidc_client_id' and 'oidc_client_secret' must be set for OIDC");
   if (config.clientId !== '' && config.discoveryUrl === '')
     throw fieldError('oidc_client_id', "needs 'oidc_discovery_url'");
-  const strange = config.algorithms.find((name) => !algorithms.includes(name));
-  if (strange !== undefined) throw fieldError('jwt_supported_algs', `must be some of ${algorithms.join(', ')}`);
+  const unsupported = config.algorithms.find((name) => !supportedAlgorithms.includes(name));
+  if (unsupported !== undefined)
+    throw fieldError('jwt_supported_algs', `must be some of ${supportedAlgorithms.join(', ')}`);
   for (const [name, url] of [
     ['jwks_url', config.jwksUrl] as const,
     ['oidc_discovery_url', config.discoveryUrl] as const,
   ])
     if (url !== '' && !/^https?:\/\/[^/]/.test(url))
       throw fieldError(name, 'must be an address such as https://issuer.example');
-  pemKeys('jwt_validation_pubkeys', config.publicKeys);
+  parsePemKeys('jwt_validation_pubkeys', config.publicKeys);
 }
 
-const decodeConfig = memoise((bytes) => jwtConfigCodec.decode(bytes));
+const decodeConfig = memoizeParser((bytes) => jwtConfigCodec.decode(bytes));
 
-export function findConfig(call: Call): { readonly config: JwtConfig | undefined; readonly unchanged: Expect } {
+export function findConfig(call: Call): { readonly config: JwtConfig | undefined; readonly unchanged: Expectation } {
   const { value, unchanged } = observe(call.state, configKey);
   return { config: value === undefined ? undefined : decodeConfig(value), unchanged };
 }
 
 /** Returns the mount's `default_role`, or an empty string if none is set. */
-export function defaultRoleOf(state: Pick<ReadableState, 'get'>): string {
+export function readDefaultRole(state: Pick<ReadableState, 'get'>): string {
   const stored = state.get(configKey);
   return stored === undefined ? '' : decodeConfig(stored).defaultRole;
 }
@@ -141,11 +155,11 @@ export function defaultRoleOf(state: Pick<ReadableState, 'get'>): string {
 export function readConfig(call: Call): Decision<JwtFact> {
   const { config } = findConfig(call);
   if (config === undefined) throw new LockstepError('not-found', '');
-  return { reply: { data: configReply(config) } };
+  return { reply: { data: formatConfig(config) } };
 }
 
 /** Formats the configuration for a read, omitting the client secret. */
-function configReply(config: JwtConfig): JsonObject {
+function formatConfig(config: JwtConfig): JsonObject {
   return {
     bound_issuer: config.boundIssuer,
     default_role: config.defaultRole,

@@ -1,31 +1,39 @@
 // Routes of the JWT and OIDC auth methods. Applications log in with a signed JWT, and users through a browser (OpenID
 // Connect).
-import { type Call, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import { type Call, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { listNames, pageFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
 import { apply } from './apply.ts';
 import { makeAuthUrl } from './auth-url.ts';
-import { endFlow } from './callback.ts';
+import { handleCallback } from './callback.ts';
 import { configFields, readConfig, writeConfig } from './config.ts';
 import { type JwtFact, jwtFacts } from './facts.generated.ts';
 import { renewLogin } from './grant.ts';
-import { addressLengthMax, nameLengthMax } from './limits.ts';
+import { urlLengthMax, nameLengthMax } from './limits.ts';
 import { logIn } from './log-in.ts';
-import { forgetAgreed, pollFlow } from './poll.ts';
+import { expireConfirmedLogin, pollFlow } from './poll.ts';
 import { roleFields } from './role-fields.ts';
-import { roleReply, roles, writeRole } from './write-role.ts';
+import { formatRole, roles, writeRole } from './write-role.ts';
 
-const route = routesOf<JwtFact>();
-const named = { name: roleNameField };
-const role = textField({ description: 'Role name; defaults to the mount\'s default_role', default: '' });
-const clientNonce = textField({ description: 'Secret nonce that binds the login to the client that started it', default: '', max: nameLengthMax });
+const route = createRouteFactory<JwtFact>();
+const nameFields = { name: roleNameField };
+const role = textField({ description: "Role name; defaults to the mount's default_role", default: '' });
+const clientNonce = textField({
+  description: 'Secret nonce that binds the login to the client that started it',
+  default: '',
+  max: nameLengthMax,
+});
 // The field limit is generous so that an oversized token gets the same error as any malformed token.
 const jwtField = textField({ description: 'Signed JWT', default: '', max: 2 * tokenLengthMax });
 const authUrlFields = {
   role,
-  redirect_uri: textField({ description: 'URI to which the provider redirects the browser', default: '', max: addressLengthMax }),
+  redirect_uri: textField({
+    description: 'URI to which the provider redirects the browser',
+    default: '',
+    max: urlLengthMax,
+  }),
   client_nonce: clientNonce,
 };
 const callbackFields = {
@@ -35,7 +43,7 @@ const callbackFields = {
   error: textField({ description: 'OAuth error code from the provider', default: '' }),
   error_description: textField({ description: 'Ignored, because it is unauthenticated', default: '' }),
   confirmation: textField({ description: 'Confirmation value from the login confirmation page', default: '' }),
-  iss: textField({ description: 'Issuer identifier; ignored in favor of the ID token\'s iss claim', default: '' }),
+  iss: textField({ description: "Issuer identifier; ignored in favor of the ID token's iss claim", default: '' }),
 };
 
 // biome-ignore format: a table, one row for each route
@@ -44,12 +52,12 @@ const routes: readonly Route<JwtFact>[] = [
   route({ operation: 'read', path: 'config', summary: 'Read the configuration', fields: {}, handle: readConfig }),
   route({ operation: 'list', path: 'role', summary: 'List roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
   route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => roles.find(call.state, name) !== undefined, handle: writeRole }),
-  route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: named, handle: (call, { name }) => ({ reply: { data: roleReply(roles.require(call.state, name).role) } }) }),
-  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: named, handle: (call, { name }) => ({ facts: roles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
+  route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(roles.require(call.state, name).role) } }) }),
+  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => ({ facts: roles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
   route({ operation: 'write', path: 'login', summary: 'Log in with a JWT', fields: { role, jwt: jwtField }, isPublic: true, handle: logIn }),
   route({ operation: 'write', path: 'oidc/auth_url', summary: 'Start an OIDC login', fields: authUrlFields, isPublic: true, handle: makeAuthUrl }),
-  route({ operation: 'read', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: endFlow }),
-  route({ operation: 'write', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: endFlow }),
+  route({ operation: 'read', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),
+  route({ operation: 'write', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),
   route({ operation: 'write', path: 'oidc/poll', summary: 'Poll for the result of a direct or device login', fields: { state: callbackFields.state, client_nonce: clientNonce }, isPublic: true, handle: pollFlow }),
 ];
 
@@ -59,8 +67,12 @@ const common = {
   routes,
   apply,
   renew: renewLogin,
-  due: async (_call: Call, key: string) => forgetAgreed(key),
+  due: async (_call: Call, key: string) => expireConfirmedLogin(key),
 } as const;
 export const jwt: Engine = defineEngine<JwtFact>({ ...common, kind: 'jwt', description: 'Login with a signed JWT' });
 /** The JWT auth method, registered under Vault's alternative name `oidc`. */
-export const oidc: Engine = defineEngine<JwtFact>({ ...common, kind: 'oidc', description: 'Browser login with OpenID Connect' });
+export const oidc: Engine = defineEngine<JwtFact>({
+  ...common,
+  kind: 'oidc',
+  description: 'Browser login with OpenID Connect',
+});

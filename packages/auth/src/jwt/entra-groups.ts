@@ -2,19 +2,20 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { answerMsMax } from '../signed-token/limits.ts';
-import { claimAt } from './claims.ts';
+import { fetchTimeoutMs } from '../signed-token/limits.ts';
+import { getClaim } from './claims.ts';
 
 /**
  * Fetches the groups that Entra ID omits from the ID token when a user has too many. Queries the distributed claim's
  * endpoint (OpenID Connect Core 1.0 §5.6.2) with the access token. Returns an empty object if there is no such claim.
  */
-export async function entraGroups(call: Call, claims: JsonObject, accessToken: unknown): Promise<JsonObject> {
-  const source = claimAt(claims, '/_claim_names/groups');
+export async function fetchEntraGroups(call: Call, claims: JsonObject, accessToken: unknown): Promise<JsonObject> {
+  const source = getClaim(claims, '/_claim_names/groups');
   if (claims['groups'] !== undefined || typeof source !== 'string') return {};
-  const endpoint = claimAt(claims, `/_claim_sources/${source}/endpoint`);
+  const endpoint = getClaim(claims, `/_claim_sources/${source}/endpoint`);
   const url = typeof endpoint === 'string' ? URL.parse(endpoint) : null;
-  if (url?.protocol !== 'https:' || typeof accessToken !== 'string') throw unanswered('the HTTPS endpoint or the access token is missing');
+  if (url?.protocol !== 'https:' || typeof accessToken !== 'string')
+    throw groupsUnavailableError('the HTTPS endpoint or the access token is missing');
   // Tokens still reference Azure AD Graph, which Microsoft Graph has replaced.
   if (url.host === 'graph.windows.net') {
     url.host = 'graph.microsoft.com';
@@ -24,13 +25,14 @@ export async function entraGroups(call: Call, claims: JsonObject, accessToken: u
     method: 'POST',
     headers: { authorization: `Bearer ${accessToken}`, 'content-type': 'application/json' },
     body: JSON.stringify({ securityEnabledOnly: false }),
-    timeoutMs: answerMsMax,
+    timeoutMs: fetchTimeoutMs,
   });
-  const said: unknown = await answer.json().catch(() => undefined);
-  if (!answer.ok || !isObject(said) || !Array.isArray(said['value'])) throw unanswered(`status ${answer.status}`);
-  return { groups: said['value'] };
+  const body: unknown = await answer.json().catch(() => undefined);
+  if (!answer.ok || !isObject(body) || !Array.isArray(body['value']))
+    throw groupsUnavailableError(`status ${answer.status}`);
+  return { groups: body['value'] };
 }
 
-function unanswered(why: string): LockstepError {
+function groupsUnavailableError(why: string): LockstepError {
   return new LockstepError('unavailable', `Entra ID did not return the user's groups: ${why}`);
 }

@@ -3,61 +3,61 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { redact } from '@lockstep/contract/redact';
-import { answerMsMax } from '../signed-token/limits.ts';
-import { entraGroups } from './entra-groups.ts';
+import { fetchTimeoutMs } from '../signed-token/limits.ts';
+import { fetchEntraGroups } from './entra-groups.ts';
 import type { JwtConfig } from './facts.generated.ts';
-import type { Flow } from './flow-state.ts';
-import { discover, type Provider, verifyToken } from './issuer.ts';
-import { exchangesMax } from './limits.ts';
+import type { OidcFlow } from './flow-state.ts';
+import { discoverProvider, type ProviderMetadata, verifyToken } from './issuer.ts';
+import { cachedExchangesMax } from './limits.ts';
 
 /** An authorization code and its flow. A device flow uses `flow.deviceCode` instead of `code`. */
-interface Spent {
+interface Authorization {
   readonly code: string;
-  readonly flow: Flow;
+  readonly flow: OidcFlow;
 }
 
 /**
  * Exchanges an authorization code for the user's claims. The result is cached, because a code is single-use but the
  * handler may run again.
  */
-export async function exchangeCode(call: Call, config: JwtConfig, spent: Spent): Promise<JsonObject> {
+export async function exchangeCode(call: Call, config: JwtConfig, authorization: Authorization): Promise<JsonObject> {
   return await call
-    .keep('exchanges', () => new Exchanges())
-    .once(`${spent.flow.id} ${spent.code}`, () => claimsFor(call, config, spent));
+    .keep('exchanges', () => new ExchangeCache())
+    .once(`${authorization.flow.id} ${authorization.code}`, () => fetchClaims(call, config, authorization));
 }
 
 /** Per-node cache of recent successful code exchanges, keyed by the secret flow ID and the code. */
-class Exchanges {
+class ExchangeCache {
   readonly #claims = new Map<string, Promise<JsonObject>>();
 
   async once(key: string, exchange: () => Promise<JsonObject>): Promise<JsonObject> {
-    const known = this.#claims.get(key);
-    if (known !== undefined) return await known;
-    const made = exchange();
-    this.#claims.set(key, made);
+    const cached = this.#claims.get(key);
+    if (cached !== undefined) return await cached;
+    const promise = exchange();
+    this.#claims.set(key, promise);
     const [oldest] = this.#claims.keys();
-    if (this.#claims.size > exchangesMax && oldest !== undefined) this.#claims.delete(oldest);
+    if (this.#claims.size > cachedExchangesMax && oldest !== undefined) this.#claims.delete(oldest);
     try {
-      return await made;
-    } catch (fault) {
+      return await promise;
+    } catch (error) {
       this.#claims.delete(key);
-      throw fault;
+      throw error;
     }
   }
 }
 
-async function claimsFor(call: Call, config: JwtConfig, spent: Spent): Promise<JsonObject> {
-  const provider = await discover(call, config);
-  const tokens = await redeem(call, config, { provider, ...spent });
-  if (typeof tokens['id_token'] !== 'string') throw refusedBy('the response has no ID token');
+async function fetchClaims(call: Call, config: JwtConfig, authorization: Authorization): Promise<JsonObject> {
+  const provider = await discoverProvider(call, config);
+  const tokens = await redeem(call, config, { provider, ...authorization });
+  if (typeof tokens['id_token'] !== 'string') throw codeRejectedError('the response has no ID token');
   const { claims } = await verifyToken(call, config, tokens['id_token']);
   const { access_token: accessToken } = tokens;
-  const more = await userInfo(call, config, { provider, accessToken, subject: claims['sub'] });
-  const told = { ...more, ...claims };
-  return config.isAzure ? { ...told, ...(await entraGroups(call, told, accessToken)) } : told;
+  const userInfoClaims = await fetchUserInfo(call, config, { provider, accessToken, subject: claims['sub'] });
+  const merged = { ...userInfoClaims, ...claims };
+  return config.isAzure ? { ...merged, ...(await fetchEntraGroups(call, merged, accessToken)) } : merged;
 }
 
-function refusedBy(why: string): LockstepError {
+function codeRejectedError(why: string): LockstepError {
   return new LockstepError('invalid-input', `login failed: the provider rejected the authorization code: ${why}`);
 }
 
@@ -65,14 +65,14 @@ function refusedBy(why: string): LockstepError {
  * Returns a well-formed OAuth error code (RFC 6749 §4.1.2.1) or a placeholder, so that attacker-supplied text is not
  * echoed.
  */
-export function errorCode(given: unknown): string {
+export function sanitizeErrorCode(given: unknown): string {
   return typeof given === 'string' && /^[a-z_]{1,64}$/.test(given) ? given : 'unknown error';
 }
 
 async function redeem(
   call: Call,
   config: JwtConfig,
-  { provider, code, flow }: Spent & { readonly provider: Provider },
+  { provider, code, flow }: Authorization & { readonly provider: ProviderMetadata },
 ): Promise<{ readonly [name: string]: unknown }> {
   const form =
     flow.mode === 'device'
@@ -83,15 +83,15 @@ async function redeem(
           redirect_uri: flow.redirectUri,
           code_verifier: flow.codeVerifier,
         };
-  const { isOk, said } = await postForm(call, config, { provider, url: provider.tokenUrl, form });
-  if (isOk) return said;
+  const { isOk, body } = await postForm(call, config, { provider, url: provider.tokenUrl, form });
+  if (isOk) return body;
   // Both errors mean that the client should keep polling (RFC 8628 §3.5).
-  if (said['error'] === 'authorization_pending' || said['error'] === 'slow_down') throw pending();
-  throw refusedBy(redact(errorCode(said['error']), [config.clientSecret]));
+  if (body['error'] === 'authorization_pending' || body['error'] === 'slow_down') throw authorizationPendingError();
+  throw codeRejectedError(redact(sanitizeErrorCode(body['error']), [config.clientSecret]));
 }
 
 /** Returns the error whose exact message makes Vault clients poll again. */
-export function pending(): LockstepError {
+export function authorizationPendingError(): LockstepError {
   return new LockstepError('failed-precondition', 'authorization_pending');
 }
 
@@ -102,8 +102,12 @@ export function pending(): LockstepError {
 export async function postForm(
   call: Call,
   config: JwtConfig,
-  asked: { readonly provider: Provider; readonly url: string; readonly form: { readonly [name: string]: string } },
-): Promise<{ readonly isOk: boolean; readonly said: { readonly [name: string]: unknown } }> {
+  asked: {
+    readonly provider: ProviderMetadata;
+    readonly url: string;
+    readonly form: { readonly [name: string]: string };
+  },
+): Promise<{ readonly isOk: boolean; readonly body: { readonly [name: string]: unknown } }> {
   const { wantsSecretInBody } = asked.provider;
   const secret = { client_id: config.clientId, client_secret: config.clientSecret };
   // The client ID and secret are form-encoded before Basic encoding (RFC 6749 §2.3.1).
@@ -115,15 +119,15 @@ export async function postForm(
       ...(wantsSecretInBody ? {} : { authorization: `Basic ${Buffer.from(credentials).toString('base64')}` }),
     },
     body: new URLSearchParams({ ...asked.form, ...(wantsSecretInBody ? secret : {}) }).toString(),
-    timeoutMs: answerMsMax,
-    ...authorityOf(config),
+    timeoutMs: fetchTimeoutMs,
+    ...getCaOptions(config),
   });
-  const said: unknown = await answer.json().catch(() => undefined);
-  if (!isObject(said)) throw new LockstepError('unavailable', `the provider returned status ${answer.status}`);
-  return { isOk: answer.ok, said };
+  const body: unknown = await answer.json().catch(() => undefined);
+  if (!isObject(body)) throw new LockstepError('unavailable', `the provider returned status ${answer.status}`);
+  return { isOk: answer.ok, body };
 }
 
-function authorityOf({ discoveryCa }: JwtConfig): { readonly ca?: string } {
+function getCaOptions({ discoveryCa }: JwtConfig): { readonly ca?: string } {
   return discoveryCa === '' ? {} : { ca: discoveryCa };
 }
 
@@ -131,18 +135,18 @@ function authorityOf({ discoveryCa }: JwtConfig): { readonly ca?: string } {
  * Fetches UserInfo claims, since some providers report groups and email only there. Failures are ignored; the role
  * enforces any required claims.
  */
-async function userInfo(
+async function fetchUserInfo(
   call: Call,
   config: JwtConfig,
-  of: { readonly provider: Provider; readonly accessToken: unknown; readonly subject: unknown },
+  of: { readonly provider: ProviderMetadata; readonly accessToken: unknown; readonly subject: unknown },
 ): Promise<JsonObject> {
   const { userInfoUrl } = of.provider;
   if (userInfoUrl === undefined || typeof of.accessToken !== 'string') return {};
   const headers = { authorization: `Bearer ${of.accessToken}` };
   const answer = await call
-    .fetch(userInfoUrl, { headers, timeoutMs: answerMsMax, ...authorityOf(config) })
+    .fetch(userInfoUrl, { headers, timeoutMs: fetchTimeoutMs, ...getCaOptions(config) })
     .catch(() => undefined);
-  const said: unknown = answer?.ok === true ? await answer.json().catch(() => undefined) : undefined;
+  const body: unknown = answer?.ok === true ? await answer.json().catch(() => undefined) : undefined;
   // The subject must match the ID token's, or the claims may describe another user (OpenID Connect Core 1.0 §5.3.2).
-  return isObject(said) && said['sub'] === of.subject ? (said as JsonObject) : {};
+  return isObject(body) && body['sub'] === of.subject ? (body as JsonObject) : {};
 }

@@ -1,6 +1,6 @@
 import { createHmac, createSecretKey, timingSafeEqual } from 'node:crypto';
 import type { JwtRole } from './facts.generated.ts';
-import { flowMsMax } from './limits.ts';
+import { flowTimeoutMs } from './limits.ts';
 
 /**
  * Delivery mode of an OIDC login.
@@ -12,11 +12,11 @@ import { flowMsMax } from './limits.ts';
 export type CallbackMode = 'client' | 'direct' | 'device';
 
 /** Returns the role's callback mode. Older roles have none and default to `client`. */
-export function modeOf({ callbackMode }: JwtRole): CallbackMode {
+export function getCallbackMode({ callbackMode }: JwtRole): CallbackMode {
   return callbackMode === 'direct' || callbackMode === 'device' ? callbackMode : 'client';
 }
 
-interface Beginning {
+interface FlowParams {
   readonly mode: CallbackMode;
   readonly roleName: string;
   readonly redirectUri: string;
@@ -29,7 +29,7 @@ interface Beginning {
 }
 
 /** An OIDC login in progress. */
-export interface Flow extends Omit<Beginning, 'clientNonce'> {
+export interface OidcFlow extends Omit<FlowParams, 'clientNonce'> {
   /** Storage ID of the flow. It cannot be derived from the state without the flow key. */
   readonly id: string;
   /** PKCE code verifier (RFC 7636). */
@@ -38,7 +38,7 @@ export interface Flow extends Omit<Beginning, 'clientNonce'> {
   readonly nonce: string;
   /** Secret value that appears only in the confirmation page. */
   readonly confirmation: string;
-  readonly isBegunBy: (clientNonce: string) => boolean;
+  readonly matchesClientNonce: (clientNonce: string) => boolean;
 }
 
 /**
@@ -47,32 +47,32 @@ export interface Flow extends Omit<Beginning, 'clientNonce'> {
  */
 export function beginFlow(
   key: Uint8Array,
-  { clientNonce, ...known }: Beginning,
-  { nowMs, drawn }: { readonly nowMs: number; readonly drawn: Buffer },
-): { readonly state: string; readonly flow: Flow } {
+  { clientNonce, ...params }: FlowParams,
+  { nowMs, entropy: drawn }: { readonly nowMs: number; readonly entropy: Buffer },
+): { readonly state: string; readonly flow: OidcFlow } {
   const random = drawn.toString('base64url');
-  const shown = { ...known, random, startedMs: nowMs, nonceHash: derive(key, 'client nonce', random, clientNonce) };
-  const said = Buffer.from(JSON.stringify(shown)).toString('base64url');
-  const state = `${said}.${derive(key, 'state', said)}`;
-  return { state, flow: flowOf(key, state, shown) };
+  const payload = { ...params, random, startedMs: nowMs, nonceHash: derive(key, 'client nonce', random, clientNonce) };
+  const encoded = Buffer.from(JSON.stringify(payload)).toString('base64url');
+  const state = `${encoded}.${derive(key, 'state', encoded)}`;
+  return { state, flow: buildFlow(key, state, payload) };
 }
 
-interface Shown extends Omit<Beginning, 'clientNonce'> {
+interface StatePayload extends Omit<FlowParams, 'clientNonce'> {
   readonly random: string;
   readonly startedMs: number;
   readonly nonceHash: string;
 }
 
 /** Decodes the flow in `state`. Returns undefined if its HMAC is invalid or it has expired. */
-export function findFlow(key: Uint8Array, state: string, nowMs: number): Flow | undefined {
-  const [said = '', mark = ''] = state.split('.');
-  if (!isSame(derive(key, 'state', said), mark)) return undefined;
-  const shown: Shown = JSON.parse(Buffer.from(said, 'base64url').toString('utf8'));
-  return nowMs >= shown.startedMs + flowMsMax ? undefined : flowOf(key, state, shown);
+export function findFlow(key: Uint8Array, state: string, nowMs: number): OidcFlow | undefined {
+  const [encoded = '', mac = ''] = state.split('.');
+  if (!isEqualConstantTime(derive(key, 'state', encoded), mac)) return undefined;
+  const payload: StatePayload = JSON.parse(Buffer.from(encoded, 'base64url').toString('utf8'));
+  return nowMs >= payload.startedMs + flowTimeoutMs ? undefined : buildFlow(key, state, payload);
 }
 
-function flowOf(key: Uint8Array, state: string, shown: Shown): Flow {
-  const { mode, roleName, redirectUri, clientAddress, deviceCode, random, nonceHash } = shown;
+function buildFlow(key: Uint8Array, state: string, payload: StatePayload): OidcFlow {
+  const { mode, roleName, redirectUri, clientAddress, deviceCode, random, nonceHash } = payload;
   return {
     mode,
     roleName,
@@ -83,7 +83,8 @@ function flowOf(key: Uint8Array, state: string, shown: Shown): Flow {
     codeVerifier: derive(key, 'code verifier', state),
     nonce: derive(key, 'nonce', state),
     confirmation: derive(key, 'confirmation', state),
-    isBegunBy: (clientNonce) => isSame(derive(key, 'client nonce', random, clientNonce), nonceHash),
+    matchesClientNonce: (clientNonce) =>
+      isEqualConstantTime(derive(key, 'client nonce', random, clientNonce), nonceHash),
   };
 }
 
@@ -91,7 +92,7 @@ function derive(key: Uint8Array, ...parts: readonly string[]): string {
   return createHmac('sha256', createSecretKey(key)).update(JSON.stringify(parts)).digest('base64url');
 }
 
-export function isSame(one: string, other: string): boolean {
-  const [a, b] = [Buffer.from(one), Buffer.from(other)];
+export function isEqualConstantTime(left: string, right: string): boolean {
+  const [a, b] = [Buffer.from(left), Buffer.from(right)];
   return a.length === b.length && timingSafeEqual(a, b);
 }

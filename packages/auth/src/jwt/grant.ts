@@ -1,14 +1,14 @@
-import type { Call, Decision, Held, LoginGrant } from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedCredential, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { restoredTerms } from '@lockstep/contract/token-terms';
-import { mappedClaims, requireBoundClaims, requireGroups, requireUser } from './claims.ts';
+import { restoreTokenTerms } from '@lockstep/contract/token-terms';
+import { mapClaimsToMetadata, requireBoundClaims, requireGroups, requireUser } from './claims.ts';
 import { type JwtFact, type JwtLogin, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
-import { filledPolicies } from './policy-names.ts';
+import { renderPolicyNames } from './policy-names.ts';
 import { roles } from './write-role.ts';
 
 /** Derives the user, groups and metadata from verified claims. Throws if the claims do not satisfy the role. */
-export function loginByClaims(role: JwtRole, claims: JsonObject): JwtLogin {
+export function buildLoginFromClaims(role: JwtRole, claims: JsonObject): JwtLogin {
   requireBoundClaims(role, claims);
   const user = requireUser(role, claims);
   const groups = requireGroups(role, claims);
@@ -16,15 +16,15 @@ export function loginByClaims(role: JwtRole, claims: JsonObject): JwtLogin {
     roleName: role.name,
     user,
     groups,
-    metadata: mappedClaims(role, claims),
-    policies: role.usesPolicyTemplates ? filledPolicies(role.terms?.policies ?? [], claims) : [],
+    metadata: mapClaimsToMetadata(role, claims),
+    policies: role.usesPolicyTemplates ? renderPolicyNames(role.terms?.policies ?? [], claims) : [],
     policyTemplates: role.usesPolicyTemplates ? (role.terms?.policies ?? []) : [],
   };
 }
 
 /** Builds the grant from the role's current token settings. */
-export function grantLogin(role: JwtRole, login: JwtLogin): LoginGrant {
-  const terms = restoredTerms(role.terms);
+export function buildGrant(role: JwtRole, login: JwtLogin): LoginGrant {
+  const terms = restoreTokenTerms(role.terms);
   // The claims are not stored, so the templates cannot be evaluated again.
   if (login.policyTemplates.some((template) => !terms.policies.includes(template)))
     throw new LockstepError('failed-precondition', `the policies of role "${role.name}" have changed; log in again`);
@@ -41,10 +41,10 @@ export function grantLogin(role: JwtRole, login: JwtLogin): LoginGrant {
 }
 
 /** Renews a token with the role's current settings. */
-export async function renewLogin(call: Call, held: Held): Promise<Decision<JwtFact>> {
+export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<JwtFact>> {
   const login = jwtLoginCodec.decode(held.payload);
   const found = roles.find(call.state, login.roleName);
   if (found === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
-  return { expects: [found.unchanged], reply: {}, login: grantLogin(found.role, login) };
+  return { expects: [found.unchanged], reply: {}, login: buildGrant(found.role, login) };
 }

@@ -4,6 +4,6 @@
 export const configKey = 'config';
 
 /** Returns the key of a confirmed login that awaits its client. The same key schedules its expiry. */
-export function agreedKey(id: string): string {
+export function confirmedLoginKey(id: string): string {
   return `agreed/${id}`;
 }

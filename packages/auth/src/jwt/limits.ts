@@ -9,12 +9,12 @@ export const groupsMax = 1000;
 /** Maximum length of a group, user or claim name. */
 export const nameLengthMax = 512;
 /** Time allowed to complete an OIDC login, including multi-factor authentication. */
-export const flowMsMax = 300_000;
+export const flowTimeoutMs = 300_000;
 /** Default polling interval for direct and device logins, as in Vault. */
-export const pollSecondsUsual = 5;
+export const defaultPollSeconds = 5;
 /** Random bytes in each flow's state and in the mount's flow key. */
-export const flowBytes = 32;
+export const flowRandomBytes = 32;
 /** Maximum code exchanges cached per node (see exchange-code.ts). */
-export const exchangesMax = 1000;
+export const cachedExchangesMax = 1000;
 /** Maximum length of a provider URL or redirect URI. */
-export const addressLengthMax = 2048;
+export const urlLengthMax = 2048;

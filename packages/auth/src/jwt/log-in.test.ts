@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from 'jose';
 import { describe, expect, it } from 'vitest';
-import { refusal } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/refusal.fixture.ts';
 import { jwt } from './engine.ts';
 
 const pair = await generateKeyPair('RS256', { extractable: true });
@@ -13,12 +13,12 @@ const current = { sub: 'ann', iat: now, exp: now + 600 };
 
 const sign = async (claims: { readonly [name: string]: unknown }): Promise<string> =>
   await new SignJWT(claims as JWTPayload).setProtectedHeader({ alg: 'RS256' }).sign(pair.privateKey);
-const good = await sign(current);
-const part = (value: unknown): string =>
+const validToken = await sign(current);
+const encodePart = (value: unknown): string =>
   Buffer.from(typeof value === 'string' ? value : JSON.stringify(value)).toString('base64url');
 
 type Raw = { readonly [name: string]: unknown };
-async function mountWith(role: Raw, config: Raw = {}) {
+async function createMount(role: Raw, config: Raw = {}) {
   const mount = tryEngine(jwt, { random: randomBytes, startMs });
   await mount.request('write', 'config', { jwt_validation_pubkeys: [publicKey], ...config });
   await mount.request('write', 'role/a', { role_type: 'jwt', user_claim: 'sub', ...role });
@@ -26,11 +26,11 @@ async function mountWith(role: Raw, config: Raw = {}) {
   return { ...mount, logIn };
 }
 /** Returns the user name if the login succeeds, or the error message. */
-async function outcome(role: Raw, claims: Raw): Promise<string> {
-  const mount = await mountWith(role);
+async function tryLogin(role: Raw, claims: Raw): Promise<string> {
+  const mount = await createMount(role);
   const token = await sign(claims);
   let user = '';
-  const refused = await refusal(
+  const refused = await captureError(
     mount.logIn(token).then((grant) => {
       user = grant.alias?.name ?? '';
     }),
@@ -39,49 +39,49 @@ async function outcome(role: Raw, claims: Raw): Promise<string> {
 }
 
 describe('an invalid token', () => {
-  const [header = '', claims = '', signature = ''] = good.split('.');
+  const [header = '', claims = '', signature = ''] = validToken.split('.');
   const malformed = 'invalid-input: unsupported or malformed token';
   const unsigned = 'invalid-input: error validating token: error verifying token signature';
 
   it.each([
     ['no signature', `${header}.${claims}.`, malformed],
-    ['five parts', `${good}.a.b`, malformed],
+    ['five parts', `${validToken}.a.b`, malformed],
     ['padding', `${header}=.${claims}.${signature}`, malformed],
-    ['a newline', `${good}\n`, malformed],
+    ['a newline', `${validToken}\n`, malformed],
     ['an oversized payload', `${header}.${'a'.repeat(40_000)}.${signature}`, malformed],
-    ['an unknown extension', `${part({ alg: 'RS256', crit: ['x'], x: 1 })}.${claims}.${signature}`, malformed],
-    ['an unencoded payload', `${part({ alg: 'RS256', b64: false })}.${claims}.${signature}`, malformed],
+    ['an unknown extension', `${encodePart({ alg: 'RS256', crit: ['x'], x: 1 })}.${claims}.${signature}`, malformed],
+    ['an unencoded payload', `${encodePart({ alg: 'RS256', b64: false })}.${claims}.${signature}`, malformed],
     [
       'a duplicate claim',
-      `${header}.${part('{"sub":"ann","sub":"bob"}')}.${signature}`,
+      `${header}.${encodePart('{"sub":"ann","sub":"bob"}')}.${signature}`,
       'invalid-input: the token has a dup',
     ],
     [
       'claims that differ only in case',
-      `${header}.${part({ sub: 'a', SUB: 'b' })}.${signature}`,
+      `${header}.${encodePart({ sub: 'a', SUB: 'b' })}.${signature}`,
       'invalid-input: the token has a',
     ],
-    ['modified claims', `${header}.${part({ ...current, sub: 'bob' })}.${signature}`, unsigned],
-    ['the algorithm none', `${part({ alg: 'none' })}.${claims}.${signature}`, unsigned],
-    ['an embedded key', `${part({ alg: 'RS256', jku: 'https://a', jwk: {} })}.${claims}.${signature}`, unsigned],
+    ['modified claims', `${header}.${encodePart({ ...current, sub: 'bob' })}.${signature}`, unsigned],
+    ['the algorithm none', `${encodePart({ alg: 'none' })}.${claims}.${signature}`, unsigned],
+    ['an embedded key', `${encodePart({ alg: 'RS256', jku: 'https://a', jwk: {} })}.${claims}.${signature}`, unsigned],
   ])('is rejected for %s, with the same error whether or not the role exists', async (_what, token, message) => {
-    const mount = await mountWith({ bound_subject: 'ann' });
-    const refused = await refusal(mount.logIn(token));
+    const mount = await createMount({ bound_subject: 'ann' });
+    const refused = await captureError(mount.logIn(token));
     expect(refused).toContain(message);
-    expect(await refusal(mount.logIn(token, 'none'))).toBe(refused);
+    expect(await captureError(mount.logIn(token, 'none'))).toBe(refused);
   });
 
   it('is rejected if it uses the public key as an HMAC secret', async () => {
-    const mount = await mountWith({ bound_subject: 'ann' });
+    const mount = await createMount({ bound_subject: 'ann' });
     const forged = await new SignJWT(current).setProtectedHeader({ alg: 'HS256' }).sign(Buffer.from(publicKey));
-    expect(await refusal(mount.logIn(forged))).toContain(unsigned);
+    expect(await captureError(mount.logIn(forged))).toContain(unsigned);
   });
 
   it('is rejected for a disallowed algorithm or a wrong issuer', async () => {
-    const other = await mountWith({ bound_subject: 'ann' }, { jwt_supported_algs: 'RS512,ES256' });
-    expect(await refusal(other.logIn(good))).toContain(unsigned);
-    const mount = await mountWith({ bound_subject: 'ann' }, { jwt_supported_algs: 'RS256', bound_issuer: 'me' });
-    expect(await refusal(mount.logIn(good))).toContain('invalid issuer (iss) claim');
+    const other = await createMount({ bound_subject: 'ann' }, { jwt_supported_algs: 'RS512,ES256' });
+    expect(await captureError(other.logIn(validToken))).toContain(unsigned);
+    const mount = await createMount({ bound_subject: 'ann' }, { jwt_supported_algs: 'RS256', bound_issuer: 'me' });
+    expect(await captureError(mount.logIn(validToken))).toContain('invalid issuer (iss) claim');
     await mount.logIn(await sign({ ...current, iss: 'me' }));
   });
 });
@@ -98,14 +98,14 @@ describe('claim validation', () => {
     [undefined, noMatch],
     [{ x: 1 }, 'error validating token: the audience (aud) claim must be'],
   ])('checks audience %j', async (aud, expected) => {
-    expect(await outcome({ bound_audiences: 'x,z' }, { ...current, aud })).toContain(expected);
+    expect(await tryLogin({ bound_audiences: 'x,z' }, { ...current, aud })).toContain(expected);
   });
 
   it('rejects an audience if the role binds none', async () => {
-    expect(await outcome({ bound_subject: 'ann' }, { ...current, aud: 'x' })).toContain(
+    expect(await tryLogin({ bound_subject: 'ann' }, { ...current, aud: 'x' })).toContain(
       'no audiences bound to the role',
     );
-    expect(await outcome({ bound_subject: 'ann' }, { ...current, aud: [] })).toBe('ann');
+    expect(await tryLogin({ bound_subject: 'ann' }, { ...current, aud: [] })).toBe('ann');
   });
 
   const expired = 'invalid expiration time (exp) claim';
@@ -125,10 +125,10 @@ describe('claim validation', () => {
     [{ exp: 1e18 }, early, early],
     [{ exp: -1 }, expired, expired],
     [{ exp: String(now + 600) }, 'must be numbers', 'must be numbers'],
-  ])('checks times %j, with default and disabled leeways', async (times, usual, strict) => {
+  ])('checks times %j, with default and disabled leeways', async (times, lenient, strict) => {
     const without = { clock_skew_leeway: -1, expiration_leeway: '-1', not_before_leeway: -1 };
-    expect(await outcome({ bound_subject: 'ann' }, { sub: 'ann', ...times })).toContain(usual);
-    expect(await outcome({ bound_subject: 'ann', ...without }, { sub: 'ann', ...times })).toContain(strict);
+    expect(await tryLogin({ bound_subject: 'ann' }, { sub: 'ann', ...times })).toContain(lenient);
+    expect(await tryLogin({ bound_subject: 'ann', ...without }, { sub: 'ann', ...times })).toContain(strict);
   });
 
   it.each([
@@ -142,7 +142,7 @@ describe('claim validation', () => {
     [{ '/o/t~1u': 'x' }, { o: { 't/u': 'x' } }, 'ann'],
     [{ constructor: 'x' }, {}, 'claim "constructor" is missing'],
   ])('checks bound claims %j against %j', async (bound_claims, claims, expected) => {
-    expect(await outcome({ bound_claims }, { ...current, ...claims })).toContain(expected);
+    expect(await tryLogin({ bound_claims }, { ...current, ...claims })).toContain(expected);
   });
 
   it.each([
@@ -151,7 +151,7 @@ describe('claim validation', () => {
     [{ a: 1 }, 'claim "a" does not match'],
   ])('checks glob-bound claims against %j', async (claims, expected) => {
     const role = { bound_claims: { a: ['b*'] }, bound_claims_type: 'glob' };
-    expect(await outcome(role, { ...current, ...claims })).toContain(expected);
+    expect(await tryLogin(role, { ...current, ...claims })).toContain(expected);
   });
 
   it.each([
@@ -164,14 +164,14 @@ describe('claim validation', () => {
     [{ claim_mappings: { a: 'A' } }, { a: ['b'] }, "error converting claim 'a' to string"],
     [{ bound_subject: 'bob' }, {}, 'invalid subject (sub) claim'],
   ])('resolves the user for role %j and claims %j', async (role, claims, expected) => {
-    expect(await outcome({ bound_subject: 'ann', ...role }, { ...current, ...claims })).toContain(expected);
+    expect(await tryLogin({ bound_subject: 'ann', ...role }, { ...current, ...claims })).toContain(expected);
   });
 });
 
 describe('a login', () => {
-  it('returns groups and metadata, and renews with the role\'s current settings', async () => {
+  it("returns groups and metadata, and renews with the role's current settings", async () => {
     const role = { bound_subject: 'ann', groups_claim: '/o/g', claim_mappings: { a: 'A', '/o/t': 'T', gone: 'G' } };
-    const mount = await mountWith(role, { default_role: 'a' });
+    const mount = await createMount(role, { default_role: 'a' });
     const grant = await mount.logIn(await sign({ ...current, a: 'b', o: { g: ['dev', 'ops'], t: 'web' } }), '');
     expect(grant).toMatchObject({
       alias: { name: 'ann' },
@@ -186,16 +186,16 @@ describe('a login', () => {
       terms: { ...grant.terms, policies: ['web'] },
     });
     await mount.request('delete', 'role/a');
-    expect(await refusal(Promise.resolve(jwt.renew?.(mount.call(), held)))).toContain('role "a" does not exist');
+    expect(await captureError(Promise.resolve(jwt.renew?.(mount.call(), held)))).toContain('role "a" does not exist');
   });
 
   it('reports an unusable role and missing fields', async () => {
-    const mount = await mountWith({ role_type: 'oidc', allowed_redirect_uris: 'https://a' });
+    const mount = await createMount({ role_type: 'oidc', allowed_redirect_uris: 'https://a' });
     const token = await sign(current);
-    expect(await refusal(mount.logIn(token))).toBe('invalid-input: role with oidc role_type is not allowed');
-    expect(await refusal(mount.logIn(token, 'none'))).toBe('invalid-input: role "none" could not be found');
-    expect(await refusal(mount.logIn(token, ''))).toBe('invalid-input: missing role');
-    expect(await refusal(mount.logIn(''))).toBe('invalid-input: missing token');
+    expect(await captureError(mount.logIn(token))).toBe('invalid-input: role with oidc role_type is not allowed');
+    expect(await captureError(mount.logIn(token, 'none'))).toBe('invalid-input: role "none" could not be found');
+    expect(await captureError(mount.logIn(token, ''))).toBe('invalid-input: missing role');
+    expect(await captureError(mount.logIn(''))).toBe('invalid-input: missing token');
   });
 });
 
@@ -215,24 +215,24 @@ describe('input validation', () => {
     [{ ...bound, expiration_leeway: -2 }, 'expiration_leeway must not be negative'],
   ])('rejects the role %j', async (raw, message) => {
     const mount = tryEngine(jwt, { random: randomBytes, startMs });
-    expect(await refusal(mount.request('write', 'role/a', raw))).toContain(`invalid-input: ${message}`);
+    expect(await captureError(mount.request('write', 'role/a', raw))).toContain(`invalid-input: ${message}`);
   });
 
-  const one = { jwt_validation_pubkeys: [publicKey] };
+  const withKey = { jwt_validation_pubkeys: [publicKey] };
   it.each([
     [{}, 'exactly one of'],
-    [{ ...one, jwks_url: 'https://a' }, 'exactly one of'],
+    [{ ...withKey, jwks_url: 'https://a' }, 'exactly one of'],
     [{ jwt_validation_pubkeys: 'x' }, 'jwt_validation_pubkeys must be public keys'],
-    [{ ...one, jwt_supported_algs: 'HS256' }, 'jwt_supported_algs must be some of'],
-    [{ ...one, oidc_client_id: 'a' }, "both 'oidc_client_id' and 'oidc_client_secret'"],
-    [{ ...one, oidc_client_id: 'a', oidc_client_secret: 'b' }, "oidc_client_id needs 'oidc_discovery_url'"],
+    [{ ...withKey, jwt_supported_algs: 'HS256' }, 'jwt_supported_algs must be some of'],
+    [{ ...withKey, oidc_client_id: 'a' }, "both 'oidc_client_id' and 'oidc_client_secret'"],
+    [{ ...withKey, oidc_client_id: 'a', oidc_client_secret: 'b' }, "oidc_client_id needs 'oidc_discovery_url'"],
     [{ jwks_url: 'a' }, 'jwks_url must be an address'],
-    [{ ...one, oidc_response_mode: 'form_post' }, 'oidc_response_mode must be "query"'],
-    [{ ...one, provider_config: { provider: 'gsuite' } }, 'provider_config must be {"provider": "azure"} or {}'],
+    [{ ...withKey, oidc_response_mode: 'form_post' }, 'oidc_response_mode must be "query"'],
+    [{ ...withKey, provider_config: { provider: 'gsuite' } }, 'provider_config must be {"provider": "azure"} or {}'],
     [{ jwks_url: 'https://a' }, 'outbound requests are not configured in this harness'],
   ])('rejects the configuration %j', async (raw, message) => {
     const mount = tryEngine(jwt, { random: randomBytes, startMs });
-    expect(await refusal(mount.request('write', 'config', raw))).toContain(`invalid-input: ${message}`);
+    expect(await captureError(mount.request('write', 'config', raw))).toContain(`invalid-input: ${message}`);
   });
 });
 
@@ -244,7 +244,7 @@ describe('a role with templated policy names', () => {
   };
 
   it('substitutes claims into policy names', async () => {
-    const mount = await mountWith(role);
+    const mount = await createMount(role);
     const { terms } = await mount.logIn(await sign({ ...current, repository: 'Shop', org: { env: 'prod' } }));
     expect(terms.policies).toEqual(['ci', 'env-prod', 'repo-shop']);
   });
@@ -257,13 +257,13 @@ describe('a role with templated policy names', () => {
     ],
     [{ repository: 'shop,admin', org: { env: 'prod' } }, expect.stringContaining('must be ascii letters')],
   ])('rejects a login with claims %j', async (claims, message) => {
-    expect(await outcome(role, { ...current, ...claims })).toEqual(message);
+    expect(await tryLogin(role, { ...current, ...claims })).toEqual(message);
   });
 
   it('never grants the root policy', async () => {
     const any = { ...role, token_policies: '{{.repository}}' };
-    expect(await outcome(any, { ...current, repository: 'Root' })).toBe('no login gives a root token');
-    const tried = mountWith({ ...role, token_policies: '{{repository}}' });
-    await expect(tried).rejects.toThrow('only {{.claim}} is filled in');
+    expect(await tryLogin(any, { ...current, repository: 'Root' })).toBe('no login gives a root token');
+    const creation = createMount({ ...role, token_policies: '{{repository}}' });
+    await expect(creation).rejects.toThrow('only {{.claim}} is filled in');
   });
 });

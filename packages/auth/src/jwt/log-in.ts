@@ -2,9 +2,9 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { findConfig } from './config.ts';
 import type { JwtFact } from './facts.generated.ts';
-import { grantLogin, loginByClaims } from './grant.ts';
+import { buildGrant, buildLoginFromClaims } from './grant.ts';
 import { verifyToken } from './issuer.ts';
-import { requireAudience, requireCurrent, requireSubject, usualLeeways } from './validate-token.ts';
+import { requireAudience, validateTimeClaims, requireSubject, defaultLeeways } from './validate-token.ts';
 import { roles } from './write-role.ts';
 
 /**
@@ -22,7 +22,7 @@ export async function logIn(
   if (config === undefined) throw new LockstepError('failed-precondition', 'could not load configuration');
   const found = roles.find(call.state, name);
   const { claims } = await verifyToken(call, config, fields.jwt);
-  requireCurrent(claims, found?.role ?? usualLeeways, call.now);
+  validateTimeClaims(claims, found?.role ?? defaultLeeways, call.now);
   if (found === undefined) throw new LockstepError('invalid-input', `role "${name}" could not be found`);
   const { role } = found;
   if (role.kind !== 'jwt') throw new LockstepError('invalid-input', 'role with oidc role_type is not allowed');
@@ -31,6 +31,6 @@ export async function logIn(
   return {
     expects: [found.unchanged, unchanged],
     reply: {},
-    login: grantLogin(role, loginByClaims(role, claims)),
+    login: buildGrant(role, buildLoginFromClaims(role, claims)),
   };
 }

@@ -1,23 +1,23 @@
 import { randomBytes } from 'node:crypto';
 import type { LoginGrant } from '@lockstep/contract/engine';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { refusal } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/refusal.fixture.ts';
 import { certificate, realFetch } from '../signed-token/tls-server.fixture.ts';
 import { oidc } from './engine.ts';
-import { flowMsMax } from './limits.ts';
-import { client, directUri, redirectUri, startProvider, type TestProvider } from './provider.fixture.ts';
+import { flowTimeoutMs } from './limits.ts';
+import { testClient, directCallbackUri, redirectUri, startProvider, type TestProvider } from './provider.fixture.ts';
 
 const claims = { groups: ['dev'], email: 'ann@example.com' };
 const config = () => ({
   oidc_discovery_url: provider.url,
   oidc_discovery_ca_pem: certificate,
-  oidc_client_id: client.id,
-  oidc_client_secret: client.secret,
+  oidc_client_id: testClient.id,
+  oidc_client_secret: testClient.secret,
   default_role: 'people',
 });
 let provider: TestProvider;
-let mount: TriedEngine;
+let mount: EngineHarness;
 
 beforeAll(async () => {
   provider = await startProvider(claims);
@@ -40,17 +40,18 @@ beforeEach(async () => {
 
 type Raw = { readonly [name: string]: string };
 const begin = async (raw: Raw = {}): Promise<string> => {
-  const asked = { redirect_uri: redirectUri, client_nonce: 'mine', ...raw };
-  return String((await mount.request('write', 'oidc/auth_url', asked)).data?.['auth_url'] as string);
+  const requested = { redirect_uri: redirectUri, client_nonce: 'mine', ...raw };
+  return String((await mount.request('write', 'oidc/auth_url', requested)).data?.['auth_url'] as string);
 };
 /** Follows the auth URL and returns the query parameters of the final redirect. */
-const returned = async (url: string): Promise<Raw> => Object.fromEntries((await provider.browse(url)).searchParams);
-const end = async (raw: Raw): Promise<LoginGrant | undefined> =>
+const getCallbackParams = async (url: string): Promise<Raw> =>
+  Object.fromEntries((await provider.browse(url)).searchParams);
+const complete = async (raw: Raw): Promise<LoginGrant | undefined> =>
   (await mount.decide('read', 'oidc/callback', { client_nonce: 'mine', ...raw })).login;
 
 describe('OIDC login', () => {
-  it('grants a token based on the provider\'s claims', async () => {
-    expect(await end(await returned(await begin()))).toMatchObject({
+  it("grants a token based on the provider's claims", async () => {
+    expect(await complete(await getCallbackParams(await begin()))).toMatchObject({
       alias: { name: 'ann' },
       groups: ['dev'],
       metadata: { mail: 'ann@example.com', role: 'people' },
@@ -60,99 +61,96 @@ describe('OIDC login', () => {
   it("does not repeat a client secret from the provider's error", async () => {
     // The provider's error code for a wrong secret equals this secret.
     await mount.request('write', 'config', { ...config(), oidc_client_secret: 'invalid_client' });
-    expect(await refusal(end(await returned(await begin())))).toMatch(/: \[secret\]$/);
+    expect(await captureError(complete(await getCallbackParams(await begin())))).toMatch(/: \[secret\]$/);
   });
 
   it('survives a handler retry although the code is single-use', async () => {
-    const back = await returned(await begin());
-    expect(await end(back)).toEqual(await end(back));
+    const callback = await getCallbackParams(await begin());
+    expect(await complete(callback)).toEqual(await complete(callback));
   });
 
   it.each([
     ['from another client', { client_nonce: 'theirs' }, 'expired or missing OAuth state'],
     ['without its state', { state: '' }, 'expired or missing OAuth state'],
-    [
-      'with an unknown code',
-      { code: 'guess' },
-      'the provider rejected the authorization code: invalid_grant',
-    ],
+    ['with an unknown code', { code: 'guess' }, 'the provider rejected the authorization code: invalid_grant'],
     ['without a code', { code: '' }, 'no code came from the provider'],
     ['with a provider error', { error: 'access_denied' }, 'the provider refused: access_denied'],
     ['with a malformed error code', { error: '<script>' }, 'the provider refused: unknown error'],
   ])('rejects a callback %s', async (_how, changed, message) => {
-    const back = await returned(await begin());
-    expect(await refusal(end({ ...back, ...changed }))).toBe(`invalid-input: login failed: ${message}`);
+    const callback = await getCallbackParams(await begin());
+    expect(await captureError(complete({ ...callback, ...changed }))).toBe(`invalid-input: login failed: ${message}`);
   });
 
-  it('rejects another flow\'s code, unmatched bound claims and an expired state', async () => {
-    const [one, two] = [await returned(await begin()), await returned(await begin())];
-    expect(await refusal(end({ ...one, code: two['code'] ?? '' }))).toContain('invalid_grant');
+  it("rejects another flow's code, unmatched bound claims and an expired state", async () => {
+    const [first, second] = [await getCallbackParams(await begin()), await getCallbackParams(await begin())];
+    expect(await captureError(complete({ ...first, code: second['code'] ?? '' }))).toContain('invalid_grant');
     await mount.request('write', 'role/people', { bound_claims: { email: 'bob@example.com' } });
-    expect(await refusal(end(two))).toContain('claim "email" does not match');
-    mount.advance(flowMsMax);
-    expect(await refusal(end(one))).toContain('expired or missing OAuth state');
+    expect(await captureError(complete(second))).toContain('claim "email" does not match');
+    mount.advance(flowTimeoutMs);
+    expect(await captureError(complete(first))).toContain('expired or missing OAuth state');
   });
 
   it('requires an existing role and an allowed redirect URI', async () => {
     const unknown = 'could not be found, or does not allow that redirect_uri';
-    expect(await refusal(begin({ role: 'none' }))).toBe(`invalid-input: role "none" ${unknown}`);
-    expect(await refusal(begin({ redirect_uri: 'https://evil.example/oidc/callback' }))).toContain(unknown);
-    expect(await refusal(begin({ redirect_uri: 'http://localhost:8250/other' }))).toContain(unknown);
-    expect(await refusal(begin({ redirect_uri: '' }))).toBe('invalid-input: missing redirect_uri');
+    expect(await captureError(begin({ role: 'none' }))).toBe(`invalid-input: role "none" ${unknown}`);
+    expect(await captureError(begin({ redirect_uri: 'https://evil.example/oidc/callback' }))).toContain(unknown);
+    expect(await captureError(begin({ redirect_uri: 'http://localhost:8250/other' }))).toContain(unknown);
+    expect(await captureError(begin({ redirect_uri: '' }))).toBe('invalid-input: missing redirect_uri');
     expect(await begin({ redirect_uri: 'http://localhost:9999/oidc/callback' })).toContain('localhost%3A9999');
   });
 });
 
 describe('a polling client', () => {
-  const ask = async (state: unknown, client_nonce = 'mine') => await mount.logIn('oidc/poll', { state, client_nonce });
+  const poll = async (state: unknown, client_nonce = 'mine') => await mount.logIn('oidc/poll', { state, client_nonce });
   const pending = 'failed-precondition: authorization_pending';
   const role = async (callback_mode: string) =>
-    await mount.request('write', 'role/people', { callback_mode, allowed_redirect_uris: [redirectUri, directUri] });
+    await mount.request('write', 'role/people', {
+      callback_mode,
+      allowed_redirect_uris: [redirectUri, directCallbackUri],
+    });
 
   it('does not get a login that was confirmed before a restore or recovery', async () => {
     await role('direct');
-    const back = await returned(await begin({ redirect_uri: directUri, client_nonce: 'mine' }));
-    const page = Buffer.from((await mount.request('read', 'oidc/callback', back)).raw?.body ?? []).toString();
+    const callback = await getCallbackParams(await begin({ redirect_uri: directCallbackUri, client_nonce: 'mine' }));
+    const page = Buffer.from((await mount.request('read', 'oidc/callback', callback)).raw?.body ?? []).toString();
     const confirmation = /name="confirmation" value="([\w-]+)"/.exec(page)?.[1];
-    await mount.request('read', 'oidc/callback', { ...back, confirmation });
+    await mount.request('read', 'oidc/callback', { ...callback, confirmation });
     mount.markRollback();
-    expect(await refusal(ask(back['state']))).toContain('expired or missing OAuth state');
+    expect(await captureError(poll(callback['state']))).toContain('expired or missing OAuth state');
   });
 
   it('receives its login exactly once, after the user confirms', async () => {
     await role('direct');
-    const begun = { redirect_uri: directUri, client_nonce: 'mine' };
-    const { auth_url, state, poll_interval } = (await mount.request('write', 'oidc/auth_url', begun)).data ?? {};
+    const params = { redirect_uri: directCallbackUri, client_nonce: 'mine' };
+    const { auth_url, state, poll_interval } = (await mount.request('write', 'oidc/auth_url', params)).data ?? {};
     expect(poll_interval).toBe('5');
-    expect(await refusal(ask(state))).toBe(pending);
-    const back = await returned(String(auth_url as string));
-    const page = (await mount.request('read', 'oidc/callback', back)).raw;
+    expect(await captureError(poll(state))).toBe(pending);
+    const callback = await getCallbackParams(String(auth_url as string));
+    const page = (await mount.request('read', 'oidc/callback', callback)).raw;
     const html = Buffer.from(page?.body ?? []).toString();
-    expect(html).toContain(
-      'An application at <b>127.0.0.1</b> wants to log in as you with the role <b>people</b>',
-    );
-    expect(await refusal(ask(state))).toBe(pending);
+    expect(html).toContain('An application at <b>127.0.0.1</b> wants to log in as you with the role <b>people</b>');
+    expect(await captureError(poll(state))).toBe(pending);
 
     const confirmation = /name="confirmation" value="([\w-]+)"/.exec(html)?.[1];
-    const agreed = await mount.request('read', 'oidc/callback', { ...back, confirmation });
-    expect(Buffer.from(agreed.raw?.body ?? []).toString()).toContain('Logged in');
-    expect(await refusal(ask(state, 'theirs'))).toContain('expired or missing OAuth state');
-    expect((await ask(state)).alias?.name).toBe('ann');
-    expect(await refusal(ask(state))).toBe(pending);
+    const confirmed = await mount.request('read', 'oidc/callback', { ...callback, confirmation });
+    expect(Buffer.from(confirmed.raw?.body ?? []).toString()).toContain('Logged in');
+    expect(await captureError(poll(state, 'theirs'))).toContain('expired or missing OAuth state');
+    expect((await poll(state)).alias?.name).toBe('ann');
+    expect(await captureError(poll(state))).toBe(pending);
     expect(mount.state.due(Number.POSITIVE_INFINITY)).toEqual([]);
   });
 
   it('leaves no state behind if it never collects its login', async () => {
     await role('direct');
     const before = mount.state.size;
-    const begun = { redirect_uri: directUri, client_nonce: 'mine' };
-    const { auth_url } = (await mount.request('write', 'oidc/auth_url', begun)).data ?? {};
-    const back = await returned(String(auth_url as string));
-    const html = Buffer.from((await mount.request('read', 'oidc/callback', back)).raw?.body ?? []).toString();
+    const params = { redirect_uri: directCallbackUri, client_nonce: 'mine' };
+    const { auth_url } = (await mount.request('write', 'oidc/auth_url', params)).data ?? {};
+    const callback = await getCallbackParams(String(auth_url as string));
+    const html = Buffer.from((await mount.request('read', 'oidc/callback', callback)).raw?.body ?? []).toString();
     const confirmation = /name="confirmation" value="([\w-]+)"/.exec(html)?.[1];
-    await mount.request('read', 'oidc/callback', { ...back, confirmation });
+    await mount.request('read', 'oidc/callback', { ...callback, confirmation });
     expect(mount.state.size).toBe(before + 1);
-    mount.advance(flowMsMax);
+    mount.advance(flowTimeoutMs);
     await mount.runDue();
     expect(mount.state.size).toBe(before);
   });
@@ -160,15 +158,15 @@ describe('a polling client', () => {
   it('logs in with the device flow', async () => {
     await role('device');
     const { user_code, state } = (await mount.request('write', 'oidc/auth_url', { client_nonce: 'mine' })).data ?? {};
-    expect(await refusal(ask(state))).toBe(pending);
-    await provider.agreeOnDevice(String(user_code as string));
-    expect(await refusal(ask(state, 'theirs'))).toContain('expired or missing OAuth state');
-    expect((await ask(state)).metadata).toMatchObject({ role: 'people' });
+    expect(await captureError(poll(state))).toBe(pending);
+    await provider.approveDeviceCode(String(user_code as string));
+    expect(await captureError(poll(state, 'theirs'))).toContain('expired or missing OAuth state');
+    expect((await poll(state)).metadata).toMatchObject({ role: 'people' });
   });
 
   it('cannot poll a client-mode login', async () => {
     const state = new URL(await begin()).searchParams.get('state');
-    expect(await refusal(ask(state))).toContain('expired or missing OAuth state');
+    expect(await captureError(poll(state))).toContain('expired or missing OAuth state');
   });
 });
 
@@ -176,10 +174,10 @@ describe('Entra ID', () => {
   it('is queried for groups that are omitted from the token', async () => {
     const source = { endpoint: 'https://graph.windows.net/acme/users/ann/getMemberObjects' };
     const large = await startProvider({ _claim_names: { groups: 'src1' }, _claim_sources: { src1: source } });
-    const asked: string[] = [];
+    const requested: string[] = [];
     const fetch: typeof realFetch = async (url, init) => {
       if (url.startsWith(large.url)) return await realFetch(url, init);
-      asked.push(`${init?.method} ${url} ${/^Bearer ./.test(init?.headers?.['authorization'] ?? '')}`);
+      requested.push(`${init?.method} ${url} ${/^Bearer ./.test(init?.headers?.['authorization'] ?? '')}`);
       return Response.json({ value: ['dev', 'ops'] });
     };
     mount = tryEngine(oidc, { random: randomBytes, fetch, startMs: Date.now() });
@@ -189,8 +187,8 @@ describe('Entra ID', () => {
     const role = { user_claim: 'sub', allowed_redirect_uris: redirectUri, groups_claim: 'groups' };
     await mount.request('write', 'role/people', role);
     const { searchParams } = await large.browse(await begin());
-    expect(await end(Object.fromEntries(searchParams))).toMatchObject({ groups: ['dev', 'ops'] });
-    expect(asked).toEqual(['POST https://graph.microsoft.com/v1.0/acme/users/ann/getMemberObjects true']);
+    expect(await complete(Object.fromEntries(searchParams))).toMatchObject({ groups: ['dev', 'ops'] });
+    expect(requested).toEqual(['POST https://graph.microsoft.com/v1.0/acme/users/ann/getMemberObjects true']);
     await large.close();
   });
 });
@@ -198,22 +196,24 @@ describe('Entra ID', () => {
 describe('a configuration', () => {
   it('requires a reachable provider and is read without its secret', async () => {
     expect((await mount.request('read', 'config')).data).toMatchObject({
-      oidc_client_id: client.id,
+      oidc_client_id: testClient.id,
       default_role: 'people',
     });
-    expect(JSON.stringify((await mount.request('read', 'config')).data)).not.toContain(client.secret);
-    const elsewhere = { ...config(), oidc_discovery_url: `${provider.url}/other` };
-    expect(await refusal(mount.request('write', 'config', elsewhere))).toContain(
+    expect(JSON.stringify((await mount.request('read', 'config')).data)).not.toContain(testClient.secret);
+    const wrongPath = { ...config(), oidc_discovery_url: `${provider.url}/other` };
+    expect(await captureError(mount.request('write', 'config', wrongPath))).toContain(
       'did not return the expected document: status 404',
     );
     const byName = { ...config(), oidc_discovery_url: provider.url.replace('127.0.0.1', 'localhost') };
-    expect(await refusal(mount.request('write', 'config', byName))).toContain('reports a different issuer: https://127.0.0.1');
+    expect(await captureError(mount.request('write', 'config', byName))).toContain(
+      'reports a different issuer: https://127.0.0.1',
+    );
   });
 
   it('with only a JWKS URL enables JWT login but not OIDC', async () => {
     await mount.request('write', 'config', { jwks_url: `${provider.url}/jwks`, jwks_ca_pem: certificate });
-    expect(await refusal(begin())).toContain('OIDC login is not configured for this mount');
-    expect(await refusal(mount.logIn('login', { role: 'a', jwt: 'a.b.c' }))).toContain(
+    expect(await captureError(begin())).toContain('OIDC login is not configured for this mount');
+    expect(await captureError(mount.logIn('login', { role: 'a', jwt: 'a.b.c' }))).toContain(
       'unsupported or malformed token',
     );
   });

@@ -1,17 +1,17 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { policyName } from '@lockstep/contract/policy-name';
+import { parsePolicyName } from '@lockstep/contract/policy-name';
 
 const placeholder = /\{\{\s*\.([\w.-]+)\s*\}\}/g;
 
 /** Rejects policy name templates that have unsupported placeholders or cannot produce a valid name. */
-export function requirePolicyNames(names: readonly string[]): void {
+export function validatePolicyTemplates(names: readonly string[]): void {
   for (const name of names) {
     const plain = name.replaceAll(placeholder, 'a');
     if (/\{\{|\}\}/.test(plain))
       throw fieldError('token_policies', `has "${name}": only {{.claim}} is filled in, as in repo-{{.repository}}`);
-    if (policyName('token_policies', plain) === 'root')
+    if (parsePolicyName('token_policies', plain) === 'root')
       throw fieldError('token_policies', 'cannot have "root": no login gives a root token');
   }
 }
@@ -20,17 +20,17 @@ export function requirePolicyNames(names: readonly string[]): void {
  * Substitutes claims into policy name templates. Throws if a claim is missing, because the omitted policy might contain
  * a deny rule, or if a name resolves to `root`.
  */
-export function filledPolicies(names: readonly string[], claims: JsonObject): readonly string[] {
+export function renderPolicyNames(names: readonly string[], claims: JsonObject): readonly string[] {
   const filled = names.map((name) => {
-    const made = name.replaceAll(placeholder, (_all, path: string) => claimText(claims, path));
-    const policy = policyName(`the policy "${name}" with the token's claims`, made);
+    const rendered = name.replaceAll(placeholder, (_all, path: string) => requireClaimText(claims, path));
+    const policy = parsePolicyName(`the policy "${name}" with the token's claims`, rendered);
     if (policy === 'root') throw new LockstepError('invalid-input', 'no login gives a root token');
     return policy;
   });
   return [...new Set(filled)].sort();
 }
 
-function claimText(claims: JsonObject, path: string): string {
+function requireClaimText(claims: JsonObject, path: string): string {
   let value: unknown = claims;
   for (const part of path.split('.')) value = isObject(value) && Object.hasOwn(value, part) ? value[part] : undefined;
   if (typeof value === 'string' && value !== '') return value;

@@ -1,10 +1,10 @@
 import { type Call, type Decision, observe } from '@lockstep/contract/engine';
 import { predatesRollback } from '@lockstep/contract/rollback';
-import { provenClaims, requireFlow, unknownFlow } from './callback.ts';
-import { pending } from './exchange-code.ts';
+import { fetchVerifiedClaims, requireFlow, unknownFlowError } from './callback.ts';
+import { authorizationPendingError } from './exchange-code.ts';
 import { confirmedLoginCodec, type JwtFact, jwtLoginCodec } from './facts.generated.ts';
-import { grantLogin, loginByClaims } from './grant.ts';
-import { agreedKey } from './keys.ts';
+import { buildGrant, buildLoginFromClaims } from './grant.ts';
+import { confirmedLoginKey } from './keys.ts';
 import { roles } from './write-role.ts';
 
 /** Polls a direct or device login. Throws `authorization_pending` until the user has approved it. */
@@ -13,25 +13,25 @@ export async function pollFlow(
   fields: { readonly state: string; readonly client_nonce: string },
 ): Promise<Decision<JwtFact>> {
   const { config, flow } = requireFlow(call, fields.state);
-  if (flow.mode === 'client' || !flow.isBegunBy(fields.client_nonce)) throw unknownFlow();
+  if (flow.mode === 'client' || !flow.matchesClientNonce(fields.client_nonce)) throw unknownFlowError();
   if (flow.mode === 'device') {
-    const { role, claims, expects } = await provenClaims(call, config, { flow, code: '' });
-    return { expects, reply: {}, login: grantLogin(role, loginByClaims(role, claims)) };
+    const { role, claims, expects } = await fetchVerifiedClaims(call, config, { flow, code: '' });
+    return { expects, reply: {}, login: buildGrant(role, buildLoginFromClaims(role, claims)) };
   }
-  const { value, unchanged } = observe(call.state, agreedKey(flow.id));
-  if (value === undefined) throw pending();
-  if (predatesRollback(call, agreedKey(flow.id))) throw unknownFlow();
+  const { value, unchanged } = observe(call.state, confirmedLoginKey(flow.id));
+  if (value === undefined) throw authorizationPendingError();
+  if (predatesRollback(call, confirmedLoginKey(flow.id))) throw unknownFlowError();
   const found = roles.find(call.state, flow.roleName);
-  if (found === undefined) throw unknownFlow();
+  if (found === undefined) throw unknownFlowError();
   return {
     facts: [{ type: 'confirmedLoginDeleted', id: flow.id }],
     expects: [found.unchanged, unchanged],
     reply: {},
-    login: grantLogin(found.role, jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login)),
+    login: buildGrant(found.role, jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login)),
   };
 }
 
 /** Deletes a confirmed login that its client did not collect in time. */
-export function forgetAgreed(key: string): Decision<JwtFact> {
-  return { facts: [{ type: 'confirmedLoginDeleted', id: key.slice(agreedKey('').length) }], reply: {} };
+export function expireConfirmedLogin(key: string): Decision<JwtFact> {
+  return { facts: [{ type: 'confirmedLoginDeleted', id: key.slice(confirmedLoginKey('').length) }], reply: {} };
 }

@@ -3,17 +3,17 @@ import { request as httpsRequest } from 'node:https';
 import Provider from 'oidc-provider';
 import { certificate, listenTls, type TlsServer } from '../signed-token/tls-server.fixture.ts';
 
-export const client = { id: 'lockstep', secret: 'a-client-secret-of-some-length' };
+export const testClient = { id: 'lockstep', secret: 'a-client-secret-of-some-length' };
 export const redirectUri = 'http://localhost:8250/oidc/callback';
 /** The mount's own callback URL, used in direct mode. */
-export const directUri = 'https://lockstep.example/v1/auth/oidc/oidc/callback';
+export const directCallbackUri = 'https://lockstep.example/v1/auth/oidc/oidc/callback';
 
 /** A certified OpenID provider that always authenticates the user `ann`. */
 export interface TestProvider extends TlsServer {
   /** Follows redirects like a browser and returns the first URL outside the provider. */
   readonly browse: (url: string) => Promise<URL>;
   /** Approves the device login with this user code. */
-  readonly agreeOnDevice: (userCode: string) => Promise<void>;
+  readonly approveDeviceCode: (userCode: string) => Promise<void>;
 }
 
 /** Starts a provider that adds `claims` to every ID token. `returnTo` lists additional redirect URIs. */
@@ -26,9 +26,9 @@ export async function startProvider(
   const provider = new Provider(server.url, {
     clients: [
       {
-        client_id: client.id,
-        client_secret: client.secret,
-        redirect_uris: [redirectUri, directUri, ...returnTo],
+        client_id: testClient.id,
+        client_secret: testClient.secret,
+        redirect_uris: [redirectUri, directCallbackUri, ...returnTo],
         grant_types: ['authorization_code', 'urn:ietf:params:oauth:grant-type:device_code'],
       },
     ],
@@ -41,15 +41,15 @@ export async function startProvider(
     ttl: { Interaction: 600, Grant: 600, Session: 600, AccessToken: 600, IdToken: 600 },
     findAccount: (_context, accountId) => ({ accountId, claims: () => ({ sub: accountId, ...claims }) }),
   });
-  const provide = provider.callback();
+  const handleProviderRequest = provider.callback();
   handle = async (request, response) => {
-    if (request.url?.startsWith('/interaction/') === true) await agree(provider, request, response);
-    else await provide(request, response);
+    if (request.url?.startsWith('/interaction/') === true) await grantConsent(provider, request, response);
+    else await handleProviderRequest(request, response);
   };
   return {
     ...server,
     browse: (url) => browse(url, server.url),
-    agreeOnDevice: async (userCode) => {
+    approveDeviceCode: async (userCode) => {
       const code = await provider.DeviceCode.findByUserCode(userCode.replaceAll('-', ''));
       if (code === undefined) throw new Error(`unknown user code ${userCode}`);
       const grantId = await grantAll(provider, String(code.params?.['scope']));
@@ -65,14 +65,14 @@ export async function startProvider(
 }
 
 /** Logs in as `ann` and grants all requested scopes. */
-async function agree(provider: Provider, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function grantConsent(provider: Provider, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { params } = await provider.interactionDetails(request, response);
   const consent = { grantId: await grantAll(provider, String(params['scope'])) };
   await provider.interactionFinished(request, response, { login: { accountId: 'ann' }, consent });
 }
 
 async function grantAll(provider: Provider, scope: string): Promise<string> {
-  const grant = new provider.Grant({ accountId: 'ann', clientId: client.id });
+  const grant = new provider.Grant({ accountId: 'ann', clientId: testClient.id });
   grant.addOIDCScope(scope);
   return await grant.save();
 }
@@ -103,13 +103,13 @@ interface Page {
 
 function visit(url: URL, cookie: string): Promise<Page> {
   return new Promise((resolve, reject) => {
-    const request = httpsRequest(url, { ca: certificate, headers: { cookie } }, (answer) => {
+    const request = httpsRequest(url, { ca: certificate, headers: { cookie } }, (incoming) => {
       let body = '';
-      answer.setEncoding('utf8').on('data', (text: string) => {
+      incoming.setEncoding('utf8').on('data', (text: string) => {
         body += text;
       });
-      const { location, 'set-cookie': set = [] } = answer.headers;
-      answer.on('end', () => resolve({ status: answer.statusCode, location, set, body }));
+      const { location, 'set-cookie': set = [] } = incoming.headers;
+      incoming.on('end', () => resolve({ status: incoming.statusCode, location, set, body }));
     });
     request.on('error', reject).end();
   });

@@ -10,26 +10,26 @@ import {
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { tokenTermFields } from '@lockstep/contract/token-terms';
-import { oldTermFields } from '../roles/old-terms.ts';
+import { legacyTokenFields } from '../roles/old-terms.ts';
 import { roleNameField } from '../roles/role-name.ts';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { nameLengthMax, roleListMax } from './limits.ts';
 
 /** API value that disables a leeway, since 0 selects the default. */
-export const switchedOff = -1;
+export const leewayDisabled = -1;
 
-export function leewayReply(leeway: number | undefined): number {
-  return leeway ?? switchedOff;
+export function formatLeeway(leeway: number | undefined): number {
+  return leeway ?? leewayDisabled;
 }
 
 function leewayField(description: string): FieldSpec<number | undefined> {
   const spec = durationField({ description: `${description}; 0 selects the default, -1 disables it` });
   const isOff = (raw: unknown): boolean => raw === -1 || raw === '-1' || raw === '-1s';
-  return { ...spec, parse: (name, raw) => (isOff(raw) ? switchedOff : spec.parse(name, raw)) };
+  return { ...spec, parse: (name, raw) => (isOff(raw) ? leewayDisabled : spec.parse(name, raw)) };
 }
 
 export const roleFields: typeof tokenTermFields &
-  typeof oldTermFields & {
+  typeof legacyTokenFields & {
     readonly name: FieldSpec<string>;
     readonly role_type: FieldSpec<string | undefined>;
     readonly bound_audiences: FieldSpec<readonly string[] | undefined>;
@@ -54,13 +54,16 @@ export const roleFields: typeof tokenTermFields &
     readonly verbose_oidc_logging: FieldSpec<undefined>;
   } = {
   ...tokenTermFields,
-  ...oldTermFields,
+  ...legacyTokenFields,
   name: roleNameField,
   role_type: textField({
     description: 'Role type: oidc for browser login, jwt for login with a token',
     oneOf: ['oidc', 'jwt'],
   }),
-  bound_audiences: listField({ description: 'Allowed audiences; the aud claim must contain one of them', max: roleListMax }),
+  bound_audiences: listField({
+    description: 'Allowed audiences; the aud claim must contain one of them',
+    max: roleListMax,
+  }),
   bound_subject: textField({ description: 'Required subject (sub) claim', max: nameLengthMax }),
   bound_claims: objectField({ description: 'Required claims, each with one or more allowed values' }),
   bound_claims_type: textField({
@@ -84,7 +87,10 @@ export const roleFields: typeof tokenTermFields &
       'client: the browser redirects to the client. direct: the browser redirects to Lockstep and the client polls. device: the user enters a code on another device and the client polls',
     oneOf: ['client', 'direct', 'device'],
   }),
-  poll_interval: integerField({ description: 'Polling interval in seconds for direct and device logins; 0 selects the default of 5', max: 60 }),
+  poll_interval: integerField({
+    description: 'Polling interval in seconds for direct and device logins; 0 selects the default of 5',
+    max: 60,
+  }),
   oauth2_metadata: unsupportedField(
     'provider tokens are not stored in metadata, because metadata appears in the audit log',
     [],

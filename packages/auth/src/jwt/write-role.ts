@@ -2,35 +2,36 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { changedTerms, restoredTerms, type TokenTerms } from '@lockstep/contract/token-terms';
-import { type Roles, rolesOf } from '../roles/find-role.ts';
-import { oldNamesUsed, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
+import { updateTokenTerms, restoreTokenTerms, type TokenTerms } from '@lockstep/contract/token-terms';
+import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
+import { trackLegacyNames, formatTermsWithLegacyNames, resolveLegacyFields } from '../roles/old-terms.ts';
 import { roleKey } from '../roles/role-name.ts';
 import { type ClaimMapping, type JwtFact, type JwtRole, jwtRoleCodec } from './facts.generated.ts';
-import { modeOf } from './flow-state.ts';
+import { getCallbackMode } from './flow-state.ts';
 import { boundClaimsLengthMax, claimMappingsMax } from './limits.ts';
-import { requirePolicyNames } from './policy-names.ts';
-import { leewayReply, type roleFields, switchedOff } from './role-fields.ts';
+import { validatePolicyTemplates } from './policy-names.ts';
+import { formatLeeway, type roleFields, leewayDisabled } from './role-fields.ts';
 
-export const roles: Roles<JwtRole> = rolesOf(jwtRoleCodec);
+export const roles: RoleReader<JwtRole> = createRoleReader(jwtRoleCodec);
 
 type RoleValues = FieldValues<typeof roleFields>;
 
 /** Creates a role, or updates the supplied fields of an existing one. */
 export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
   const found = roles.find(call.state, fields.name);
-  const before = found?.role ?? newRole;
+  const before = found?.role ?? roleDefaults;
   const leeway = (given: number | undefined, former: number | undefined): number | undefined =>
-    given === undefined ? former : given === switchedOff ? undefined : given;
+    given === undefined ? former : given === leewayDisabled ? undefined : given;
   const fillsInPolicies = fields.token_policies_template_claims ?? before.usesPolicyTemplates;
   const role: JwtRole = {
     name: found?.role.name ?? fields.name,
     kind: fields.role_type ?? before.kind,
     boundAudiences: fields.bound_audiences ?? before.boundAudiences,
     boundSubject: fields.bound_subject ?? before.boundSubject,
-    boundClaims: fields.bound_claims === undefined ? before.boundClaims : boundClaimsOf(fields.bound_claims),
+    boundClaims: fields.bound_claims === undefined ? before.boundClaims : serializeBoundClaims(fields.bound_claims),
     matchesGlobs: fields.bound_claims_type === undefined ? before.matchesGlobs : fields.bound_claims_type === 'glob',
-    claimMappings: fields.claim_mappings === undefined ? before.claimMappings : mappingsOf(fields.claim_mappings),
+    claimMappings:
+      fields.claim_mappings === undefined ? before.claimMappings : parseClaimMappings(fields.claim_mappings),
     userClaim: fields.user_claim ?? before.userClaim,
     isUserClaimPointer: fields.user_claim_json_pointer ?? before.isUserClaimPointer,
     groupsClaim: fields.groups_claim ?? before.groupsClaim,
@@ -42,11 +43,11 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
     callbackMode: fields.callback_mode ?? before.callbackMode,
     pollSeconds: fields.poll_interval ?? before.pollSeconds,
     maxAgeSeconds: fields.max_age ?? before.maxAgeSeconds,
-    terms: termsOf(restoredTerms(before.terms), fields, { usesPolicyTemplates: fillsInPolicies }),
-    legacyFieldNames: oldNamesUsed(before.legacyFieldNames, fields),
+    terms: resolveTokenTerms(restoreTokenTerms(before.terms), fields, { usesPolicyTemplates: fillsInPolicies }),
+    legacyFieldNames: trackLegacyNames(before.legacyFieldNames, fields),
     usesPolicyTemplates: fillsInPolicies,
   };
-  requireBounds(role);
+  validateConstraints(role);
   return {
     facts: [{ type: 'roleWritten', ...role }],
     expects: [found?.unchanged ?? { kind: 'absent', key: roleKey(role.name) }],
@@ -54,7 +55,7 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
   };
 }
 
-const newRole: JwtRole = {
+const roleDefaults: JwtRole = {
   ...jwtRoleCodec.initial,
   kind: 'oidc',
   callbackMode: 'client',
@@ -64,19 +65,19 @@ const newRole: JwtRole = {
 };
 
 /** Merges the role's token settings. Templated policy names are fully validated at login, after substitution. */
-function termsOf(
+function resolveTokenTerms(
   before: TokenTerms,
   fields: FieldValues<typeof roleFields>,
   { usesPolicyTemplates: fillsInPolicies }: Pick<JwtRole, 'usesPolicyTemplates'>,
 ): TokenTerms {
-  const given = underNewNames(fields);
+  const given = resolveLegacyFields(fields);
   const names = given.token_policies ?? before.policies;
-  if (!fillsInPolicies) return changedTerms(before, { ...given, token_policies: names });
-  requirePolicyNames(names);
-  return { ...changedTerms({ ...before, policies: [] }, { ...given, token_policies: undefined }), policies: names };
+  if (!fillsInPolicies) return updateTokenTerms(before, { ...given, token_policies: names });
+  validatePolicyTemplates(names);
+  return { ...updateTokenTerms({ ...before, policies: [] }, { ...given, token_policies: undefined }), policies: names };
 }
 
-function requireBounds(role: JwtRole): void {
+function validateConstraints(role: JwtRole): void {
   if (role.userClaim === '') throw new LockstepError('invalid-input', 'a user claim must be defined on the role');
   const isBound =
     role.boundAudiences.length > 0 ||
@@ -92,33 +93,34 @@ function requireBounds(role: JwtRole): void {
     );
   if (!role.matchesGlobs || role.boundClaims === '') return;
   const bound: JsonObject = JSON.parse(role.boundClaims);
-  const strange = Object.values(bound)
+  const nonString = Object.values(bound)
     .flat()
     .find((value) => typeof value !== 'string');
-  if (strange !== undefined) throw fieldError('bound_claims', `must contain only strings if bound_claims_type is glob`);
+  if (nonString !== undefined)
+    throw fieldError('bound_claims', `must contain only strings if bound_claims_type is glob`);
 }
 
-function boundClaimsOf(claims: JsonObject): string {
+function serializeBoundClaims(claims: JsonObject): string {
   const json = JSON.stringify(claims);
   if (json.length > boundClaimsLengthMax)
     throw fieldError('bound_claims', `must be at most ${boundClaimsLengthMax} characters of JSON`);
   return json === '{}' ? '' : json;
 }
 
-function mappingsOf(given: { readonly [claim: string]: string }): readonly ClaimMapping[] {
+function parseClaimMappings(given: { readonly [claim: string]: string }): readonly ClaimMapping[] {
   const mappings = Object.entries(given).map(([claim, key]) => ({ claim, key }));
   if (mappings.length > claimMappingsMax)
     throw fieldError('claim_mappings', `must have at most ${claimMappingsMax} keys`);
   const keys = mappings.map(({ key }) => key);
   if (keys.includes('role'))
     throw new LockstepError('invalid-input', 'metadata key "role" is reserved and may not be a mapping destination');
-  const twice = keys.find((key, at) => keys.indexOf(key) !== at);
-  if (twice !== undefined)
-    throw new LockstepError('invalid-input', `multiple keys are mapped to metadata key "${twice}"`);
+  const duplicate = keys.find((key, at) => keys.indexOf(key) !== at);
+  if (duplicate !== undefined)
+    throw new LockstepError('invalid-input', `multiple keys are mapped to metadata key "${duplicate}"`);
   return mappings;
 }
 
-export function roleReply(role: JwtRole): JsonObject {
+export function formatRole(role: JwtRole): JsonObject {
   return {
     role_type: role.kind,
     bound_audiences: listOrNull(role.boundAudiences),
@@ -132,19 +134,19 @@ export function roleReply(role: JwtRole): JsonObject {
     user_claim: role.userClaim,
     user_claim_json_pointer: role.isUserClaimPointer,
     groups_claim: role.groupsClaim,
-    expiration_leeway: leewayReply(role.expirationLeeway),
-    not_before_leeway: leewayReply(role.notBeforeLeeway),
-    clock_skew_leeway: leewayReply(role.clockSkewLeeway),
+    expiration_leeway: formatLeeway(role.expirationLeeway),
+    not_before_leeway: formatLeeway(role.notBeforeLeeway),
+    clock_skew_leeway: formatLeeway(role.clockSkewLeeway),
     oidc_scopes: listOrNull(role.scopes),
     allowed_redirect_uris: listOrNull(role.redirectUris),
-    callback_mode: modeOf(role),
+    callback_mode: getCallbackMode(role),
     oidc_disable_confirmation: false,
     ...(role.pollSeconds === 0 ? {} : { poll_interval: role.pollSeconds }),
     max_age: role.maxAgeSeconds,
     oauth2_metadata: null,
     token_policies_template_claims: role.usesPolicyTemplates,
     verbose_oidc_logging: false,
-    ...termsReplyWithOldNames(restoredTerms(role.terms), role.legacyFieldNames),
+    ...formatTermsWithLegacyNames(restoreTokenTerms(role.terms), role.legacyFieldNames),
   };
 }
 

@@ -1,35 +1,35 @@
 import { randomUUID } from 'node:crypto';
 import { decodeJwt, exportJWK, generateKeyPair, type JWK, jwtVerify, SignJWT } from 'jose';
-import { bodyOf, listenTls, sendJson, type TlsServer } from '../signed-token/tls-server.fixture.ts';
+import { readBody, listenTls, sendJson, type TlsServer } from '../signed-token/tls-server.fixture.ts';
 
 const issuer = 'https://kubernetes.default.svc.cluster.local';
 const reviewer = 'kube-system/reviewer';
 const labels: { readonly [namespace: string]: object } = { shop: { team: 'sales', tier: 'front' } };
 
 /** A fake Kubernetes API server with service accounts, TokenReview, a JWKS and namespace labels. */
-export interface ApiServer extends TlsServer {
+export interface FakeApiServer extends TlsServer {
   readonly accounts: ServiceAccounts;
   /** Makes all later requests hang until the server closes. */
   readonly hang: () => void;
   /** Paths that even the reviewer may not read. */
   readonly forbidden: Set<string>;
   /** Request paths, in order of arrival. */
-  readonly asked: readonly string[];
+  readonly requestedPaths: readonly string[];
 }
 
 /**
  * Starts a fake API server that uses `nowMs` as its clock. Accounts are named `namespace/name`; only
  * `kube-system/reviewer` may review tokens.
  */
-export async function startApiServer(nowMs: () => number): Promise<ApiServer> {
+export async function startApiServer(nowMs: () => number): Promise<FakeApiServer> {
   const accounts = new ServiceAccounts(nowMs);
   await accounts.rotateKeys();
-  const asked: string[] = [];
+  const requestedPaths: string[] = [];
   const forbidden = new Set<string>();
   let isHanging = false;
   const server = await listenTls(async (request, response) => {
     const { url = '', headers } = request;
-    asked.push(url);
+    requestedPaths.push(url);
     if (isHanging) return;
     const caller = await accounts.find(headers.authorization?.replace('Bearer ', '') ?? '', [issuer]);
     const [, namespace = ''] = /^\/api\/v1\/namespaces\/([^/]+)$/.exec(url) ?? [];
@@ -38,14 +38,14 @@ export async function startApiServer(nowMs: () => number): Promise<ApiServer> {
     else if (caller !== reviewer || forbidden.has(url))
       sendJson(response, 403, { kind: 'Status', reason: 'Forbidden' });
     else if (url === '/apis/authentication.k8s.io/v1/tokenreviews')
-      sendJson(response, 201, await accounts.review(JSON.parse(await bodyOf(request)).spec));
+      sendJson(response, 201, await accounts.review(JSON.parse(await readBody(request)).spec));
     else if (labels[namespace] === undefined) sendJson(response, 404, { kind: 'Status', reason: 'NotFound' });
     else sendJson(response, 200, { kind: 'Namespace', metadata: { name: namespace, labels: labels[namespace] } });
   });
   return {
     ...server,
     accounts,
-    asked,
+    requestedPaths,
     forbidden,
     hang: () => {
       isHanging = true;
@@ -81,7 +81,7 @@ class ServiceAccounts {
     return this.#key;
   }
 
-  uidOf(account: string): string {
+  getUid(account: string): string {
     return this.#uids.get(account) ?? '';
   }
 
@@ -95,15 +95,15 @@ class ServiceAccounts {
 
   async token(
     account: string,
-    wanted: { readonly audience?: string; readonly issuedMs?: number } = {},
+    options: { readonly audience?: string; readonly issuedMs?: number } = {},
   ): Promise<string> {
     const [namespace, name] = account.split('/');
-    const issued = Math.floor((wanted.issuedMs ?? this.#nowMs()) / 1000);
+    const issued = Math.floor((options.issuedMs ?? this.#nowMs()) / 1000);
     const { id, privateKey } = this.#requireKey();
-    return await new SignJWT({ 'kubernetes.io': { namespace, serviceaccount: { name, uid: this.uidOf(account) } } })
+    return await new SignJWT({ 'kubernetes.io': { namespace, serviceaccount: { name, uid: this.getUid(account) } } })
       .setProtectedHeader({ alg: 'RS256', kid: id })
       .setIssuer(issuer)
-      .setAudience([wanted.audience ?? issuer])
+      .setAudience([options.audience ?? issuer])
       .setSubject(`system:serviceaccount:${namespace}:${name}`)
       .setIssuedAt(issued)
       .setNotBefore(issued)
@@ -128,13 +128,13 @@ class ServiceAccounts {
     if (account === undefined) return { ...review, status: { user: {}, error: '[invalid bearer token]' } };
     const user = {
       username: `system:serviceaccount:${account.replace('/', ':')}`,
-      uid: this.uidOf(account),
+      uid: this.getUid(account),
       groups: ['system:serviceaccounts', 'system:authenticated'],
     };
-    const own = decodeJwt(spec.token).aud ?? [];
+    const tokenAudiences = decodeJwt(spec.token).aud ?? [];
     return {
       ...review,
-      status: { authenticated: true, user, audiences: audiences.filter((one) => own.includes(one)) },
+      status: { authenticated: true, user, audiences: audiences.filter((one) => tokenAudiences.includes(one)) },
     };
   }
 }

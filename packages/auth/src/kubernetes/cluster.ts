@@ -1,24 +1,24 @@
-import { type Call, type Decision, type Expect, observe } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expectation, observe } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { memoise } from '@lockstep/contract/state';
+import { memoizeParser } from '@lockstep/contract/state';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { pemLengthMax, tokenLengthMax } from '../signed-token/limits.ts';
-import { pemKeys } from '../signed-token/verify-signature.ts';
+import { parsePemKeys } from '../signed-token/verify-signature.ts';
 import { type KubernetesConfig, kubernetesConfigCodec, type KubernetesFact } from './facts.generated.ts';
 import { configKey } from './keys.ts';
 import { resolveConnection } from './pod.ts';
 
 /** Resolved API server connection and token validation settings. */
-export interface Cluster {
+export interface KubernetesCluster {
   readonly url: string;
   readonly ca: string;
   /** Bearer token for the API server. If undefined, the client's own token is used. */
-  readonly ownToken: string | undefined;
+  readonly reviewerToken: string | undefined;
   readonly config: KubernetesConfig;
   /** Expectation that the configuration is unchanged when the decision is applied. */
-  readonly unchanged: Expect;
+  readonly unchanged: Expectation;
 }
 
 export const configFields: {
@@ -31,25 +31,28 @@ export const configFields: {
   readonly disable_iss_validation: FieldSpec<boolean>;
   readonly verify_locally: FieldSpec<boolean>;
 } = {
-  kubernetes_host: textField({ description: 'URL of the API server; defaults to the local cluster when running in a pod', default: '' }),
+  kubernetes_host: textField({
+    description: 'URL of the API server; defaults to the local cluster when running in a pod',
+    default: '',
+  }),
   kubernetes_ca_cert: textField({
-    description: 'CA certificate of the API server, in PEM; defaults to the pod\'s CA',
+    description: "CA certificate of the API server, in PEM; defaults to the pod's CA",
     default: '',
     max: pemLengthMax,
   }),
   token_reviewer_jwt: textField({
     description:
-      'Bearer token for TokenReview requests; defaults to the pod\'s token if the host may receive it, otherwise the token under review',
+      "Bearer token for TokenReview requests; defaults to the pod's token if the host may receive it, otherwise the token under review",
     default: '',
     max: tokenLengthMax,
   }),
   pem_keys: listField({ description: 'Public keys in PEM, one of which must have signed each token', default: [] }),
-  disable_local_ca_jwt: booleanField({ description: 'Do not use the pod\'s CA certificate and token', default: false }),
+  disable_local_ca_jwt: booleanField({ description: "Do not use the pod's CA certificate and token", default: false }),
   issuer: textField({ description: 'Required token issuer, if issuer validation is enabled', default: '' }),
   disable_iss_validation: booleanField({ description: 'Skip issuer validation', default: true }),
   verify_locally: booleanField({
     description:
-      'Verify tokens with pem_keys or the API server\'s JWKS instead of TokenReview. This is faster, but tokens of deleted accounts or pods stay valid until they expire',
+      "Verify tokens with pem_keys or the API server's JWKS instead of TokenReview. This is faster, but tokens of deleted accounts or pods stay valid until they expire",
     default: false,
   }),
 };
@@ -74,7 +77,7 @@ export async function writeConfig(
   if (config.host !== '' && !/^https?:\/\/[^/]/.test(config.host))
     throw fieldError('kubernetes_host', 'must be an address such as https://10.96.0.1:443');
   checkTlsCertificates(config.caCertificate, 'kubernetes_ca_cert');
-  pemKeys('pem_keys', config.publicKeys);
+  parsePemKeys('pem_keys', config.publicKeys);
   const { url, ca, isPodTokenWithheld } = await resolveConnection(call.environment, config);
   if (url === undefined) throw new LockstepError('invalid-input', 'no host provided');
   if (ca === undefined)
@@ -91,10 +94,10 @@ const podTokenWithheld =
 export function readConfig(call: Call): Decision<KubernetesFact> {
   const stored = call.state.get(configKey);
   if (stored === undefined) throw new LockstepError('not-found', '');
-  return { reply: { data: configReply(decodeConfig(stored)) } };
+  return { reply: { data: formatConfig(decodeConfig(stored)) } };
 }
 
-function configReply(config: KubernetesConfig): JsonObject {
+function formatConfig(config: KubernetesConfig): JsonObject {
   return {
     kubernetes_host: config.host,
     kubernetes_ca_cert: config.caCertificate,
@@ -107,18 +110,18 @@ function configReply(config: KubernetesConfig): JsonObject {
   };
 }
 
-const decodeConfig = memoise((bytes) => kubernetesConfigCodec.decode(bytes));
-const noConfig: KubernetesConfig = { ...kubernetesConfigCodec.initial, ignoresIssuer: true };
+const decodeConfig = memoizeParser((bytes) => kubernetesConfigCodec.decode(bytes));
+const defaultConfig: KubernetesConfig = { ...kubernetesConfigCodec.initial, ignoresIssuer: true };
 
 /** Resolves the mount's cluster connection, taking any missing settings from this node's pod. */
-export async function findCluster(call: Call): Promise<Cluster> {
+export async function findCluster(call: Call): Promise<KubernetesCluster> {
   const { value, unchanged } = observe(call.state, configKey);
-  const config = value === undefined ? noConfig : decodeConfig(value);
+  const config = value === undefined ? defaultConfig : decodeConfig(value);
   const { url, ca, token } = await resolveConnection(call.environment, config);
   if (url === undefined || ca === undefined)
     throw new LockstepError(
       'failed-precondition',
       'could not load backend configuration: the mount has none, and this node is not running in a pod',
     );
-  return { url, ca, ownToken: token, config, unchanged };
+  return { url, ca, reviewerToken: token, config, unchanged };
 }

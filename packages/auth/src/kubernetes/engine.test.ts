@@ -2,22 +2,22 @@ import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TriedEngine, tryEngine, type TryEngineOptions } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine, type TryEngineOptions } from '@lockstep/contract/try-engine';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { refusal } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/refusal.fixture.ts';
 import { certificate, realFetch } from '../signed-token/tls-server.fixture.ts';
-import { type ApiServer, startApiServer } from './api-server.fixture.ts';
+import { type FakeApiServer, startApiServer } from './api-server.fixture.ts';
 import { kubernetes } from './engine.ts';
 import { kubernetesLoginCodec } from './facts.generated.ts';
-import { reviewsAtOnceMax } from './limits.ts';
+import { concurrentReviewsMax } from './limits.ts';
 
 type Raw = { readonly [name: string]: unknown };
 const role = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop', token_policies: 'web' };
-const refused = 'denied: permission denied';
+const permissionDenied = 'denied: permission denied';
 
-let mount: TriedEngine;
-let api: ApiServer;
-const open = (options: Partial<TryEngineOptions> = {}): TriedEngine =>
+let mount: EngineHarness;
+let api: FakeApiServer;
+const createMount = (options: Partial<TryEngineOptions> = {}): EngineHarness =>
   tryEngine(kubernetes, { random: randomBytes, fetch: realFetch, ...options });
 
 beforeAll(async () => {
@@ -27,7 +27,7 @@ afterAll(async () => {
   await api.close();
 });
 beforeEach(() => {
-  mount = open();
+  mount = createMount();
 });
 
 async function configure(raw: Raw = {}, server = api): Promise<void> {
@@ -47,7 +47,7 @@ describe.each([
 ])('a mount that %s', (_how, config) => {
   it('authenticates a service account and returns its metadata', async () => {
     await configure(config);
-    const uid = api.accounts.uidOf('shop/web');
+    const uid = api.accounts.getUid('shop/web');
     expect(await logIn(await api.accounts.token('shop/web'), 'WEB')).toMatchObject({
       alias: { name: uid, metadata: { service_account_name: 'web' } },
       displayName: 'shop-web',
@@ -58,15 +58,15 @@ describe.each([
 
   it('returns the same error for all invalid tokens, whether or not the role exists', async () => {
     await configure(config);
-    const good = await api.accounts.token('shop/web');
-    const [header, claims, signature] = good.split('.');
+    const valid = await api.accounts.token('shop/web');
+    const [header, claims, signature] = valid.split('.');
     const forged = [header, Buffer.from('{"sub":"system:serviceaccount:shop:web"}').toString('base64url'), signature];
     const expired = await api.accounts.token('shop/web', { issuedMs: mount.nowMs() - 3_601_000 });
     const early = await api.accounts.token('shop/web', { issuedMs: mount.nowMs() + 60_000 });
     for (const name of ['web', 'none'])
-      for (const jwt of ['x', `${header}.${claims}.`, `${good}\n`, forged.join('.'), expired, early])
-        expect(await refusal(logIn(jwt, name))).toBe(refused);
-    expect(await refusal(logIn(good, 'none'))).toBe('invalid-input: invalid role name "none"');
+      for (const jwt of ['x', `${header}.${claims}.`, `${valid}\n`, forged.join('.'), expired, early])
+        expect(await captureError(logIn(jwt, name))).toBe(permissionDenied);
+    expect(await captureError(logIn(valid, 'none'))).toBe('invalid-input: invalid role name "none"');
   });
 
   it('validates the audience', async () => {
@@ -77,18 +77,18 @@ describe.each([
       await api.accounts.token('shop/web'),
     ];
     expect((await logIn(forVault, 'vault')).metadata['role']).toBe('vault');
-    expect(await refusal(logIn(forApi, 'vault'))).toContain('denied: invalid audience (aud) claim');
-    expect(await refusal(logIn(forVault))).toBe(refused);
+    expect(await captureError(logIn(forApi, 'vault'))).toContain('denied: invalid audience (aud) claim');
+    expect(await captureError(logIn(forVault))).toBe(permissionDenied);
   });
 
   it('rejects accounts that are not bound to the role', async () => {
     await configure(config);
-    expect(await refusal(logIn(await api.accounts.token('shop/db')))).toBe(
+    expect(await captureError(logIn(await api.accounts.token('shop/db')))).toBe(
       'denied: service account name not authorized',
     );
     await mount.request('write', 'role/web', { bound_service_account_names: '*' });
     await logIn(await api.accounts.token('shop/db'));
-    expect(await refusal(logIn(await api.accounts.token('kube-system/reviewer')))).toBe(
+    expect(await captureError(logIn(await api.accounts.token('kube-system/reviewer')))).toBe(
       'denied: namespace not authorized',
     );
   });
@@ -101,50 +101,48 @@ describe.each([
     mount.advance(5 * 60_000);
     // The reviewer token must also be reissued with the new key.
     await configure(config);
-    expect(await refusal(logIn(old))).toBe(refused);
+    expect(await captureError(logIn(old))).toBe(permissionDenied);
     await logIn(await api.accounts.token('shop/web'));
   });
 });
 
 describe('API server requests', () => {
   it('detect a deleted account', async () => {
-    const own = await startApiServer(() => mount.nowMs());
+    const server = await startApiServer(() => mount.nowMs());
     try {
-      await configure({}, own);
-      const jwt = await own.accounts.token('shop/web');
+      await configure({}, server);
+      const jwt = await server.accounts.token('shop/web');
       await logIn(jwt);
-      own.accounts.delete('shop/web');
-      expect(await refusal(logIn(jwt))).toBe(refused);
+      server.accounts.delete('shop/web');
+      expect(await captureError(logIn(jwt))).toBe(permissionDenied);
     } finally {
-      await own.close();
+      await server.close();
     }
   });
 
   it('report an outage or a rejected reviewer as unavailable', async () => {
-    const own = await startApiServer(() => mount.nowMs());
-    await configure({ token_reviewer_jwt: await own.accounts.token('shop/db') }, own);
-    const jwt = await own.accounts.token('shop/web');
-    expect(await refusal(logIn(jwt))).toContain(
-      'unavailable: the TokenReview request failed: status 403',
-    );
-    await configure({ token_reviewer_jwt: 'old' }, own);
-    expect(await refusal(logIn(jwt))).toContain('the reviewer token is no longer valid');
-    await own.close();
-    expect(await refusal(logIn(jwt))).toContain('unavailable: ');
+    const server = await startApiServer(() => mount.nowMs());
+    await configure({ token_reviewer_jwt: await server.accounts.token('shop/db') }, server);
+    const jwt = await server.accounts.token('shop/web');
+    expect(await captureError(logIn(jwt))).toContain('unavailable: the TokenReview request failed: status 403');
+    await configure({ token_reviewer_jwt: 'old' }, server);
+    expect(await captureError(logIn(jwt))).toContain('the reviewer token is no longer valid');
+    await server.close();
+    expect(await captureError(logIn(jwt))).toContain('unavailable: ');
   });
 
   it('are bounded if the server hangs, and do not block other requests', async () => {
-    const own = await startApiServer(() => mount.nowMs());
-    await configure({}, own);
-    const jwt = await own.accounts.token('shop/web');
-    own.hang();
+    const server = await startApiServer(() => mount.nowMs());
+    await configure({}, server);
+    const jwt = await server.accounts.token('shop/web');
+    server.hang();
     // Logins read the pod's files first, so any of them may be the last to arrive.
-    const waiting = Array.from({ length: reviewsAtOnceMax + 1 }, () => refusal(logIn(jwt)));
+    const waiting = Array.from({ length: concurrentReviewsMax + 1 }, () => captureError(logIn(jwt)));
     expect(await Promise.race(waiting)).toContain('unavailable: too many logins are waiting');
     expect((await mount.request('read', 'role/web')).data).toBeDefined();
-    await own.close();
+    await server.close();
     const errors = await Promise.all(waiting);
-    expect(errors.filter((error) => error === 'unavailable: no answer')).toHaveLength(reviewsAtOnceMax);
+    expect(errors.filter((error) => error === 'unavailable: no answer')).toHaveLength(concurrentReviewsMax);
   });
 
   it('fetch namespace labels for roles with a selector', async () => {
@@ -157,7 +155,7 @@ describe('API server requests', () => {
     await select('sales');
     await logIn(await api.accounts.token('shop/web'), 'sales');
     await select('other');
-    expect(await refusal(logIn(await api.accounts.token('shop/web'), 'sales'))).toBe(
+    expect(await captureError(logIn(await api.accounts.token('shop/web'), 'sales'))).toBe(
       'denied: namespace not authorized',
     );
   });
@@ -165,9 +163,9 @@ describe('API server requests', () => {
   it('are not made for each login with verify_locally', async () => {
     await configure({ verify_locally: true });
     await logIn(await api.accounts.token('shop/web'));
-    const before = api.asked.length;
+    const before = api.requestedPaths.length;
     await logIn(await api.accounts.token('shop/web'));
-    expect(api.asked).toHaveLength(before);
+    expect(api.requestedPaths).toHaveLength(before);
   });
 });
 
@@ -177,7 +175,7 @@ it('rewriting the configuration discards cached keys', async () => {
   await logIn(token);
   await api.accounts.rotateKeys();
   await configure({ verify_locally: true });
-  expect(await refusal(logIn(token))).toBe(refused);
+  expect(await captureError(logIn(token))).toBe(permissionDenied);
 });
 
 describe('pod defaults', () => {
@@ -185,7 +183,7 @@ describe('pod defaults', () => {
     const folder = await mkdtemp(join(tmpdir(), 'lockstep-pod-'));
     try {
       const { hostname, port } = new URL(api.url);
-      mount = open({
+      mount = createMount({
         environment: { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port, LOCKSTEP_POD_FILES: folder },
       });
       await writeFile(join(folder, 'ca.crt'), certificate);
@@ -193,12 +191,12 @@ describe('pod defaults', () => {
       await mount.request('write', 'role/web', role);
       await logIn(await api.accounts.token('shop/web'));
       mount.advance(3_600_000);
-      expect(await refusal(logIn(await api.accounts.token('shop/web')))).toContain(
+      expect(await captureError(logIn(await api.accounts.token('shop/web')))).toContain(
         'the reviewer token is no longer valid',
       );
       await writeFile(join(folder, 'token'), await api.accounts.token('kube-system/reviewer'));
       await logIn(await api.accounts.token('shop/web'));
-      expect(await refusal(mount.request('read', 'config'))).toBe('not-found: ');
+      expect(await captureError(mount.request('read', 'config'))).toBe('not-found: ');
     } finally {
       await rm(folder, { recursive: true });
     }
@@ -206,7 +204,7 @@ describe('pod defaults', () => {
 
   it('an unconfigured mount outside a pod reports the missing configuration', async () => {
     await mount.request('write', 'role/web', role);
-    expect(await refusal(logIn('x'))).toContain('failed-precondition: could not load backend configuration');
+    expect(await captureError(logIn('x'))).toContain('failed-precondition: could not load backend configuration');
   });
 });
 
@@ -218,7 +216,7 @@ describe('a configuration', () => {
     [{ kubernetes_host: 'https://a', kubernetes_ca_cert: 'x' }, 'kubernetes_ca_cert must be certificates in PEM'],
     [{ kubernetes_host: 'https://a', kubernetes_ca_cert: certificate, pem_keys: 'x' }, 'pem_keys must be public keys'],
   ])('%j is refused', async (raw, message) => {
-    expect(await refusal(mount.request('write', 'config', raw))).toContain(`invalid-input: ${message}`);
+    expect(await captureError(mount.request('write', 'config', raw))).toContain(`invalid-input: ${message}`);
   });
 
   it('is read without its token', async () => {
@@ -234,12 +232,12 @@ describe('a configuration', () => {
       verify_locally: false,
     });
     await configure({ issuer: 'me', disable_iss_validation: false });
-    expect(await refusal(logIn(await api.accounts.token('shop/web')))).toBe(refused);
+    expect(await captureError(logIn(await api.accounts.token('shop/web')))).toBe(permissionDenied);
   });
 
   it('with pem_keys rejects tokens signed by other keys', async () => {
     await configure({ pem_keys: [certificate] });
-    expect(await refusal(logIn(await api.accounts.token('shop/web')))).toBe(refused);
+    expect(await captureError(logIn(await api.accounts.token('shop/web')))).toBe(permissionDenied);
   });
 });
 
@@ -253,7 +251,7 @@ describe('a role', () => {
     [{ ...role, bound_service_account_namespace_selector: 'a' }, 'bound_service_account_namespace_selector must be'],
     [{ ...role, token_policies: ['root'] }, 'token_policies cannot have "root"'],
   ])('%j is refused', async (raw, message) => {
-    expect(await refusal(mount.request('write', 'role/new', raw))).toContain(`invalid-input: ${message}`);
+    expect(await captureError(mount.request('write', 'role/new', raw))).toContain(`invalid-input: ${message}`);
   });
 
   it('returns the stored fields', async () => {
@@ -283,9 +281,9 @@ describe('a role', () => {
       });
     expect((await renew())?.login?.terms.policies).toEqual(['web']);
     await mount.request('write', 'role/web', { bound_service_account_names: 'db' });
-    expect(await refusal(renew())).toBe('denied: service account name not authorized');
+    expect(await captureError(renew())).toBe('denied: service account name not authorized');
     await mount.request('delete', 'role/web');
-    expect(await refusal(renew())).toContain('role "web" does not exist during renewal');
+    expect(await captureError(renew())).toContain('role "web" does not exist during renewal');
   });
 });
 
@@ -302,9 +300,9 @@ describe('renewal', () => {
         bound_service_account_namespaces: '*',
       });
       const grant = await logIn(await api.accounts.token('kube-system/reviewer'));
-      const before = api.asked.length;
+      const before = api.requestedPaths.length;
       expect((await renew(grant))?.login).toEqual(grant);
-      expect(api.asked.slice(before)).toEqual(['/apis/authentication.k8s.io/v1/tokenreviews']);
+      expect(api.requestedPaths.slice(before)).toEqual(['/apis/authentication.k8s.io/v1/tokenreviews']);
     },
   );
 
@@ -313,14 +311,14 @@ describe('renewal', () => {
     const grant = await logIn(await api.accounts.token('shop/web', { issuedMs: mount.nowMs() - 3_590_000 }));
     await renew(grant);
     mount.advance(11_000);
-    expect(await refusal(renew(grant))).toMatch(/^denied: .*no longer valid/);
+    expect(await captureError(renew(grant))).toMatch(/^denied: .*no longer valid/);
   });
 
   it("fails after the role's audience changes", async () => {
     await configure();
     const grant = await logIn(await api.accounts.token('shop/web'));
     await mount.request('write', 'role/web', { audience: 'other' });
-    expect(await refusal(renew(grant))).toContain('invalid audience');
+    expect(await captureError(renew(grant))).toContain('invalid audience');
   });
 
   it('checks only the role for a token without a stored JWT', async () => {
@@ -329,6 +327,6 @@ describe('renewal', () => {
     const grant = { payload: kubernetesLoginCodec.encode(login) };
     expect((await renew(grant))?.login?.terms.policies).toEqual(['web']);
     await mount.request('write', 'role/web', { bound_service_account_names: 'db' });
-    expect(await refusal(renew(grant))).toBe('denied: service account name not authorized');
+    expect(await captureError(renew(grant))).toBe('denied: service account name not authorized');
   });
 });

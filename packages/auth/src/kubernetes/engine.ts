@@ -1,5 +1,5 @@
 // Routes of the Kubernetes auth method. Pods log in with their service account token.
-import { defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { listNames, pageFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
@@ -8,10 +8,10 @@ import { apply } from './apply.ts';
 import { configFields, readConfig, writeConfig } from './cluster.ts';
 import { type KubernetesFact, kubernetesFacts } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
-import { roleFields, roleReply, roles, writeRole } from './write-role.ts';
+import { roleFields, formatRole, roles, writeRole } from './write-role.ts';
 
-const route = routesOf<KubernetesFact>();
-const named = { name: roleNameField };
+const route = createRouteFactory<KubernetesFact>();
+const nameFields = { name: roleNameField };
 const loginFields = {
   role: textField({ description: 'Role name', default: '' }),
   // The field limit is generous so that an oversized token gets the same error as any invalid token.
@@ -24,8 +24,8 @@ const routes: readonly Route<KubernetesFact>[] = [
   route({ operation: 'read', path: 'config', summary: 'Read the configuration', fields: {}, handle: readConfig }),
   route({ operation: 'list', path: 'role', summary: 'List roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
   route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => roles.find(call.state, name) !== undefined, handle: writeRole }),
-  route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: named, handle: (call, { name }) => ({ reply: { data: roleReply(roles.require(call.state, name).role) } }) }),
-  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: named, handle: (call, { name }) => ({ facts: roles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
+  route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(roles.require(call.state, name).role) } }) }),
+  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => ({ facts: roles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
   route({ operation: 'write', path: 'login', summary: 'Log in with a service account token', fields: loginFields, isPublic: true, handle: logIn }),
 ];
 

@@ -6,6 +6,6 @@ export const selectorLengthMax = 8192;
  * Maximum concurrent TokenReviews per mount and node. Further logins fail with a retryable error, so a slow API server
  * cannot starve other requests.
  */
-export const reviewsAtOnceMax = 128;
+export const concurrentReviewsMax = 128;
 /** Maximum size of an API server response. A TokenReview includes the token and the account's groups. */
-export const answerBytesMax: number = 256 * 1024;
+export const responseBytesMax: number = 256 * 1024;

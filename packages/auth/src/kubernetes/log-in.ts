@@ -1,18 +1,18 @@
-import type { Call, Decision, Held, LoginGrant } from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedCredential, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { isObject } from '@lockstep/contract/fields';
-import { restoredTerms } from '@lockstep/contract/token-terms';
-import { answerMsMax } from '../signed-token/limits.ts';
-import { type Cluster, findCluster } from './cluster.ts';
+import { restoreTokenTerms } from '@lockstep/contract/token-terms';
+import { fetchTimeoutMs } from '../signed-token/limits.ts';
+import { type KubernetesCluster, findCluster } from './cluster.ts';
 import {
   type KubernetesFact,
   type KubernetesLogin,
   kubernetesLoginCodec,
   type KubernetesRole,
 } from './facts.generated.ts';
-import { type Labels, requireSelector } from './namespace-selector.ts';
-import { proveAccount, type ServiceAccount } from './prove-account.ts';
+import { type Labels, parseLabelSelector } from './namespace-selector.ts';
+import { authenticateServiceAccount, type ServiceAccount } from './prove-account.ts';
 import { roles } from './write-role.ts';
 
 /**
@@ -29,7 +29,7 @@ export async function logIn(
   const cluster = await findCluster(call);
   // For an unknown role, accept any audience (''), so that a valid token gets the "invalid role name" error.
   const audience = found === undefined ? '' : found.role.audience === '' ? undefined : found.role.audience;
-  const account = await proveAccount(call, cluster, { jwt: fields.jwt, audience });
+  const account = await authenticateServiceAccount(call, cluster, { jwt: fields.jwt, audience });
   if (account === undefined) throw new LockstepError('denied', 'permission denied');
   if (found === undefined) throw new LockstepError('invalid-input', `invalid role name "${fields.role}"`);
   const { role } = found;
@@ -37,7 +37,7 @@ export async function logIn(
   return {
     expects: [found.unchanged, cluster.unchanged],
     reply: {},
-    login: grantOf(role, {
+    login: buildGrant(role, {
       roleName: role.name,
       namespace: account.namespace,
       accountName: account.name,
@@ -56,7 +56,7 @@ async function requireBound(
   }: {
     readonly role: KubernetesRole;
     readonly account: ServiceAccount;
-    readonly cluster: Cluster;
+    readonly cluster: KubernetesCluster;
   },
 ): Promise<void> {
   if (role.audience !== '' && !account.audiences.includes(role.audience))
@@ -66,8 +66,9 @@ async function requireBound(
     );
   requireListed(role, account);
   if (isListed(role.namespaces, account.namespace)) return;
-  const labels = await labelsOf(call, cluster, account.namespace);
-  if (!requireSelector('bound_service_account_namespace_selector', role.namespaceSelector)(labels)) throw elsewhere();
+  const labels = await fetchNamespaceLabels(call, cluster, account.namespace);
+  if (!parseLabelSelector('bound_service_account_namespace_selector', role.namespaceSelector)(labels))
+    throw namespaceDeniedError();
 }
 
 /** Checks the role's name and namespace lists, which needs no API server request. */
@@ -76,10 +77,10 @@ function requireListed(
   { name, namespace }: { readonly name: string; readonly namespace: string },
 ) {
   if (!isListed(role.accountNames, name)) throw new LockstepError('denied', 'service account name not authorized');
-  if (role.namespaceSelector === '' && !isListed(role.namespaces, namespace)) throw elsewhere();
+  if (role.namespaceSelector === '' && !isListed(role.namespaces, namespace)) throw namespaceDeniedError();
 }
 
-function elsewhere(): LockstepError {
+function namespaceDeniedError(): LockstepError {
   return new LockstepError('denied', 'namespace not authorized');
 }
 
@@ -87,48 +88,52 @@ function isListed(patterns: readonly string[], name: string): boolean {
   return patterns.some((pattern) => matchesGlob(pattern, name));
 }
 
-async function labelsOf(call: Call, { url, ca, ownToken }: Cluster, namespace: string): Promise<Labels> {
-  if (ownToken === undefined)
+async function fetchNamespaceLabels(
+  call: Call,
+  { url, ca, reviewerToken }: KubernetesCluster,
+  namespace: string,
+): Promise<Labels> {
+  if (reviewerToken === undefined)
     throw new LockstepError('failed-precondition', 'token_reviewer_jwt is needed to read the labels of namespaces');
   const answer = await call.fetch(`${url}/api/v1/namespaces/${encodeURIComponent(namespace)}`, {
     ca,
-    headers: { authorization: `Bearer ${ownToken}` },
-    timeoutMs: answerMsMax,
+    headers: { authorization: `Bearer ${reviewerToken}` },
+    timeoutMs: fetchTimeoutMs,
   });
   if (answer.status === 403)
     throw new LockstepError('denied', "cannot read the namespace's labels; allow the reviewer to get namespaces");
-  const told: unknown = answer.ok ? await answer.json().catch(() => undefined) : undefined;
-  if (!isObject(told) || !isObject(told['metadata']))
+  const body: unknown = answer.ok ? await answer.json().catch(() => undefined) : undefined;
+  if (!isObject(body) || !isObject(body['metadata']))
     throw new LockstepError(
       'unavailable',
       `the API server did not return the namespace's labels: status ${answer.status}`,
     );
-  const { labels } = told['metadata'];
+  const { labels } = body['metadata'];
   return isObject(labels) ? labels : {};
 }
 
 /** Returns the role's current grant, if the login JWT is still valid and the role still allows its service account. */
-export async function renewLogin(call: Call, held: Held): Promise<Decision<KubernetesFact>> {
+export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<KubernetesFact>> {
   const login = kubernetesLoginCodec.decode(held.payload);
   const found = roles.find(call.state, login.roleName);
   if (found === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
   requireListed(found.role, { name: login.accountName, namespace: login.namespace });
   if (login.jwt !== '') await revalidateAccount(call, found.role, login);
-  return { expects: [found.unchanged], reply: {}, login: grantOf(found.role, login) };
+  return { expects: [found.unchanged], reply: {}, login: buildGrant(found.role, login) };
 }
 
 /** Repeats the login checks with the stored JWT, as OpenBao does. Throws `unavailable` if the API server fails. */
 async function revalidateAccount(call: Call, role: KubernetesRole, login: KubernetesLogin): Promise<void> {
   const cluster = await findCluster(call);
   const audience = role.audience === '' ? undefined : role.audience;
-  const account = await proveAccount(call, cluster, { jwt: login.jwt, audience });
+  const account = await authenticateServiceAccount(call, cluster, { jwt: login.jwt, audience });
   if (account?.uid !== login.accountUid)
     throw new LockstepError('denied', 'the service account token is no longer valid, not renewing; log in again');
   await requireBound(call, { role, account, cluster });
 }
 
-function grantOf(role: KubernetesRole, login: KubernetesLogin): LoginGrant {
+function buildGrant(role: KubernetesRole, login: KubernetesLogin): LoginGrant {
   const metadata = {
     service_account_name: login.accountName,
     service_account_namespace: login.namespace,
@@ -141,7 +146,7 @@ function grantOf(role: KubernetesRole, login: KubernetesLogin): LoginGrant {
     groups: [],
     displayName: `${login.namespace}-${login.accountName}`,
     metadata: { ...metadata, role: role.name },
-    terms: restoredTerms(role.terms),
+    terms: restoreTokenTerms(role.terms),
     payload: kubernetesLoginCodec.encode(login),
     allowsAddedPolicies: true,
   };

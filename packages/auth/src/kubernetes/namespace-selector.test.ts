@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { requireSelector } from './namespace-selector.ts';
+import { parseLabelSelector } from './namespace-selector.ts';
 
 const expressions = (...matchExpressions: readonly object[]) => ({ matchExpressions });
 
@@ -13,9 +13,9 @@ describe('a selector', () => {
     [expressions({ key: 'other', operator: 'NotIn', values: ['db'] }), true],
     [expressions({ key: 'team', operator: 'Exists' }, { key: 'other', operator: 'DoesNotExist' }), true],
     [{ matchLabels: { team: 'web' }, ...expressions({ key: 'other', operator: 'Exists' }) }, false],
-  ])('%j: %s', (selector, isFulfilled) => {
-    const select = requireSelector('selector', JSON.stringify(selector));
-    expect(select({ team: 'web', tier: 'front' })).toBe(isFulfilled);
+  ])('%j: %s', (selector, matches) => {
+    const select = parseLabelSelector('selector', JSON.stringify(selector));
+    expect(select({ team: 'web', tier: 'front' })).toBe(matches);
   });
 
   it.each([
@@ -28,6 +28,6 @@ describe('a selector', () => {
     ['{"matchExpressions":[{"key":"a","operator":"Equals","values":["b"]}]}', 'has an invalid matchExpression'],
     ['{"matchExpressions":[{"key":"a","operator":"In"}]}', 'has an invalid matchExpression'],
   ])('%s is refused', (json, message) => {
-    expect(() => requireSelector('selector', json)).toThrow(`selector ${message}`);
+    expect(() => parseLabelSelector('selector', json)).toThrow(`selector ${message}`);
   });
 });

@@ -30,7 +30,7 @@ export async function resolveConnection(
   const [podCa, podToken] = config.ignoresPod
     ? []
     : await Promise.all(['ca.crt', 'token'].map((name) => readPodFile(environment, name)));
-  const ownUrl = ownApiServer(environment);
+  const ownUrl = getLocalApiServerUrl(environment);
   const url = config.host === '' ? ownUrl : config.host;
   const ca = config.caCertificate === '' ? podCa : config.caCertificate;
   const connection = { url, ca, token: undefined, isPodTokenWithheld: false };
@@ -49,7 +49,7 @@ function isListed(url: string, allowed: readonly string[]): boolean {
   return target.startsWith('https://') && allowed.map(normalize).includes(target);
 }
 
-function ownApiServer(environment: Call['environment']): string | undefined {
+function getLocalApiServerUrl(environment: Call['environment']): string | undefined {
   const address = environment['KUBERNETES_SERVICE_HOST'];
   const port = environment['KUBERNETES_SERVICE_PORT'] ?? '443';
   return address === undefined ? undefined : `https://${address.includes(':') ? `[${address}]` : address}:${port}`;

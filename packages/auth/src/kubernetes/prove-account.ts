@@ -1,13 +1,13 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { answerMsMax } from '../signed-token/limits.ts';
+import { fetchTimeoutMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
-import { publishedKeys } from '../signed-token/remote-document.ts';
-import { isSignedBy, pemKeys } from '../signed-token/verify-signature.ts';
-import type { Cluster } from './cluster.ts';
+import { fetchCandidateKeys } from '../signed-token/remote-document.ts';
+import { isSignedBy, parsePemKeys } from '../signed-token/verify-signature.ts';
+import type { KubernetesCluster } from './cluster.ts';
 import { configKey } from './keys.ts';
-import { answerBytesMax, reviewsAtOnceMax } from './limits.ts';
+import { responseBytesMax, concurrentReviewsMax } from './limits.ts';
 
 /** An authenticated Kubernetes service account. */
 export interface ServiceAccount {
@@ -19,7 +19,7 @@ export interface ServiceAccount {
 }
 
 /** A token and its expected audience: undefined for the API server's own, or '' for any. */
-interface Presented {
+interface PresentedToken {
   readonly jwt: string;
   readonly audience: string | undefined;
 }
@@ -28,33 +28,33 @@ interface Presented {
  * Returns the token's service account, or undefined if the token is invalid. Throws `unavailable` if it cannot be
  * checked.
  */
-export async function proveAccount(
+export async function authenticateServiceAccount(
   call: Call,
-  cluster: Cluster,
-  { jwt, audience }: Presented,
+  cluster: KubernetesCluster,
+  { jwt, audience }: PresentedToken,
 ): Promise<ServiceAccount | undefined> {
-  const token = parsed(jwt);
+  const token = tryParseToken(jwt);
   if (token === undefined || !isFromIssuer(cluster, token)) return undefined;
   const { publicKeys, verifiesLocally } = cluster.config;
-  if (publicKeys.length > 0 && !(await isSignedBy(pemKeys('pem_keys', publicKeys), token))) return undefined;
+  if (publicKeys.length > 0 && !(await isSignedBy(parsePemKeys('pem_keys', publicKeys), token))) return undefined;
   if (!verifiesLocally) return await reviewToken(call, cluster, { token, audience });
   if (publicKeys.length === 0) {
-    const source = { url: `${cluster.url}/openid/v1/jwks`, ca: cluster.ca, bearer: cluster.ownToken ?? jwt };
-    if (!(await isSignedBy(await publishedKeys(call, { ...source, configKey }, token), token))) return undefined;
+    const source = { url: `${cluster.url}/openid/v1/jwks`, ca: cluster.ca, bearer: cluster.reviewerToken ?? jwt };
+    if (!(await isSignedBy(await fetchCandidateKeys(call, { ...source, configKey }, token), token))) return undefined;
   }
-  return accountInClaims(token, call.now, audience);
+  return readAccountFromClaims(token, call.now, audience);
 }
 
-function parsed(jwt: string): ParsedToken | undefined {
+function tryParseToken(jwt: string): ParsedToken | undefined {
   try {
     return parseToken(jwt);
-  } catch (fault) {
-    if (fault instanceof LockstepError) return undefined;
-    throw fault;
+  } catch (error) {
+    if (error instanceof LockstepError) return undefined;
+    throw error;
   }
 }
 
-function isFromIssuer({ config }: Cluster, { claims }: ParsedToken): boolean {
+function isFromIssuer({ config }: KubernetesCluster, { claims }: ParsedToken): boolean {
   const wanted = config.issuer === '' ? 'kubernetes/serviceaccount' : config.issuer;
   return config.ignoresIssuer || claims['iss'] === wanted;
 }
@@ -62,49 +62,49 @@ function isFromIssuer({ config }: Cluster, { claims }: ParsedToken): boolean {
 /** Submits a TokenReview, which also checks that the service account and pod still exist. */
 async function reviewToken(
   call: Call,
-  cluster: Cluster,
+  cluster: KubernetesCluster,
   { token, audience }: { readonly token: ParsedToken; readonly audience: string | undefined },
 ): Promise<ServiceAccount | undefined> {
   // Include the token's own audiences, to distinguish a wrong audience from an invalid token.
-  const wanted = audience === undefined ? [] : [audience, ...audiencesOf(token)].filter((one) => one !== '');
+  const wanted = audience === undefined ? [] : [audience, ...getAudiences(token)].filter((one) => one !== '');
   const audiences = wanted.length === 0 ? {} : { audiences: [...new Set(wanted)] };
   const answer = await call
-    .keep('reviews', () => new Reviews())
+    .keep('reviews', () => new ReviewLimiter())
     .run(() =>
       call.fetch(`${cluster.url}/apis/authentication.k8s.io/v1/tokenreviews`, {
         method: 'POST',
         ca: cluster.ca,
-        headers: { authorization: `Bearer ${cluster.ownToken ?? token.text}`, 'content-type': 'application/json' },
+        headers: { authorization: `Bearer ${cluster.reviewerToken ?? token.text}`, 'content-type': 'application/json' },
         body: JSON.stringify({
           apiVersion: 'authentication.k8s.io/v1',
           kind: 'TokenReview',
           spec: { token: token.text, ...audiences },
         }),
-        timeoutMs: answerMsMax,
-        answerBytesMax,
+        timeoutMs: fetchTimeoutMs,
+        responseBytesMax,
       }),
     );
-  if (answer.status === 401 && cluster.ownToken === undefined) return undefined;
+  if (answer.status === 401 && cluster.reviewerToken === undefined) return undefined;
   const review: unknown = answer.ok ? await answer.json().catch(() => undefined) : undefined;
   if (!isObject(review) || !isObject(review['status']))
     throw new LockstepError(
       'unavailable',
-      `the TokenReview request failed: status ${answer.status}${hintOf(answer.status)}`,
+      `the TokenReview request failed: status ${answer.status}${getStatusHint(answer.status)}`,
     );
-  return accountInReview(review['status'], audience);
+  return readAccountFromReview(review['status'], audience);
 }
 
-function hintOf(status: number): string {
+function getStatusHint(status: number): string {
   if (status === 401) return '; the reviewer token is no longer valid';
   return status === 403 ? '; the reviewer needs the cluster role system:auth-delegator' : '';
 }
 
 /** Limits the number of in-flight TokenReviews. */
-class Reviews {
+class ReviewLimiter {
   #count = 0;
 
   async run<T>(review: () => Promise<T>): Promise<T> {
-    if (this.#count >= reviewsAtOnceMax)
+    if (this.#count >= concurrentReviewsMax)
       throw new LockstepError('unavailable', 'too many logins are waiting for the API server');
     this.#count += 1;
     try {
@@ -115,41 +115,45 @@ class Reviews {
   }
 }
 
-function accountInReview(
+function readAccountFromReview(
   status: { readonly [name: string]: unknown },
   audience: string | undefined,
 ): ServiceAccount | undefined {
   const { authenticated, user, audiences } = status;
   if (authenticated !== true || !isObject(user)) return undefined;
   // An API server without audience support returns none. The token is then valid only for the API server.
-  const told = Array.isArray(audiences) ? audiences.filter((one) => typeof one === 'string') : [];
-  return accountOf(user['username'], user['uid'], audience === undefined ? [] : told);
+  const reported = Array.isArray(audiences) ? audiences.filter((one) => typeof one === 'string') : [];
+  return parseAccount(user['username'], user['uid'], audience === undefined ? [] : reported);
 }
 
 /**
  * Extracts the account from a verified token. The token must be unexpired and, if no audience is specified, intended
  * for the API server.
  */
-function accountInClaims(token: ParsedToken, nowMs: number, audience: string | undefined): ServiceAccount | undefined {
+function readAccountFromClaims(
+  token: ParsedToken,
+  nowMs: number,
+  audience: string | undefined,
+): ServiceAccount | undefined {
   const { exp, nbf, iss, sub } = token.claims;
   const bound = token.claims['kubernetes.io'];
   // Reject legacy Secret tokens, which never expire. Only the API server knows whether they were revoked.
   if (typeof exp !== 'number' || nowMs >= exp * 1000) return undefined;
   if (nbf !== undefined && !(typeof nbf === 'number' && nowMs >= nbf * 1000)) return undefined;
-  const audiences = audiencesOf(token);
+  const audiences = getAudiences(token);
   if (audience === undefined && !(typeof iss === 'string' && audiences.includes(iss))) return undefined;
   const account = isObject(bound) ? bound['serviceaccount'] : undefined;
-  return accountOf(sub, isObject(account) ? account['uid'] : undefined, audiences);
+  return parseAccount(sub, isObject(account) ? account['uid'] : undefined, audiences);
 }
 
-function accountOf(username: unknown, uid: unknown, audiences: readonly string[]): ServiceAccount | undefined {
+function parseAccount(username: unknown, uid: unknown, audiences: readonly string[]): ServiceAccount | undefined {
   const [, namespace, name] =
     typeof username === 'string' ? (/^system:serviceaccount:([^:]+):([^:]+)$/.exec(username) ?? []) : [];
   if (namespace === undefined || name === undefined || typeof uid !== 'string' || uid === '') return undefined;
   return { namespace, name, uid, audiences };
 }
 
-function audiencesOf({ claims }: ParsedToken): readonly string[] {
+function getAudiences({ claims }: ParsedToken): readonly string[] {
   const { aud } = claims;
   return Array.isArray(aud) ? aud.filter((one) => typeof one === 'string') : typeof aud === 'string' ? [aud] : [];
 }

@@ -2,20 +2,25 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { changedTerms, restoredTerms, tokenTermFields } from '@lockstep/contract/token-terms';
-import { type Roles, rolesOf } from '../roles/find-role.ts';
-import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
+import { updateTokenTerms, restoreTokenTerms, tokenTermFields } from '@lockstep/contract/token-terms';
+import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
+import {
+  trackLegacyNames,
+  legacyTokenFields,
+  formatTermsWithLegacyNames,
+  resolveLegacyFields,
+} from '../roles/old-terms.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
 import { type KubernetesFact, type KubernetesRole, kubernetesRoleCodec } from './facts.generated.ts';
 import { boundNamesMax, selectorLengthMax } from './limits.ts';
-import { requireSelector } from './namespace-selector.ts';
+import { parseLabelSelector } from './namespace-selector.ts';
 
-export const roles: Roles<KubernetesRole> = rolesOf(kubernetesRoleCodec);
+export const roles: RoleReader<KubernetesRole> = createRoleReader(kubernetesRoleCodec);
 
 const aliasNameSources: readonly string[] = ['serviceaccount_uid', 'serviceaccount_name'];
 
 export const roleFields: typeof tokenTermFields &
-  typeof oldTermFields & {
+  typeof legacyTokenFields & {
     readonly name: FieldSpec<string>;
     readonly bound_service_account_names: FieldSpec<readonly string[] | undefined>;
     readonly bound_service_account_namespaces: FieldSpec<readonly string[] | undefined>;
@@ -24,7 +29,7 @@ export const roleFields: typeof tokenTermFields &
     readonly alias_name_source: FieldSpec<string | undefined>;
   } = {
   ...tokenTermFields,
-  ...oldTermFields,
+  ...legacyTokenFields,
   name: roleNameField,
   bound_service_account_names: listField({
     description: 'Allowed service account names, with * wildcards',
@@ -38,9 +43,10 @@ export const roleFields: typeof tokenTermFields &
     description: 'JSON LabelSelector for additional allowed namespaces',
     max: selectorLengthMax,
   }),
-  audience: textField({ description: 'Required token audience; defaults to the API server\'s' }),
+  audience: textField({ description: "Required token audience; defaults to the API server's" }),
   alias_name_source: textField({
-    description: 'Source of the alias name: serviceaccount_uid, or serviceaccount_name to keep the alias when an account is recreated',
+    description:
+      'Source of the alias name: serviceaccount_uid, or serviceaccount_name to keep the alias when an account is recreated',
   }),
 };
 
@@ -55,10 +61,10 @@ export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): D
     namespaceSelector: fields.bound_service_account_namespace_selector ?? before?.namespaceSelector ?? '',
     audience: fields.audience ?? before?.audience ?? '',
     aliasNameSource: fields.alias_name_source ?? before?.aliasNameSource ?? 'serviceaccount_uid',
-    terms: changedTerms(restoredTerms(before?.terms), underNewNames(fields)),
-    legacyFieldNames: oldNamesUsed(before?.legacyFieldNames ?? [], fields),
+    terms: updateTokenTerms(restoreTokenTerms(before?.terms), resolveLegacyFields(fields)),
+    legacyFieldNames: trackLegacyNames(before?.legacyFieldNames ?? [], fields),
   };
-  requireBounds(role);
+  validateConstraints(role);
   return {
     facts: [{ type: 'roleWritten', ...role }],
     expects: [found?.unchanged ?? { kind: 'absent', key: roleKey(role.name) }],
@@ -66,11 +72,11 @@ export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): D
   };
 }
 
-function requireBounds(role: KubernetesRole): void {
+function validateConstraints(role: KubernetesRole): void {
   const { accountNames, namespaces, namespaceSelector, aliasNameSource } = role;
   if (accountNames.length === 0)
     throw new LockstepError('invalid-input', '"bound_service_account_names" can not be empty');
-  if (namespaceSelector !== '') requireSelector('bound_service_account_namespace_selector', namespaceSelector);
+  if (namespaceSelector !== '') parseLabelSelector('bound_service_account_namespace_selector', namespaceSelector);
   else if (namespaces.length === 0)
     throw new LockstepError(
       'invalid-input',
@@ -83,13 +89,13 @@ function requireBounds(role: KubernetesRole): void {
     throw fieldError('alias_name_source', `must be one of: ${aliasNameSources.join(', ')}`);
 }
 
-export function roleReply(role: KubernetesRole): JsonObject {
+export function formatRole(role: KubernetesRole): JsonObject {
   return {
     alias_name_source: role.aliasNameSource,
     ...(role.audience === '' ? {} : { audience: role.audience }),
     bound_service_account_names: role.accountNames,
     bound_service_account_namespaces: role.namespaces.length === 0 ? null : role.namespaces,
     bound_service_account_namespace_selector: role.namespaceSelector,
-    ...termsReplyWithOldNames(restoredTerms(role.terms), role.legacyFieldNames),
+    ...formatTermsWithLegacyNames(restoreTokenTerms(role.terms), role.legacyFieldNames),
   };
 }

@@ -2,7 +2,7 @@ import {
   booleanField,
   durationField,
   type FieldSpec,
-  type FieldsOf,
+  type FieldSpecs,
   type FieldValues,
   integerField,
   listField,
@@ -10,14 +10,14 @@ import {
 } from '@lockstep/contract/fields';
 import { tokenTermFields } from '@lockstep/contract/token-terms';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
-import { pageSizeMax, pemLengthMax, serversMax, textMax } from './limits.ts';
+import { pageSizeMax, pemLengthMax, serversMax, textLengthMax } from './limits.ts';
 
-const text = (description: string, max: number = textMax): FieldSpec<string | undefined> =>
+const text = (description: string, max: number = textLengthMax): FieldSpec<string | undefined> =>
   textField({ description, max });
 const flag = (description: string): FieldSpec<boolean | undefined> => booleanField({ description });
 const tlsVersions = ['tls10', 'tls11', 'tls12', 'tls13'];
 
-interface Own {
+interface LdapFields {
   readonly url: readonly string[] | undefined;
   readonly userdn: string | undefined;
   readonly userattr: string | undefined;
@@ -48,7 +48,7 @@ interface Own {
   readonly use_pre111_group_cn_behavior: undefined;
 }
 
-const ownFields: FieldsOf<Own> = {
+const ldapFields: FieldSpecs<LdapFields> = {
   url: listField({ description: 'ldap:// or ldaps:// URLs, tried in order', max: serversMax }),
   userdn: text('Base DN for user searches, such as ou=people,dc=example,dc=com'),
   userattr: text('Attribute that holds the username'),
@@ -89,5 +89,5 @@ const ownFields: FieldsOf<Own> = {
   use_pre111_group_cn_behavior: unsupportedField('group names are parsed as in Vault 1.11 and later', false),
 };
 
-export const configFields: FieldsOf<Own> & typeof tokenTermFields = { ...ownFields, ...tokenTermFields };
-export type GivenConfig = Own & FieldValues<typeof tokenTermFields>;
+export const configFields: FieldSpecs<LdapFields> & typeof tokenTermFields = { ...ldapFields, ...tokenTermFields };
+export type LdapConfigInput = LdapFields & FieldValues<typeof tokenTermFields>;

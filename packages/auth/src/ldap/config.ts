@@ -1,17 +1,17 @@
-import { type Call, type Decision, type Expect, observe, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expectation, observe, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { memoise } from '@lockstep/contract/state';
-import { changedTerms, restoredTerms, termsReply } from '@lockstep/contract/token-terms';
+import { memoizeParser } from '@lockstep/contract/state';
+import { updateTokenTerms, restoreTokenTerms, formatTokenTerms } from '@lockstep/contract/token-terms';
 import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
-import type { GivenConfig } from './config-fields.ts';
+import type { LdapConfigInput } from './config-fields.ts';
 import { type LdapConfig, ldapConfigCodec, type LdapFact } from './facts.generated.ts';
 import { defaultUserFilter, requireFilter } from './filter.ts';
 import { configKey } from './keys.ts';
-import { connectSecondsUsual, requestSecondsUsual, secondsMax } from './limits.ts';
+import { defaultConnectTimeoutSeconds, defaultRequestTimeoutSeconds, timeoutSecondsMax } from './limits.ts';
 
 /** Default LDAP configuration, matching Vault's. */
-const usual: LdapConfig = {
+const defaultConfig: LdapConfig = {
   ...ldapConfigCodec.initial,
   urls: ['ldap://127.0.0.1'],
   userAttribute: 'cn',
@@ -20,60 +20,65 @@ const usual: LdapConfig = {
   groupFilter: '(|(memberUid={{.Username}})(member={{.UserDN}})(uniqueMember={{.UserDN}}))',
   tlsMin: 'tls12',
   tlsMax: 'tls12',
-  connectSeconds: connectSecondsUsual,
-  requestSeconds: requestSecondsUsual,
+  connectSeconds: defaultConnectTimeoutSeconds,
+  requestSeconds: defaultRequestTimeoutSeconds,
   dereferences: 'never',
 };
 
-const decode = memoise((bytes) => ldapConfigCodec.decode(bytes));
+const decode = memoizeParser((bytes) => ldapConfigCodec.decode(bytes));
 
-export function findConfig(call: Pick<Call, 'state'>): { readonly config: LdapConfig; readonly unchanged: Expect } {
+export function findConfig(call: Pick<Call, 'state'>): {
+  readonly config: LdapConfig;
+  readonly unchanged: Expectation;
+} {
   const stored = observe(call.state, configKey);
-  return { config: stored.value === undefined ? usual : decode(stored.value), unchanged: stored.unchanged };
+  return { config: stored.value === undefined ? defaultConfig : decode(stored.value), unchanged: stored.unchanged };
 }
 
 /** Updates the supplied configuration fields and keeps the rest. */
-export function writeConfig(call: Call, given: GivenConfig): Decision<LdapFact> {
+export function writeConfig(call: Call, input: LdapConfigInput): Decision<LdapFact> {
   const before = findConfig(call).config;
-  const pageSize = given.max_page_size ?? writtenPageSize(before);
+  const pageSize = input.max_page_size ?? getConfiguredPageSize(before);
   const config: LdapConfig = {
-    urls: given.url ?? before.urls,
-    userDn: given.userdn ?? before.userDn,
-    userAttribute: (given.userattr ?? before.userAttribute).toLowerCase(),
-    userFilter: requireFilter('userfilter', given.userfilter ?? before.userFilter, ['UserAttr', 'Username']),
-    upnDomain: given.upndomain ?? before.upnDomain,
-    groupDn: given.groupdn ?? before.groupDn,
-    groupAttribute: given.groupattr ?? before.groupAttribute,
-    groupFilter: given.groupfilter ?? before.groupFilter,
-    bindDn: given.binddn ?? before.bindDn,
-    bindPassword: given.bindpass ?? before.bindPassword,
-    discoversDn: given.discoverdn ?? before.discoversDn,
-    anonymousGroupSearch: given.anonymous_group_search ?? before.anonymousGroupSearch,
-    caCertificate: given.certificate ?? before.caCertificate,
-    clientCertificate: given.client_tls_cert ?? before.clientCertificate,
-    clientKey: given.client_tls_key ?? before.clientKey,
-    startsTls: given.starttls ?? before.startsTls,
-    insecureTls: given.insecure_tls ?? before.insecureTls,
-    tlsMin: given.tls_min_version ?? before.tlsMin,
-    tlsMax: given.tls_max_version ?? before.tlsMax,
-    connectSeconds: given.connection_timeout ?? before.connectSeconds,
-    requestSeconds: given.request_timeout ?? before.requestSeconds,
+    urls: input.url ?? before.urls,
+    userDn: input.userdn ?? before.userDn,
+    userAttribute: (input.userattr ?? before.userAttribute).toLowerCase(),
+    userFilter: requireFilter('userfilter', input.userfilter ?? before.userFilter, ['UserAttr', 'Username']),
+    upnDomain: input.upndomain ?? before.upnDomain,
+    groupDn: input.groupdn ?? before.groupDn,
+    groupAttribute: input.groupattr ?? before.groupAttribute,
+    groupFilter: input.groupfilter ?? before.groupFilter,
+    bindDn: input.binddn ?? before.bindDn,
+    bindPassword: input.bindpass ?? before.bindPassword,
+    discoversDn: input.discoverdn ?? before.discoversDn,
+    anonymousGroupSearch: input.anonymous_group_search ?? before.anonymousGroupSearch,
+    caCertificate: input.certificate ?? before.caCertificate,
+    clientCertificate: input.client_tls_cert ?? before.clientCertificate,
+    clientKey: input.client_tls_key ?? before.clientKey,
+    startsTls: input.starttls ?? before.startsTls,
+    insecureTls: input.insecure_tls ?? before.insecureTls,
+    tlsMin: input.tls_min_version ?? before.tlsMin,
+    tlsMax: input.tls_max_version ?? before.tlsMax,
+    connectSeconds: input.connection_timeout ?? before.connectSeconds,
+    requestSeconds: input.request_timeout ?? before.requestSeconds,
     pageSize: Math.max(pageSize, 0),
     isPagingDisabled: pageSize === -1 && call.factVersion >= 3,
-    dereferences: given.dereference_aliases ?? before.dereferences,
-    isCaseSensitive: given.case_sensitive_names ?? before.isCaseSensitive,
-    usernameAsAlias: given.username_as_alias ?? before.usernameAsAlias,
-    terms: changedTerms(restoredTerms(before.terms), given),
+    dereferences: input.dereference_aliases ?? before.dereferences,
+    isCaseSensitive: input.case_sensitive_names ?? before.isCaseSensitive,
+    usernameAsAlias: input.username_as_alias ?? before.usernameAsAlias,
+    terms: updateTokenTerms(restoreTokenTerms(before.terms), input),
   };
   requireConsistent(config);
   return {
     facts: [{ type: 'configWritten', ...config }],
-    expects: [unchanged(call.state, configKey)],
-    reply: isReadable(config) ? { warnings: ['passwords travel unencrypted: set starttls, or use ldaps://'] } : {},
+    expects: [expectUnchanged(call.state, configKey)],
+    reply: usesPlaintextRemote(config)
+      ? { warnings: ['passwords travel unencrypted: set starttls, or use ldaps://'] }
+      : {},
   };
 }
 
-const writtenPageSize = (config: LdapConfig): number => (config.isPagingDisabled ? -1 : config.pageSize);
+const getConfiguredPageSize = (config: LdapConfig): number => (config.isPagingDisabled ? -1 : config.pageSize);
 
 function requireConsistent(config: LdapConfig): void {
   for (const url of config.urls)
@@ -88,7 +93,7 @@ function requireConsistent(config: LdapConfig): void {
     ['connection_timeout', config.connectSeconds] as const,
     ['request_timeout', config.requestSeconds] as const,
   ])
-    if (seconds < 1 || seconds > secondsMax) throw fieldError(name, `must be from 1s to ${secondsMax}s`);
+    if (seconds < 1 || seconds > timeoutSecondsMax) throw fieldError(name, `must be from 1s to ${timeoutSecondsMax}s`);
   checkTlsCertificates(config.caCertificate, 'certificate');
   checkTlsCertificates(config.clientCertificate, 'client_tls_cert');
   checkTlsKey(config.clientKey, 'client_tls_key');
@@ -96,9 +101,11 @@ function requireConsistent(config: LdapConfig): void {
     throw new LockstepError('invalid-input', 'both client_tls_cert and client_tls_key must be set');
 }
 
-function isReadable({ urls, startsTls }: LdapConfig): boolean {
-  const isHere = (host: string): boolean => /^(?:localhost|127\..*|\[::1\])$/.test(host);
-  return !startsTls && urls.map((url) => new URL(url)).some((url) => url.protocol === 'ldap:' && !isHere(url.hostname));
+function usesPlaintextRemote({ urls, startsTls }: LdapConfig): boolean {
+  const isLoopback = (host: string): boolean => /^(?:localhost|127\..*|\[::1\])$/.test(host);
+  return (
+    !startsTls && urls.map((url) => new URL(url)).some((url) => url.protocol === 'ldap:' && !isLoopback(url.hostname))
+  );
 }
 
 /** Returns the configuration, omitting the bind password and client key. */
@@ -117,7 +124,7 @@ export function readConfig(call: Call): Decision<LdapFact> {
     groupdn: config.groupDn,
     groupfilter: config.groupFilter,
     insecure_tls: config.insecureTls,
-    max_page_size: writtenPageSize(config),
+    max_page_size: getConfiguredPageSize(config),
     request_timeout: config.requestSeconds,
     starttls: config.startsTls,
     tls_max_version: config.tlsMax,
@@ -130,7 +137,7 @@ export function readConfig(call: Call): Decision<LdapFact> {
     userdn: config.userDn,
     userfilter: config.userFilter,
     username_as_alias: config.usernameAsAlias,
-    ...termsReply(restoredTerms(config.terms)),
+    ...formatTokenTerms(restoreTokenTerms(config.terms)),
   };
   return { reply: { data } };
 }

@@ -17,36 +17,36 @@ const secureVersions: { readonly [version: string]: SecureVersion } = {
 };
 
 /** Runs `operation` against each configured server until one responds. Throws `unavailable` if none does. */
-export async function askDirectory<T>(
+export async function withDirectory<T>(
   call: Pick<Call, 'signal'>,
   config: LdapConfig,
-  ask: (directory: Directory) => Promise<T>,
+  operation: (directory: Directory) => Promise<T>,
 ): Promise<T> {
   let cause: unknown;
   for (const url of config.urls) {
     if (call.signal.aborted) break;
-    const client = clientOf(config, url);
-    const hangUp = (): void => void client.unbind().catch(() => undefined);
-    call.signal.addEventListener('abort', hangUp, { once: true });
+    const client = createClient(config, url);
+    const disconnect = (): void => void client.unbind().catch(() => undefined);
+    call.signal.addEventListener('abort', disconnect, { once: true });
     try {
-      if (config.startsTls && !url.startsWith('ldaps:')) await client.startTLS(tlsOptions(config, url));
-      return await ask(client);
+      if (config.startsTls && !url.startsWith('ldaps:')) await client.startTLS(buildTlsOptions(config, url));
+      return await operation(client);
     } catch (error) {
       if (error instanceof LockstepError) throw error;
       cause = redactError(error, [config.bindPassword]);
     } finally {
-      call.signal.removeEventListener('abort', hangUp);
+      call.signal.removeEventListener('abort', disconnect);
       await client.unbind().catch(() => undefined);
     }
   }
   throw new LockstepError('unavailable', `no LDAP server responded at ${config.urls.join(', ')}`, { cause });
 }
 
-function clientOf(config: LdapConfig, url: string): Client {
+function createClient(config: LdapConfig, url: string): Client {
   let isUsed = false;
   // Block the library's automatic reconnect: the new connection would be anonymous and would send passwords without
   // StartTLS.
-  const once = (): void => {
+  const preventReconnect = (): void => {
     if (isUsed) throw new Error('the connection has ended');
     isUsed = true;
   };
@@ -54,19 +54,19 @@ function clientOf(config: LdapConfig, url: string): Client {
     url,
     timeout: config.requestSeconds * 1000,
     connectTimeout: config.connectSeconds * 1000,
-    ...(url.startsWith('ldaps:') ? { tlsOptions: tlsOptions(config, url) } : {}),
+    ...(url.startsWith('ldaps:') ? { tlsOptions: buildTlsOptions(config, url) } : {}),
     createConnection: ((port: number, host: string) => {
-      once();
+      preventReconnect();
       return connectPlainly(port, host);
     }) as typeof connectPlainly,
-    createSecureConnection: ((...words: Parameters<typeof connectSecurely>) => {
-      if (url.startsWith('ldaps:')) once();
-      return connectSecurely(...words);
+    createSecureConnection: ((...args: Parameters<typeof connectSecurely>) => {
+      if (url.startsWith('ldaps:')) preventReconnect();
+      return connectSecurely(...args);
     }) as typeof connectSecurely,
   });
 }
 
-function tlsOptions(config: LdapConfig, url: string): ConnectionOptions {
+function buildTlsOptions(config: LdapConfig, url: string): ConnectionOptions {
   return {
     host: new URL(url).hostname.replace(/^\[(.*)\]$/, '$1'),
     rejectUnauthorized: !config.insecureTls,
@@ -78,21 +78,21 @@ function tlsOptions(config: LdapConfig, url: string): ConnectionOptions {
 }
 
 /** LDAP result codes `busy` and `unavailable`, which do not indicate a wrong password. */
-const noAnswerCodes = new Set([51, 52]);
+const unavailableCodes = new Set([51, 52]);
 
 /** Binds as `dn` and reports whether the server accepted the password. */
-export async function isPasswordOf(directory: Directory, dn: string, password: string): Promise<boolean> {
+export async function tryBind(directory: Directory, dn: string, password: string): Promise<boolean> {
   try {
     await directory.bind(dn, password);
     return true;
   } catch (error) {
-    if (error instanceof ResultCodeError && !noAnswerCodes.has(error.code)) return false;
+    if (error instanceof ResultCodeError && !unavailableCodes.has(error.code)) return false;
     throw redactError(error, [password]);
   }
 }
 
 /** Returns an attribute's values as strings, in server order. */
-export function valuesOf(entry: Entry, attribute: string): readonly string[] {
+export function getAttributeValues(entry: Entry, attribute: string): readonly string[] {
   const found = Object.entries(entry).find(([name]) => name.toLowerCase() === attribute.toLowerCase())?.[1] ?? [];
   return (Array.isArray(found) ? found : [found]).map(String);
 }

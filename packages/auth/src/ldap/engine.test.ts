@@ -1,20 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:net';
-import { usualLockout } from '@lockstep/contract/lockout';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { defaultLockout } from '@lockstep/contract/lockout';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ldap } from './engine.ts';
-import { type RealDirectory, startDirectory } from './slapd.fixture.ts';
+import { type TestLdapServer, startLdapServer } from './slapd.fixture.ts';
 
-let directory: RealDirectory | undefined;
+let directory: TestLdapServer | undefined;
 beforeAll(async () => {
-  directory = await startDirectory();
+  directory = await startLdapServer();
 }, 60_000);
 afterAll(async () => await directory?.stop());
 
-const refusal = { code: 'invalid-input', message: 'invalid username or password' };
-const trial = (): TriedEngine => tryEngine(ldap, { random: randomBytes, mountPath: 'auth/ldap/' });
-const places = {
+const invalidCredentials = { code: 'invalid-input', message: 'invalid username or password' };
+const createHarness = (): EngineHarness => tryEngine(ldap, { random: randomBytes, mountPath: 'auth/ldap/' });
+const searchBases = {
   userdn: 'ou=people,dc=example,dc=com',
   userattr: 'uid',
   groupdn: 'ou=groups,dc=example,dc=com',
@@ -26,18 +26,18 @@ describe('with a real directory', () => {
   });
 
   type Fields = { readonly [name: string]: unknown };
-  const connected = async (
+  const createConfiguredMount = async (
     config: Fields = {},
-  ): Promise<{ readonly tried: TriedEngine; readonly real: RealDirectory }> => {
-    const real = directory;
-    if (real === undefined) throw new Error('slapd is not installed');
-    const tried = trial();
-    await tried.request('write', 'config', { url: real.url, ...places, ...real.admin, ...config });
-    return { tried, real };
+  ): Promise<{ readonly harness: EngineHarness; readonly server: TestLdapServer }> => {
+    const server = directory;
+    if (server === undefined) throw new Error('slapd is not installed');
+    const tried = createHarness();
+    await tried.request('write', 'config', { url: server.url, ...searchBases, ...server.admin, ...config });
+    return { harness: tried, server };
   };
 
-  it('grants the mount\'s, the groups\' and the user\'s policies on login', async () => {
-    const { tried } = await connected({ token_policies: 'all' });
+  it("grants the mount's, the groups' and the user's policies on login", async () => {
+    const { harness: tried } = await createConfiguredMount({ token_policies: 'all' });
     await tried.request('write', 'groups/ops', { policies: 'operator' });
     await tried.request('write', 'groups/local', { policies: 'friend' });
     await tried.request('write', 'users/ann', { policies: 'self', groups: 'local' });
@@ -60,32 +60,32 @@ describe('with a real directory', () => {
     ['\\61nn', 'ann-password'],
     ['"ann"', 'ann-password'],
   ])('rejects "%s" with %s, using search or direct bind', async (name, password) => {
-    const { tried } = await connected();
+    const { harness: tried } = await createConfiguredMount();
     const path = `login/${name}`;
-    await expect(tried.logIn(path, { password })).rejects.toMatchObject(refusal);
+    await expect(tried.logIn(path, { password })).rejects.toMatchObject(invalidCredentials);
     await tried.request('write', 'config', { binddn: '', bindpass: '' });
-    await expect(tried.logIn(path, { password })).rejects.toMatchObject(refusal);
+    await expect(tried.logIn(path, { password })).rejects.toMatchObject(invalidCredentials);
   });
 
   it.each([
     ['eve*', 'eve-password', []],
     ['o, (sly) + co', 'sly-password', ['Ops']],
   ])('escapes "%s" in filters and DNs', async (name, password, groups) => {
-    const { tried } = await connected();
+    const { harness: tried } = await createConfiguredMount();
     expect(await tried.logIn(`login/${name}`, { password })).toMatchObject({ alias: { name }, groups });
     await tried.request('write', 'config', { binddn: '', bindpass: '' });
     expect(await tried.logIn(`login/${name}`, { password })).toMatchObject({ alias: { name }, groups });
   });
 
   it('uses TLS and verifies the server certificate', async () => {
-    const { tried, real } = await connected();
+    const { harness: tried, server } = await createConfiguredMount();
     const login = async (config: Fields): Promise<string> => {
       await tried.request('write', 'config', config);
       return (await tried.logIn('login/ann', { password: 'ann-password' })).displayName;
     };
-    expect(await login({ starttls: true, certificate: real.authority })).toBe('ann');
-    expect(await login({ url: real.secureUrl })).toBe('ann');
-    for (const url of [real.url, real.secureUrl])
+    expect(await login({ starttls: true, certificate: server.caPem })).toBe('ann');
+    expect(await login({ url: server.secureUrl })).toBe('ann');
+    for (const url of [server.url, server.secureUrl])
       await expect(login({ url, certificate: '' })).rejects.toMatchObject({ code: 'unavailable' });
     expect(await login({ insecure_tls: true })).toBe('ann');
   });
@@ -97,8 +97,8 @@ describe('with a real directory', () => {
     });
     const { port } = silent.address() as { readonly port: number };
     const dead = `ldap://127.0.0.1:1,ldap://127.0.0.1:${port}`;
-    const { tried, real } = await connected({ request_timeout: '1s' });
-    await tried.request('write', 'config', { url: `${dead},${real.url}` });
+    const { harness: tried, server } = await createConfiguredMount({ request_timeout: '1s' });
+    await tried.request('write', 'config', { url: `${dead},${server.url}` });
     expect((await tried.logIn('login/ann', { password: 'ann-password' })).displayName).toBe('ann');
     await tried.request('write', 'config', { url: dead });
     const login = tried.logIn('login/ann', { password: 'ann-password' });
@@ -107,56 +107,68 @@ describe('with a real directory', () => {
   });
 
   it('renews with the current groups, and fails once the user is deleted', async () => {
-    const { tried, real } = await connected();
+    const { harness: tried, server } = await createConfiguredMount();
     await tried.request('write', 'groups/staff', { policies: 'staff' });
-    real.change(
+    server.applyLdif(
       'dn: uid=dan,ou=people,dc=example,dc=com\nchangetype: add\nobjectClass: inetOrgPerson\nuid: dan\ncn: dan\nsn: d\nuserPassword: dan-password\n',
     );
     const { payload, terms } = await tried.logIn('login/dan', { password: 'dan-password' });
     expect(terms.policies).toEqual([]);
-    real.change(
+    server.applyLdif(
       'dn: cn=staff,ou=groups,dc=example,dc=com\nchangetype: add\nobjectClass: groupOfNames\ncn: staff\nmember: uid=dan,ou=people,dc=example,dc=com\n',
     );
     const held = { payload, issuedMs: tried.call().now, expiresMs: 0, incrementSeconds: 0 };
     const renew = async () => await ldap.renew?.(tried.call(), held);
     expect((await renew())?.login?.terms.policies).toEqual(['staff']);
-    real.change('dn: uid=dan,ou=people,dc=example,dc=com\nchangetype: delete\n');
+    server.applyLdif('dn: uid=dan,ou=people,dc=example,dc=com\nchangetype: delete\n');
     await expect(renew()).rejects.toThrow('the user no longer exists in the directory');
     expect(Buffer.from(payload).toString()).not.toContain('dan-password');
   });
 
   it('locks a user out after repeated failures, and clears the record afterwards', async () => {
-    const { tried } = await connected();
-    for (let n = 0; n < usualLockout.threshold; n++)
-      await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(refusal);
-    await expect(tried.logIn('login/ANN', { password: 'ann-password' })).rejects.toMatchObject(refusal);
-    tried.advance(usualLockout.lockedMs + 1);
+    const { harness: tried } = await createConfiguredMount();
+    for (let n = 0; n < defaultLockout.threshold; n++)
+      await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(invalidCredentials);
+    await expect(tried.logIn('login/ANN', { password: 'ann-password' })).rejects.toMatchObject(invalidCredentials);
+    tried.advance(defaultLockout.lockedMs + 1);
     expect(await tried.runDue()).toEqual(['failures/ann']);
     expect(tried.call().state.get('failures/ann')).toBeUndefined();
     expect((await tried.logIn('login/ann', { password: 'ann-password' })).displayName).toBe('ann');
   });
 
   it('userfilter also restricts users who bind directly', async () => {
-    const { tried } = await connected({ binddn: '', bindpass: '', userfilter: '(&(uid={{.Username}})(!(cn=bob)))' });
+    const { harness: tried } = await createConfiguredMount({
+      binddn: '',
+      bindpass: '',
+      userfilter: '(&(uid={{.Username}})(!(cn=bob)))',
+    });
     expect((await tried.logIn('login/ann', { password: 'ann-password' })).displayName).toBe('ann');
-    await expect(tried.logIn('login/bob', { password: 'bob-password' })).rejects.toMatchObject(refusal);
+    await expect(tried.logIn('login/bob', { password: 'bob-password' })).rejects.toMatchObject(invalidCredentials);
   });
 
   it('all names of one entry share its lockout', async () => {
-    const { tried, real } = await connected({ userfilter: '(|(uid={{.Username}})(mail={{.Username}}))' });
-    real.change('dn: uid=ann,ou=people,dc=example,dc=com\nchangetype: modify\nadd: mail\nmail: ann@example.com\n');
+    const { harness: tried, server } = await createConfiguredMount({
+      userfilter: '(|(uid={{.Username}})(mail={{.Username}}))',
+    });
+    server.applyLdif('dn: uid=ann,ou=people,dc=example,dc=com\nchangetype: modify\nadd: mail\nmail: ann@example.com\n');
     const names = ['ann', 'ann@example.com'];
-    for (let n = 0; n < usualLockout.threshold; n++)
-      await expect(tried.logIn(`login/${names[n % 2]}`, { password: 'wrong' })).rejects.toMatchObject(refusal);
+    for (let n = 0; n < defaultLockout.threshold; n++)
+      await expect(tried.logIn(`login/${names[n % 2]}`, { password: 'wrong' })).rejects.toMatchObject(
+        invalidCredentials,
+      );
     for (const name of names)
-      await expect(tried.logIn(`login/${name}`, { password: 'ann-password' })).rejects.toMatchObject(refusal);
+      await expect(tried.logIn(`login/${name}`, { password: 'ann-password' })).rejects.toMatchObject(
+        invalidCredentials,
+      );
   });
 
   it('prevents name variants from yielding a second identity or another group', async () => {
-    const { tried, real } = await connected({ binddn: '', bindpass: '' });
+    const { harness: tried, server } = await createConfiguredMount({ binddn: '', bindpass: '' });
     const dn = 'uid=tim,ou=people,dc=example,dc=com';
-    real.change(`dn: ${dn}\nchangetype: add\nobjectClass: inetOrgPerson\nuid: tim\ncn: tim\nsn: t\nuserPassword: p\n`);
-    real.change(
+    server.applyLdif(
+      `dn: ${dn}\nchangetype: add\nobjectClass: inetOrgPerson\nuid: tim\ncn: tim\nsn: t\nuserPassword: p\n`,
+    );
+    server.applyLdif(
       `dn: cn=own,ou=groups,dc=example,dc=com\nchangetype: add\nobjectClass: groupOfNames\ncn: own\ncn: O\\ps\ncn: cn=Ops\nmember: ${dn}\n`,
     );
     expect.soft((await tried.logIn('login/tim', { password: 'p' })).groups).toEqual(['O\\ps', 'cn=Ops', 'own']);
@@ -165,7 +177,7 @@ describe('with a real directory', () => {
   });
 
   it('rejects an empty password, which the server would accept', async () => {
-    const { tried } = await connected();
+    const { harness: tried } = await createConfiguredMount();
     await expect(tried.logIn('login/ann', {})).rejects.toThrow('missing password');
   });
 });
@@ -174,7 +186,10 @@ describe('a configuration', () => {
   it.each([
     [{ url: 'http://ldap.example.com' }, 'url must have addresses such as'],
     [{ deny_null_bind: false }, 'deny_null_bind must be true'],
-    [{ userfilter: '(uid={{.Password}})' }, 'userfilter may contain only the placeholders {{.UserAttr}}, {{.Username}}'],
+    [
+      { userfilter: '(uid={{.Password}})' },
+      'userfilter may contain only the placeholders {{.UserAttr}}, {{.Username}}',
+    ],
     [{ userfilter: '(uid={{.Username}}' }, 'userfilter must be an LDAP filter'],
     [{ groupfilter: '{{range .}}' }, 'groupfilter may contain only the placeholders'],
     [{ certificate: 'none' }, 'certificate must be certificates in PEM'],
@@ -183,11 +198,11 @@ describe('a configuration', () => {
     [{ request_timeout: 0 }, 'request_timeout must be from 1s'],
     [{ token_policies: 'root' }, 'no login gives a root token'],
   ])('is refused with %j', async (fields, message) => {
-    await expect(trial().request('write', 'config', fields)).rejects.toThrow(message);
+    await expect(createHarness().request('write', 'config', fields)).rejects.toThrow(message);
   });
 
   it("returns max_page_size -1, the default of Terraform's provider, until it is changed", async () => {
-    const tried = trial();
+    const tried = createHarness();
     const sizes: unknown[] = [];
     for (const fields of [{ max_page_size: -1 }, { userattr: 'uid' }, { max_page_size: 0 }]) {
       await tried.request('write', 'config', fields);
@@ -203,7 +218,7 @@ describe('a configuration', () => {
   });
 
   it('omits secrets on read and supports partial updates', async () => {
-    const tried = trial();
+    const tried = createHarness();
     const { warnings } = await tried.request('write', 'config', { url: 'ldap://ldap.example.com', bindpass: 'hidden' });
     expect(warnings).toEqual(['passwords travel unencrypted: set starttls, or use ldaps://']);
     await tried.request('write', 'config', { starttls: true });
@@ -215,11 +230,13 @@ describe('a configuration', () => {
 
 describe('a name', () => {
   it.each([' ann', 'ann ', 'ann  lee', 'ａnn', 'ann\n'])('is rejected if it is not canonical: "%s"', async (name) => {
-    await expect(trial().request('write', `users/${name}`, { policies: 'a' })).rejects.toThrow('canonical form');
+    await expect(createHarness().request('write', `users/${name}`, { policies: 'a' })).rejects.toThrow(
+      'canonical form',
+    );
   });
 
   it('maps to policies case-insensitively by default, and never to root', async () => {
-    const tried = trial();
+    const tried = createHarness();
     await tried.request('write', 'users/Ann', { policies: 'a', groups: 'b' });
     expect((await tried.request('read', 'users/ann')).data).toEqual({ policies: ['a'], groups: 'b' });
     expect((await tried.request('list', 'users')).data).toEqual({ keys: ['ann'] });

@@ -1,16 +1,16 @@
 // Routes of the LDAP auth method (RFC 4511). User and group mappings are in policies.ts.
-import { defineEngine, type Engine, routesOf, unchanged } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { failuresPrefix } from '../lockout/failures.ts';
 import { apply } from './apply.ts';
 import { readConfig, writeConfig } from './config.ts';
 import { configFields } from './config-fields.ts';
 import { type LdapFact, ldapFacts } from './facts.generated.ts';
-import { textMax } from './limits.ts';
+import { textLengthMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
-import { loginName, policyRoutes } from './policies.ts';
+import { loginNameField, policyRoutes } from './policies.ts';
 
-const route = routesOf<LdapFact>();
+const route = createRouteFactory<LdapFact>();
 
 export const ldap: Engine = defineEngine<LdapFact>({
   class: 'auth',
@@ -25,13 +25,22 @@ export const ldap: Engine = defineEngine<LdapFact>({
       fields: configFields,
       handle: writeConfig,
     }),
-    route({ operation: 'read', path: 'config', summary: 'Read the LDAP configuration', fields: {}, handle: readConfig }),
+    route({
+      operation: 'read',
+      path: 'config',
+      summary: 'Read the LDAP configuration',
+      fields: {},
+      handle: readConfig,
+    }),
     ...policyRoutes,
     route({
       operation: 'write',
       path: 'login/:username',
       summary: 'Log in with an LDAP username and password',
-      fields: { username: loginName, password: textField({ description: 'The password', default: '', max: textMax }) },
+      fields: {
+        username: loginNameField,
+        password: textField({ description: 'The password', default: '', max: textLengthMax }),
+      },
       isPublic: true,
       handle: logIn,
     }),
@@ -42,7 +51,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
   due: async (call, key) =>
     await Promise.resolve({
       facts: [{ type: 'failuresReset', name: key.slice(failuresPrefix.length) }],
-      expects: [unchanged(call.state, key)],
+      expects: [expectUnchanged(call.state, key)],
       reply: {},
     }),
 });

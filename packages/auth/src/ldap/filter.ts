@@ -2,7 +2,7 @@ import { DN, Filter, FilterParser } from 'ldapts';
 import { fieldError } from '@lockstep/contract/errors';
 
 /** Placeholders available in filter templates. */
-interface Named {
+interface FilterVariables {
   readonly Username: string;
   readonly UserDN: string;
   readonly UserAttr: string;
@@ -13,18 +13,18 @@ export const defaultUserFilter = '({{.UserAttr}}={{.Username}})';
 const placeholder = /\{\{\s*\.(\w+)\s*\}\}/g;
 
 /** Renders a filter template, escaping each value to prevent LDAP injection (RFC 4515 §3). */
-export function renderFilter(template: string, named: Partial<Named>): string {
+export function renderFilter(template: string, variables: Partial<FilterVariables>): string {
   return template.replaceAll(placeholder, (_all, name: string) => {
-    const value = Object.entries(named).find(([key]) => key === name)?.[1];
+    const value = Object.entries(variables).find(([key]) => key === name)?.[1];
     return Filter.escape(value ?? '');
   });
 }
 
 /** Validates a filter template. Throws a field error for unknown placeholders or invalid filter syntax. */
-export function requireFilter(field: string, template: string, names: readonly (keyof Named)[]): string {
+export function requireFilter(field: string, template: string, names: readonly (keyof FilterVariables)[]): string {
   const known = names.map((name) => `{{.${name}}}`).join(', ');
-  const strange = [...template.matchAll(placeholder)].find(([, name = '']) => !names.some((one) => one === name));
-  if (strange !== undefined || template.replaceAll(placeholder, '').includes('{{'))
+  const unsupported = [...template.matchAll(placeholder)].find(([, name = '']) => !names.some((one) => one === name));
+  if (unsupported !== undefined || template.replaceAll(placeholder, '').includes('{{'))
     throw fieldError(field, `may contain only the placeholders ${known}`);
   try {
     FilterParser.parseString(renderFilter(template, { Username: 'a', UserDN: 'cn=a', UserAttr: 'cn' }));
@@ -35,12 +35,12 @@ export function requireFilter(field: string, template: string, names: readonly (
 }
 
 /** Builds the DN `attribute=name,base`, escaping the name (RFC 4514 §2.4). */
-export function dnOf({ attribute, name, base }: { attribute: string; name: string; base: string }): string {
+export function buildDn({ attribute, name, base }: { attribute: string; name: string; base: string }): string {
   return `${new DN().addPairRDN(attribute, name).toString()},${base}`;
 }
 
 /** Returns the leading CN of a DN, or the value unchanged if it does not start with one. */
-export function commonName(value: string): string {
+export function extractCommonName(value: string): string {
   const [, name] = /^\s*cn\s*=((?:\\.|[^\\,+])*)/i.exec(value) ?? [];
   if (name === undefined) return value;
   // One pass: an escaped backslash must not start another escape.

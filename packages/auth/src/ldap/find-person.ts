@@ -1,12 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Entry } from 'ldapts';
-import { type Directory, isPasswordOf, valuesOf } from './directory.ts';
+import { type Directory, tryBind, getAttributeValues } from './directory.ts';
 import type { LdapConfig } from './facts.generated.ts';
-import { commonName, defaultUserFilter, dnOf, renderFilter } from './filter.ts';
+import { extractCommonName, defaultUserFilter, buildDn, renderFilter } from './filter.ts';
 import { groupsMax } from './limits.ts';
 
 /** A user found in the LDAP directory. */
-export interface Person {
+export interface DirectoryUser {
   readonly dn: string;
   /** Name of the user's entity alias. */
   readonly alias: string;
@@ -14,7 +14,7 @@ export interface Person {
 }
 
 /** Reports whether users are found by a service-account or anonymous search, which works without their password. */
-export function looksPeopleUp({ discoversDn, bindDn, bindPassword }: LdapConfig): boolean {
+export function usesUserSearch({ discoversDn, bindDn, bindPassword }: LdapConfig): boolean {
   return discoversDn || (bindDn !== '' && bindPassword !== '');
 }
 
@@ -26,29 +26,33 @@ interface Attempt {
 }
 
 /** Verifies a username and password against the directory. Returns undefined if authentication fails. */
-export async function provePerson(
+export async function authenticateUser(
   directory: Directory,
   config: LdapConfig,
   { name, password, mayTry }: Attempt,
-): Promise<Person | undefined> {
-  if (looksPeopleUp(config)) {
+): Promise<DirectoryUser | undefined> {
+  if (usesUserSearch(config)) {
     await bindForSearch(directory, config);
     const found = await lookUp(directory, config, name);
-    if (found === undefined || !mayTry(valuesOf(found, config.userAttribute)[0] ?? name)) return undefined;
-    if (!(await isPasswordOf(directory, found.dn, password))) return undefined;
+    if (found === undefined || !mayTry(getAttributeValues(found, config.userAttribute)[0] ?? name)) return undefined;
+    if (!(await tryBind(directory, found.dn, password))) return undefined;
     await bindForSearch(directory, config);
-    return await personOf(directory, config, { name, entry: found });
+    return await resolveUser(directory, config, { name, entry: found });
   }
-  const isByDomain = config.upnDomain !== '';
-  const dn = isByDomain
+  const usesUpn = config.upnDomain !== '';
+  const dn = usesUpn
     ? `${name}@${config.upnDomain}`
-    : dnOf({ attribute: config.userAttribute, name, base: config.userDn });
-  if (!(await isPasswordOf(directory, dn, password))) return undefined;
-  const entry = isByDomain
-    ? await only(directory, config, `(userPrincipalName=${renderFilter('{{.Username}}', { Username: dn })})`)
+    : buildDn({ attribute: config.userAttribute, name, base: config.userDn });
+  if (!(await tryBind(directory, dn, password))) return undefined;
+  const entry = usesUpn
+    ? await searchUniqueEntry(
+        directory,
+        config,
+        `(userPrincipalName=${renderFilter('{{.Username}}', { Username: dn })})`,
+      )
     : { dn };
   if (entry === undefined || !(await matchesUserFilter(directory, config, { name, dn: entry.dn }))) return undefined;
-  return await personOf(directory, config, { name, entry });
+  return await resolveUser(directory, config, { name, entry });
 }
 
 /** Checks a custom `userfilter` after a direct bind, which would otherwise bypass it. */
@@ -58,59 +62,63 @@ async function matchesUserFilter(
   { name, dn }: { readonly name: string; readonly dn: string },
 ): Promise<boolean> {
   if (config.userFilter === defaultUserFilter) return true;
-  const named =
+  const variables =
     config.upnDomain === ''
       ? { UserAttr: config.userAttribute, Username: name }
       : { UserAttr: 'userPrincipalName', Username: `${name}@${config.upnDomain}` };
-  const filter = renderFilter(config.userFilter, named);
+  const filter = renderFilter(config.userFilter, variables);
   const { searchEntries } = await directory.search(dn, { scope: 'base', filter, attributes: [config.userAttribute] });
   return searchEntries.length === 1;
 }
 
 /** Looks up a previously authenticated user without a password, for token renewal. */
-export async function findPerson(directory: Directory, config: LdapConfig, name: string): Promise<Person | undefined> {
+export async function findDirectoryUser(
+  directory: Directory,
+  config: LdapConfig,
+  name: string,
+): Promise<DirectoryUser | undefined> {
   await bindForSearch(directory, config);
   const entry = await lookUp(directory, config, name);
-  return entry === undefined ? undefined : await personOf(directory, config, { name, entry });
+  return entry === undefined ? undefined : await resolveUser(directory, config, { name, entry });
 }
 
 async function bindForSearch(directory: Directory, { bindDn, bindPassword }: LdapConfig): Promise<void> {
-  if (!(await isPasswordOf(directory, bindDn, bindPassword)))
+  if (!(await tryBind(directory, bindDn, bindPassword)))
     throw new LockstepError('failed-precondition', 'the LDAP server rejected binddn and bindpass');
 }
 
 async function lookUp(directory: Directory, config: LdapConfig, name: string): Promise<Entry | undefined> {
   const filter = renderFilter(config.userFilter, { UserAttr: config.userAttribute, Username: name });
-  return await only(directory, config, filter);
+  return await searchUniqueEntry(directory, config, filter);
 }
 
 /** Returns the only entry that matches the filter, or undefined if there are none or several. */
-async function only(directory: Directory, config: LdapConfig, filter: string): Promise<Entry | undefined> {
+async function searchUniqueEntry(directory: Directory, config: LdapConfig, filter: string): Promise<Entry | undefined> {
   const { searchEntries } = await directory.search(config.userDn, {
     scope: 'sub',
     filter,
     attributes: [config.userAttribute],
     sizeLimit: 2,
-    derefAliases: dereferencing(config),
+    derefAliases: getDerefMode(config),
   });
   return searchEntries.length === 1 ? searchEntries[0] : undefined;
 }
 
-async function personOf(
+async function resolveUser(
   directory: Directory,
   config: LdapConfig,
   { name, entry }: { readonly name: string; readonly entry: Entry },
-): Promise<Person> {
-  const [known] = valuesOf(entry, config.userAttribute);
+): Promise<DirectoryUser> {
+  const [directoryName] = getAttributeValues(entry, config.userAttribute);
   const typed = config.isCaseSensitive ? name : name.toLowerCase();
   return {
     dn: entry.dn,
-    alias: config.usernameAsAlias ? typed : (known ?? typed),
-    groups: await groupsOf(directory, config, { name, dn: entry.dn }),
+    alias: config.usernameAsAlias ? typed : (directoryName ?? typed),
+    groups: await searchGroups(directory, config, { name, dn: entry.dn }),
   };
 }
 
-async function groupsOf(
+async function searchGroups(
   directory: Directory,
   config: LdapConfig,
   { name, dn }: { readonly name: string; readonly dn: string },
@@ -121,14 +129,14 @@ async function groupsOf(
     scope: 'sub',
     filter: renderFilter(config.groupFilter, { UserDN: dn, Username: name }),
     attributes: [config.groupAttribute],
-    derefAliases: dereferencing(config),
+    derefAliases: getDerefMode(config),
     ...(config.pageSize === 0 ? { sizeLimit: groupsMax + 1 } : { paged: { pageSize: config.pageSize } }),
   });
   const names = searchEntries.flatMap((entry) => {
-    const values = valuesOf(entry, config.groupAttribute);
-    if (values.length === 0) return [commonName(entry.dn)];
+    const values = getAttributeValues(entry, config.groupAttribute);
+    if (values.length === 0) return [extractCommonName(entry.dn)];
     // Do not parse cn values as DNs: a group named `cn=admins` must not become `admins`.
-    return config.groupAttribute.toLowerCase() === 'cn' ? values : values.map(commonName);
+    return config.groupAttribute.toLowerCase() === 'cn' ? values : values.map(extractCommonName);
   });
   const groups = [...new Set(names)].sort();
   if (groups.length > groupsMax)
@@ -136,7 +144,7 @@ async function groupsOf(
   return groups;
 }
 
-function dereferencing({ dereferences }: LdapConfig): 'always' | 'find' | 'never' | 'search' {
+function getDerefMode({ dereferences }: LdapConfig): 'always' | 'find' | 'never' | 'search' {
   if (dereferences === 'finding') return 'find';
   if (dereferences === 'searching') return 'search';
   return dereferences === 'always' ? 'always' : 'never';

@@ -1,5 +1,5 @@
 /** Maximum length of a name, DN or filter. */
-export const textMax = 1024;
+export const textLengthMax = 1024;
 /** Maximum LDAP server URLs per mount. */
 export const serversMax = 16;
 /** Maximum length of a PEM certificate or key. */
@@ -7,12 +7,12 @@ export const pemLengthMax = 65_536;
 /** Maximum groups per user. Above this the login fails, since truncation would drop arbitrary groups. */
 export const groupsMax = 1_000;
 /** Maximum groups or policies in one user or group mapping. */
-export const listMax = 64;
+export const mappingEntriesMax = 64;
 /** Default connection timeout before the next server is tried, as in Vault. */
-export const connectSecondsUsual = 30;
+export const defaultConnectTimeoutSeconds = 30;
 /** Default timeout of one LDAP operation, as in Vault. The API request's own deadline is shorter. */
-export const requestSecondsUsual = 90;
+export const defaultRequestTimeoutSeconds = 90;
 /** Upper bound for the configurable timeouts. */
-export const secondsMax = 3_600;
+export const timeoutSecondsMax = 3_600;
 /** Maximum search page size, matching the limit of most LDAP servers. */
 export const pageSizeMax = 1_000;

@@ -1,21 +1,27 @@
-import { type Call, type Decision, type Held, type LoginGrant, unchanged } from '@lockstep/contract/engine';
+import {
+  type Call,
+  type Decision,
+  type IssuedCredential,
+  type LoginGrant,
+  expectUnchanged,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { restoredTerms } from '@lockstep/contract/token-terms';
+import { restoreTokenTerms } from '@lockstep/contract/token-terms';
 import { embed, message, type MessageCodec, repeatedText, text } from '@lockstep/contract/wire';
-import { failedNow, failuresKey, hasFailed, isLockedOut } from '../lockout/failures.ts';
+import { buildFailedLogin, failuresKey, hasFailedLogins, isLockedOut } from '../lockout/failures.ts';
 import { findConfig } from './config.ts';
-import { askDirectory } from './directory.ts';
+import { withDirectory } from './directory.ts';
 import type { LdapConfig, LdapFact } from './facts.generated.ts';
-import { findPerson, looksPeopleUp, type Person, provePerson } from './find-person.ts';
+import { findDirectoryUser, usesUserSearch, type DirectoryUser, authenticateUser } from './find-person.ts';
 import { groupPrefix, userPrefix } from './keys.ts';
-import { findGroup, findUser, spelled } from './policies.ts';
+import { findGroup, findUser, normalizeName } from './policies.ts';
 
 /** Login data stored with a token for use at renewal. It never includes the password. */
-interface LoggedIn {
+interface LdapLogin {
   readonly name: string;
-  readonly person: Person | undefined;
+  readonly person: DirectoryUser | undefined;
 }
-const loggedIn: MessageCodec<LoggedIn> = message({
+const ldapLogin: MessageCodec<LdapLogin> = message({
   name: text(1),
   person: embed(2, message({ dn: text(1), alias: text(2), groups: repeatedText(3) })),
 });
@@ -31,21 +37,22 @@ export async function logIn(
   const refusal = new LockstepError('invalid-input', 'invalid username or password');
   // Track lockout by the supplied name until the search returns the canonical one, since a userfilter may match an
   // entry under many names.
-  let name = spelled(call, username);
+  let name = normalizeName(call, username);
   if (isLockedOut(call, name)) return { refusal, reply: {} };
-  const mayTry = (known: string): boolean => {
-    name = spelled(call, known);
+  const mayTry = (directoryName: string): boolean => {
+    name = normalizeName(call, directoryName);
     return !isLockedOut(call, name);
   };
-  const person = await askDirectory(call, config, (directory) =>
-    provePerson(directory, config, { name: username, password, mayTry }),
+  const person = await withDirectory(call, config, (directory) =>
+    authenticateUser(directory, config, { name: username, password, mayTry }),
   );
   if (isLockedOut(call, name)) return { refusal, reply: {} };
-  if (person === undefined) return { facts: [{ type: 'loginFailed', ...failedNow(call, name) }], refusal, reply: {} };
-  const { login, expects } = grantOf(call, config, { name: username, person });
+  if (person === undefined)
+    return { facts: [{ type: 'loginFailed', ...buildFailedLogin(call, name) }], refusal, reply: {} };
+  const { login, expects } = buildGrant(call, config, { name: username, person });
   return {
-    facts: hasFailed(call.state, name) ? [{ type: 'failuresReset', name }] : [],
-    expects: [sameConfig, unchanged(call.state, failuresKey(name)), ...expects],
+    facts: hasFailedLogins(call.state, name) ? [{ type: 'failuresReset', name }] : [],
+    expects: [sameConfig, expectUnchanged(call.state, failuresKey(name)), ...expects],
     reply: {},
     login,
   };
@@ -54,28 +61,28 @@ export async function logIn(
 /**
  * Renews a token. If the mount can search for users, it refreshes the groups and fails if the user no longer exists.
  */
-export async function renewLogin(call: Call, held: Held): Promise<Decision<LdapFact>> {
+export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<LdapFact>> {
   const { config, unchanged: sameConfig } = findConfig(call);
-  const before = loggedIn.decode(held.payload);
-  const person = looksPeopleUp(config)
-    ? await askDirectory(call, config, (directory) => findPerson(directory, config, before.name))
+  const before = ldapLogin.decode(held.payload);
+  const person = usesUserSearch(config)
+    ? await withDirectory(call, config, (directory) => findDirectoryUser(directory, config, before.name))
     : before.person;
   if (person === undefined || person.alias !== before.person?.alias)
     throw new LockstepError('failed-precondition', 'the user no longer exists in the directory');
-  const { login, expects } = grantOf(call, config, { name: before.name, person });
+  const { login, expects } = buildGrant(call, config, { name: before.name, person });
   return { expects: [sameConfig, ...expects], reply: {}, login };
 }
 
-function grantOf(
+function buildGrant(
   call: Call,
   config: LdapConfig,
-  { name, person }: { readonly name: string; readonly person: Person },
-): { readonly login: LoginGrant; readonly expects: ReturnType<typeof unchanged>[] } {
+  { name, person }: { readonly name: string; readonly person: DirectoryUser },
+): { readonly login: LoginGrant; readonly expects: ReturnType<typeof expectUnchanged>[] } {
   const user = findUser(call, name);
   const groups = [...new Set([...person.groups, ...(user?.groups ?? [])])];
-  const ofGroups = groups.flatMap((group) => findGroup(call, group)?.policies ?? []);
-  const terms = restoredTerms(config.terms);
-  const username = spelled(call, name);
+  const groupPolicies = groups.flatMap((group) => findGroup(call, group)?.policies ?? []);
+  const terms = restoreTokenTerms(config.terms);
+  const username = normalizeName(call, name);
   const metadata = { username };
   return {
     login: {
@@ -83,11 +90,15 @@ function grantOf(
       groups,
       displayName: username,
       metadata,
-      terms: { ...terms, policies: [...new Set([...terms.policies, ...(user?.policies ?? []), ...ofGroups])].sort() },
-      payload: loggedIn.encode({ name, person }),
+      terms: {
+        ...terms,
+        policies: [...new Set([...terms.policies, ...(user?.policies ?? []), ...groupPolicies])].sort(),
+      },
+      payload: ldapLogin.encode({ name, person }),
     },
-    expects: [userPrefix + spelled(call, name), ...groups.map((group) => groupPrefix + spelled(call, group))].map(
-      (key) => unchanged(call.state, key),
-    ),
+    expects: [
+      userPrefix + normalizeName(call, name),
+      ...groups.map((group) => groupPrefix + normalizeName(call, group)),
+    ].map((key) => expectUnchanged(call.state, key)),
   };
 }

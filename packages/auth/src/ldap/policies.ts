@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
@@ -7,29 +7,29 @@ import { listNames, pageFields } from '../roles/list-names.ts';
 import { findConfig } from './config.ts';
 import { type LdapFact, type LdapGroup, ldapGroupCodec, type LdapUser, ldapUserCodec } from './facts.generated.ts';
 import { groupPrefix, userPrefix } from './keys.ts';
-import { listMax, textMax } from './limits.ts';
+import { mappingEntriesMax, textLengthMax } from './limits.ts';
 
-const route = routesOf<LdapFact>();
+const route = createRouteFactory<LdapFact>();
 
 /** A user or group name in canonical form, so that names the directory treats as equal are also equal here. */
-export const personName: FieldSpec<string> = canonical(
-  textField({ description: 'Name in the LDAP directory', required: true, max: textMax }),
+export const ldapNameField: FieldSpec<string> = requireCanonicalForm(
+  textField({ description: 'Name in the LDAP directory', required: true, max: textLengthMax }),
 );
 
 /**
  * The login username. U+0130 is rejected: OpenLDAP lowercases it to "i" and JavaScript does not, so it would give a
  * user a second identity and lockout counter.
  */
-export const loginName: FieldSpec<string> = {
-  ...personName,
+export const loginNameField: FieldSpec<string> = {
+  ...ldapNameField,
   parse: (field, raw) => {
-    const name = personName.parse(field, raw);
+    const name = ldapNameField.parse(field, raw);
     if (name.includes('\u0130')) throw fieldError(field, 'must be in canonical form: use "i" for a dotted capital I');
     return name;
   },
 };
 
-function canonical(spec: FieldSpec<string>): FieldSpec<string> {
+function requireCanonicalForm(spec: FieldSpec<string>): FieldSpec<string> {
   const parse = (field: string, raw: unknown): string => {
     const name = spec.parse(field, raw);
     // Directories ignore invisible characters (RFC 4518 §2.2).
@@ -38,57 +38,64 @@ function canonical(spec: FieldSpec<string>): FieldSpec<string> {
       name !== name.normalize('NFKC').trim() ||
       /[\p{Cc}\p{Default_Ignorable_Code_Point}]|\s\s/u.test(name)
     )
-      throw fieldError(field, 'must be in canonical form: NFKC, without invisible characters or leading, trailing or repeated spaces');
+      throw fieldError(
+        field,
+        'must be in canonical form: NFKC, without invisible characters or leading, trailing or repeated spaces',
+      );
     return name;
   };
   return { ...spec, parse };
 }
 
 /** Lowercases a name for storage, unless the mount is case-sensitive. */
-export function spelled(call: Pick<Call, 'state'>, name: string): string {
+export function normalizeName(call: Pick<Call, 'state'>, name: string): string {
   return findConfig(call).config.isCaseSensitive ? name : name.toLowerCase();
 }
 
 export function findUser(call: Pick<Call, 'state'>, name: string): LdapUser | undefined {
-  const stored = call.state.get(userPrefix + spelled(call, name));
+  const stored = call.state.get(userPrefix + normalizeName(call, name));
   return stored === undefined ? undefined : ldapUserCodec.decode(stored);
 }
 
 export function findGroup(call: Pick<Call, 'state'>, name: string): LdapGroup | undefined {
-  const stored = call.state.get(groupPrefix + spelled(call, name));
+  const stored = call.state.get(groupPrefix + normalizeName(call, name));
   return stored === undefined ? undefined : ldapGroupCodec.decode(stored);
 }
 
-const named = { name: caseInsensitiveField(personName) };
-const policies = listField({ description: 'Policies to grant in addition to the mount\'s token_policies', default: [], max: listMax });
-const groups = listField({ description: 'Additional groups of the user', default: [], max: listMax });
+const nameFields = { name: caseInsensitiveField(ldapNameField) };
+const policies = listField({
+  description: "Policies to grant in addition to the mount's token_policies",
+  default: [],
+  max: mappingEntriesMax,
+});
+const groups = listField({ description: 'Additional groups of the user', default: [], max: mappingEntriesMax });
 
 function writeUser(
   call: Call,
-  given: { readonly name: string; readonly policies: readonly string[]; readonly groups: readonly string[] },
+  input: { readonly name: string; readonly policies: readonly string[]; readonly groups: readonly string[] },
 ): Decision<LdapFact> {
-  const name = spelled(call, given.name);
-  const user: LdapUser = { name, policies: requirePolicies(given.policies), groups: given.groups };
+  const name = normalizeName(call, input.name);
+  const user: LdapUser = { name, policies: requirePolicies(input.policies), groups: input.groups };
   return {
     facts: [{ type: 'userWritten', ...user }],
-    expects: [findConfig(call).unchanged, unchanged(call.state, userPrefix + name)],
+    expects: [findConfig(call).unchanged, expectUnchanged(call.state, userPrefix + name)],
     reply: {},
   };
 }
 
 function writeGroup(
   call: Call,
-  given: { readonly name: string; readonly policies: readonly string[] },
+  input: { readonly name: string; readonly policies: readonly string[] },
 ): Decision<LdapFact> {
-  const name = spelled(call, given.name);
+  const name = normalizeName(call, input.name);
   return {
-    facts: [{ type: 'groupWritten', name, policies: requirePolicies(given.policies) }],
-    expects: [findConfig(call).unchanged, unchanged(call.state, groupPrefix + name)],
+    facts: [{ type: 'groupWritten', name, policies: requirePolicies(input.policies) }],
+    expects: [findConfig(call).unchanged, expectUnchanged(call.state, groupPrefix + name)],
     reply: {},
   };
 }
 
-function shown<T>(found: T | undefined): T {
+function requireFound<T>(found: T | undefined): T {
   if (found === undefined) throw new LockstepError('not-found', '');
   return found;
 }
@@ -97,17 +104,17 @@ export const policyRoutes: readonly Route<LdapFact>[] = [
   route({
     operation: 'write',
     path: 'users/:name*',
-    summary: 'Set an LDAP user\'s additional policies and groups',
-    fields: { ...named, policies, groups },
+    summary: "Set an LDAP user's additional policies and groups",
+    fields: { ...nameFields, policies, groups },
     handle: writeUser,
   }),
   route({
     operation: 'read',
     path: 'users/:name*',
-    summary: 'Read an LDAP user\'s additional policies and groups',
-    fields: named,
+    summary: "Read an LDAP user's additional policies and groups",
+    fields: nameFields,
     handle: (call, { name }) => {
-      const found = shown(findUser(call, name));
+      const found = requireFound(findUser(call, name));
       return { reply: { data: { policies: found.policies, groups: found.groups.join(',') } } };
     },
   }),
@@ -115,29 +122,29 @@ export const policyRoutes: readonly Route<LdapFact>[] = [
     operation: 'delete',
     path: 'users/:name*',
     summary: 'Delete an LDAP user mapping; the user can still log in',
-    fields: named,
-    handle: (call, { name }) => ({ facts: [{ type: 'userDeleted', name: spelled(call, name) }], reply: {} }),
+    fields: nameFields,
+    handle: (call, { name }) => ({ facts: [{ type: 'userDeleted', name: normalizeName(call, name) }], reply: {} }),
   }),
   route({
     operation: 'write',
     path: 'groups/:name*',
-    summary: 'Set an LDAP group\'s policies',
-    fields: { ...named, policies },
+    summary: "Set an LDAP group's policies",
+    fields: { ...nameFields, policies },
     handle: writeGroup,
   }),
   route({
     operation: 'read',
     path: 'groups/:name*',
-    summary: 'Read an LDAP group\'s policies',
-    fields: named,
-    handle: (call, { name }) => ({ reply: { data: { policies: shown(findGroup(call, name)).policies } } }),
+    summary: "Read an LDAP group's policies",
+    fields: nameFields,
+    handle: (call, { name }) => ({ reply: { data: { policies: requireFound(findGroup(call, name)).policies } } }),
   }),
   route({
     operation: 'delete',
     path: 'groups/:name*',
     summary: 'Delete an LDAP group mapping',
-    fields: named,
-    handle: (call, { name }) => ({ facts: [{ type: 'groupDeleted', name: spelled(call, name) }], reply: {} }),
+    fields: nameFields,
+    handle: (call, { name }) => ({ facts: [{ type: 'groupDeleted', name: normalizeName(call, name) }], reply: {} }),
   }),
   ...[
     { path: 'users', summary: 'List LDAP user mappings', prefix: userPrefix },

@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { certificate, privateKey } from '../signed-token/tls-server.fixture.ts';
 
-export interface RealDirectory {
+export interface TestLdapServer {
   readonly url: string;
   readonly secureUrl: string;
   /** CA certificate that verifies the server, in PEM. */
-  readonly authority: string;
+  readonly caPem: string;
   readonly admin: { readonly binddn: string; readonly bindpass: string };
   /** Adds, changes or deletes entries, as LDIF. */
-  readonly change: (ldif: string) => void;
+  readonly applyLdif: (ldif: string) => void;
   readonly stop: () => Promise<void>;
 }
 
@@ -64,7 +64,7 @@ gidNumber: 100
 memberUid: bob
 `;
 
-const settings = (folder: string): string => `
+const renderConfig = (folder: string): string => `
 include /etc/ldap/schema/core.schema
 include /etc/ldap/schema/cosine.schema
 include /etc/ldap/schema/nis.schema
@@ -83,51 +83,51 @@ directory ${folder}/data
 `;
 
 /** Starts Debian's slapd on loopback in a temporary directory. Returns undefined if slapd is not installed. */
-export async function startDirectory(): Promise<RealDirectory | undefined> {
+export async function startLdapServer(): Promise<TestLdapServer | undefined> {
   const environment = { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/sbin` };
-  const run = (program: string, words: readonly string[], input = '') =>
-    spawnSync(program, words, { env: environment, input });
+  const run = (program: string, args: readonly string[], input = '') =>
+    spawnSync(program, args, { env: environment, input });
   // -VV prints the version and exits; -V would also start the server.
   if (run('slapd', ['-VV']).error !== undefined) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-slapd-'));
   mkdirSync(join(folder, 'data'));
-  const files = { 'slapd.conf': settings(folder), certificate, key: privateKey };
+  const files = { 'slapd.conf': renderConfig(folder), certificate, key: privateKey };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
-  const own = ['-f', join(folder, 'slapd.conf')];
-  const filled = run('slapadd', own, entries.trimStart());
-  if (filled.status !== 0) throw new Error(`slapadd: ${filled.stderr.toString()}`);
-  const [url, secureUrl] = [`ldap://127.0.0.1:${await freePort()}`, `ldaps://127.0.0.1:${await freePort()}`];
-  const server = spawn('slapd', [...own, '-d', 'stats', '-h', `${url}/ ${secureUrl}/`], { env: environment });
-  const ended = new Promise((resolve) => {
+  const configArgs = ['-f', join(folder, 'slapd.conf')];
+  const seeded = run('slapadd', configArgs, entries.trimStart());
+  if (seeded.status !== 0) throw new Error(`slapadd: ${seeded.stderr.toString()}`);
+  const [url, secureUrl] = [`ldap://127.0.0.1:${await findFreePort()}`, `ldaps://127.0.0.1:${await findFreePort()}`];
+  const server = spawn('slapd', [...configArgs, '-d', 'stats', '-h', `${url}/ ${secureUrl}/`], { env: environment });
+  const exited = new Promise((resolve) => {
     server.on('exit', resolve);
   });
   await new Promise<void>((resolve, reject) => {
-    let said = '';
+    let output = '';
     server.stderr.on('data', (chunk: Buffer) => {
-      if (said.includes('slapd starting')) return;
-      said += chunk.toString();
-      if (said.includes('slapd starting')) resolve();
+      if (output.includes('slapd starting')) return;
+      output += chunk.toString();
+      if (output.includes('slapd starting')) resolve();
     });
-    void ended.then(() => reject(new Error(`slapd ended: ${said}`)));
+    void exited.then(() => reject(new Error(`slapd ended: ${output}`)));
   });
   return {
     url,
     secureUrl,
-    authority: certificate,
+    caPem: certificate,
     admin,
-    change: (ldif) => {
+    applyLdif: (ldif) => {
       const changed = run('ldapmodify', ['-x', '-H', url, '-D', admin.binddn, '-w', admin.bindpass], ldif);
       if (changed.status !== 0) throw new Error(`ldapmodify: ${changed.stderr.toString()}`);
     },
     stop: async () => {
       server.kill('SIGTERM');
-      await ended;
+      await exited;
       rmSync(folder, { recursive: true, force: true });
     },
   };
 }
 
-async function freePort(): Promise<number> {
+async function findFreePort(): Promise<number> {
   const probe = createServer();
   await new Promise<void>((resolve) => {
     probe.listen(0, '127.0.0.1', resolve);

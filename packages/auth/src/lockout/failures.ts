@@ -1,5 +1,5 @@
 import type { Call } from '@lockstep/contract/engine';
-import { usualLockout } from '@lockstep/contract/lockout';
+import { defaultLockout } from '@lockstep/contract/lockout';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { type FailedLogin, type Failures, failuresCodec } from './facts.generated.ts';
 
@@ -15,19 +15,19 @@ function readFailures(state: Pick<ReadableState, 'get'>, key: string): Failures 
   return stored === undefined ? undefined : failuresCodec.decode(stored);
 }
 
-export function hasFailed(state: Pick<ReadableState, 'get'>, name: string): boolean {
+export function hasFailedLogins(state: Pick<ReadableState, 'get'>, name: string): boolean {
   return state.get(failuresKey(name)) !== undefined;
 }
 
 /** Reports whether the user is locked out under the mount's current settings. */
 export function isLockedOut(call: Pick<Call, 'mount' | 'now'> & Pick<Call, 'state'>, name: string): boolean {
-  const { isOff, threshold, lockedMs } = call.mount.lockout ?? usualLockout;
+  const { isOff, threshold, lockedMs } = call.mount.lockout ?? defaultLockout;
   const failed = readFailures(call.state, failuresKey(name));
   return !isOff && failed !== undefined && failed.count >= threshold && call.now - failed.lastMs < lockedMs;
 }
 
-export function failedNow(call: Pick<Call, 'mount' | 'now'>, name: string): FailedLogin {
-  const { threshold, lockedMs, resetMs } = call.mount.lockout ?? usualLockout;
+export function buildFailedLogin(call: Pick<Call, 'mount' | 'now'>, name: string): FailedLogin {
+  const { threshold, lockedMs, resetMs } = call.mount.lockout ?? defaultLockout;
   return { name, atMs: call.now, threshold, lockedMs, resetMs };
 }
 
@@ -38,11 +38,11 @@ export function failedNow(call: Pick<Call, 'mount' | 'now'>, name: string): Fail
 export function countFailure(state: WritableState, failed: FailedLogin): void {
   const key = failuresKey(failed.name);
   const before = readFailures(state, key);
-  const threshold = failed.threshold || usualLockout.threshold;
-  const lastsMs =
+  const threshold = failed.threshold || defaultLockout.threshold;
+  const windowMs =
     before !== undefined && before.count >= threshold
-      ? failed.lockedMs || usualLockout.lockedMs
-      : failed.resetMs || usualLockout.resetMs;
-  const goesOn = before !== undefined && failed.atMs - before.lastMs < lastsMs;
-  state.put(key, failuresCodec.encode({ count: goesOn ? before.count + 1 : 1, lastMs: failed.atMs }));
+      ? failed.lockedMs || defaultLockout.lockedMs
+      : failed.resetMs || defaultLockout.resetMs;
+  const isWithinWindow = before !== undefined && failed.atMs - before.lastMs < windowMs;
+  state.put(key, failuresCodec.encode({ count: isWithinWindow ? before.count + 1 : 1, lastMs: failed.atMs }));
 }

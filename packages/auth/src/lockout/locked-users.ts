@@ -5,13 +5,13 @@ import { failuresPrefix, isLockedOut } from './failures.ts';
 import { lockedUsersMax } from './limits.ts';
 
 /** Lists the mount's locked-out users, scanning at most `lockedUsersMax` failure records. */
-export async function lockedUsers(call: Pick<Call, 'mount' | 'now' | 'state'>): Promise<readonly string[]> {
+export async function listLockedUsers(call: Pick<Call, 'mount' | 'now' | 'state'>): Promise<readonly string[]> {
   const keys = await call.state.keys({ prefix: failuresPrefix, limit: lockedUsersMax });
   return keys.map((key) => key.slice(failuresPrefix.length)).filter((name) => isLockedOut(call, name));
 }
 
 /** Encoders for the fact that unlocks a user, keyed by auth method. */
-export const forgivenFacts: { readonly [kind: string]: (name: string) => Uint8Array } = {
+export const unlockFactEncoders: { readonly [kind: string]: (name: string) => Uint8Array } = {
   ldap: (name) => ldapFacts.encode({ type: 'failuresReset', name }),
   userpass: (name) => userpassFacts.encode({ type: 'failuresReset', name }),
 };

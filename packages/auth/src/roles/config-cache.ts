@@ -4,7 +4,7 @@ import type { Call } from '@lockstep/contract/engine';
  * Returns this node's cache `name` for the current version of the state at `configKey`. Every write to that key starts a new cache on every
  * node, even if it stores the same value. Use this instead of `call.keep` for data that is trusted because of a configuration.
  */
-export function configCache<T>(
+export function getConfigScopedCache<T>(
   call: Pick<Call, 'keep' | 'state'>,
   { name, configKey }: { readonly name: string; readonly configKey: string },
   create: () => T,

@@ -3,4 +3,4 @@ export const roleNameLengthMax = 128;
 /** Maximum names per list response. Larger lists fail with a pagination hint instead of being truncated silently. */
 export const listedNamesMax = 100_000;
 /** Number of keys fetched per range read while listing. */
-export const listPageKeys = 1000;
+export const listBatchSize = 1000;

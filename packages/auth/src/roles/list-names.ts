@@ -1,7 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
-import { listedNamesMax, listPageKeys } from './limits.ts';
+import { listedNamesMax, listBatchSize } from './limits.ts';
 
 export const pageFields: { readonly after: FieldSpec<string>; readonly limit: FieldSpec<number> } = {
   after: textField({ description: 'List only names after this one', default: '' }),
@@ -18,7 +18,7 @@ export async function listNames(
   const names: string[] = [];
   let from = page.after === '' ? prefix : `${prefix}${page.after}\0`;
   while (names.length < wanted) {
-    const limit = Math.min(listPageKeys, wanted - names.length);
+    const limit = Math.min(listBatchSize, wanted - names.length);
     const keys = await call.state.keys({ prefix, from, limit });
     names.push(...keys.map((key) => key.slice(prefix.length)));
     const last = keys.at(-1);

@@ -1,6 +1,6 @@
 import { durationField, type FieldSpec, type FieldValues, integerField, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { termsReply, type tokenTermFields, type TokenTerms } from '@lockstep/contract/token-terms';
+import { formatTokenTerms, type tokenTermFields, type TokenTerms } from '@lockstep/contract/token-terms';
 import { aliasField } from '@lockstep/contract/canonical';
 
 type TermValues = FieldValues<typeof tokenTermFields>;
@@ -17,7 +17,7 @@ const newNames = {
 type OldName = keyof typeof newNames;
 const oldNames = Object.keys(newNames) as readonly OldName[];
 
-export const oldTermFields: {
+export const legacyTokenFields: {
   readonly policies: FieldSpec<readonly string[] | undefined>;
   readonly ttl: FieldSpec<number | undefined>;
   readonly max_ttl: FieldSpec<number | undefined>;
@@ -32,10 +32,10 @@ export const oldTermFields: {
   num_uses: aliasField('token_num_uses', integerField({ description: 'Deprecated alias of token_num_uses' })),
   bound_cidrs: aliasField('token_bound_cidrs', listField({ description: 'Deprecated alias of token_bound_cidrs' })),
 };
-type OldValues = Partial<FieldValues<typeof oldTermFields>>;
+type OldValues = Partial<FieldValues<typeof legacyTokenFields>>;
 
 /** Copies legacy field values to their `token_*` equivalents. If both are set, the `token_*` field wins. */
-export function underNewNames(given: TermValues & OldValues): TermValues {
+export function resolveLegacyFields(given: TermValues & OldValues): TermValues {
   return {
     ...given,
     token_policies: given.token_policies ?? given.policies,
@@ -48,15 +48,15 @@ export function underNewNames(given: TermValues & OldValues): TermValues {
 }
 
 /** Returns the legacy names under which fields were last written, so that reads can return them too. */
-export function oldNamesUsed(before: readonly string[], given: TermValues & OldValues): readonly string[] {
+export function trackLegacyNames(before: readonly string[], given: TermValues & OldValues): readonly string[] {
   return oldNames.filter(
     (name) => given[newNames[name]] === undefined && (given[name] !== undefined || before.includes(name)),
   );
 }
 
 /** Formats a role's `token_*` fields, repeating them under the legacy names in `used`. */
-export function termsReplyWithOldNames(terms: TokenTerms, used: readonly string[]): JsonObject {
-  const reply = termsReply(terms);
+export function formatTermsWithLegacyNames(terms: TokenTerms, used: readonly string[]): JsonObject {
+  const reply = formatTokenTerms(terms);
   const old = oldNames.filter((name) => used.includes(name)).map((name) => [name, reply[newNames[name]]]);
   return { ...reply, ...Object.fromEntries(old) };
 }

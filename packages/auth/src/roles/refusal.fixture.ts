@@ -1,10 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
 /** Awaits a request and returns its error as text, such as `invalid-input: missing role_id`. */
-export async function refusal(asked: Promise<unknown>): Promise<string> {
-  const fault = await asked.then(
+export async function captureError(asked: Promise<unknown>): Promise<string> {
+  const thrown = await asked.then(
     () => undefined,
     (error: unknown) => error,
   );
-  return fault instanceof LockstepError ? `${fault.code}: ${fault.message}` : `no refusal: ${String(fault)}`;
+  return thrown instanceof LockstepError ? `${thrown.code}: ${thrown.message}` : `no refusal: ${String(thrown)}`;
 }

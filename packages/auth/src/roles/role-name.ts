@@ -7,10 +7,10 @@ const namePattern = /^\w(?:[\w.-]*\w)?$/;
 
 /** A role's name in a path: ASCII letters, digits, `_`, and `-` or `.` inside. */
 export const roleNameField: FieldSpec<string> = caseInsensitiveField(
-  parsedName(textField({ description: "The role's name", required: true, max: roleNameLengthMax })),
+  withNameValidation(textField({ description: "The role's name", required: true, max: roleNameLengthMax })),
 );
 
-function parsedName(spec: FieldSpec<string>): FieldSpec<string> {
+function withNameValidation(spec: FieldSpec<string>): FieldSpec<string> {
   const parse = (field: string, raw: unknown): string => {
     const name = spec.parse(field, raw);
     if (!namePattern.test(name))

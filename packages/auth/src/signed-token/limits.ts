@@ -14,4 +14,4 @@ export const keysStaleMs = 3_600_000;
 /** Minimum interval between refetches for an unknown key ID, since any client can trigger them. */
 export const keysRefetchMs = 2_000;
 /** Timeout for key and token requests to an issuer, so that a login does not outlast the client's own timeout. */
-export const answerMsMax = 10_000;
+export const fetchTimeoutMs = 10_000;

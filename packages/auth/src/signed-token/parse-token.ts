@@ -18,36 +18,36 @@ export interface ParsedToken {
 export function parseToken(text: string): ParsedToken {
   const parts = text.split('.');
   if (text.length > tokenLengthMax || parts.length !== 3 || !parts.every((part) => /^[\w-]+$/.test(part)))
-    throw malformed();
-  const [header, claims] = [parts[0] ?? '', parts[1] ?? ''].map(objectOf);
+    throw malformedTokenError();
+  const [header, claims] = [parts[0] ?? '', parts[1] ?? ''].map(decodeSegment);
   const algorithm = header?.['alg'];
   const keyId = header?.['kid'];
-  if (header === undefined || claims === undefined || typeof algorithm !== 'string') throw malformed();
-  if (header['crit'] !== undefined || header['b64'] !== undefined) throw malformed();
+  if (header === undefined || claims === undefined || typeof algorithm !== 'string') throw malformedTokenError();
+  if (header['crit'] !== undefined || header['b64'] !== undefined) throw malformedTokenError();
   return { text, algorithm, keyId: typeof keyId === 'string' ? keyId : undefined, claims };
 }
 
-function malformed(cause?: unknown): LockstepError {
+function malformedTokenError(cause?: unknown): LockstepError {
   return new LockstepError('invalid-input', 'unsupported or malformed token', { cause });
 }
 
-function objectOf(part: string): JsonObject {
+function decodeSegment(part: string): JsonObject {
   const json = Buffer.from(part, 'base64url').toString('utf8');
   let parsed: unknown;
   try {
     parsed = JSON.parse(json);
   } catch (cause) {
-    throw malformed(cause);
+    throw malformedTokenError(cause);
   }
-  if (!isObject(parsed)) throw malformed();
-  const names = topNames(json).map((name) => name.toLowerCase());
+  if (!isObject(parsed)) throw malformedTokenError();
+  const names = listTopLevelKeys(json).map((name) => name.toLowerCase());
   if (new Set(names).size !== names.length)
     throw new LockstepError('invalid-input', 'the token has a duplicate or non-canonical claim');
   return parsed as JsonObject;
 }
 
 /** Returns the top-level keys of a JSON object, including duplicates. */
-function topNames(json: string): readonly string[] {
+function listTopLevelKeys(json: string): readonly string[] {
   const names: string[] = [];
   let depth = 0;
   for (const [token] of json.matchAll(/"(?:[^"\\]|\\.)*"(?:\s*:)?|[{}[\]]/g)) {

@@ -1,10 +1,10 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { configCache } from '../roles/config-cache.ts';
-import { answerMsMax, keysFreshMs, keysRefetchMs, keysStaleMs } from './limits.ts';
+import { getConfigScopedCache } from '../roles/config-cache.ts';
+import { fetchTimeoutMs, keysFreshMs, keysRefetchMs, keysStaleMs } from './limits.ts';
 import type { ParsedToken } from './parse-token.ts';
-import { jwksKeys, keysFor, type VerificationKey } from './verify-signature.ts';
+import { parseJwks, selectCandidateKeys, type VerificationKey } from './verify-signature.ts';
 
 /** Location of an issuer's JWKS or discovery document. */
 export interface DocumentSource {
@@ -15,7 +15,7 @@ export interface DocumentSource {
   readonly bearer?: string;
 }
 
-interface Fetched<T> {
+interface CacheEntry<T> {
   readonly content: T;
   readonly atMs: number;
 }
@@ -23,9 +23,9 @@ interface Fetched<T> {
 /** Per-node cache of an issuer's JSON document. It is fetched on demand, and concurrent callers share one request. */
 export class RemoteDocument<T> {
   readonly #read: (json: unknown) => T | undefined;
-  #of = '';
-  #fetched: Fetched<T> | undefined;
-  #underWay: { readonly fetched: Promise<Fetched<T>>; readonly signal: AbortSignal } | undefined;
+  #sourceKey = '';
+  #fetched: CacheEntry<T> | undefined;
+  #inFlight: { readonly fetched: Promise<CacheEntry<T>>; readonly signal: AbortSignal } | undefined;
 
   /** @param read - Parses the document, returning undefined if it is invalid. */
   constructor(read: (json: unknown) => T | undefined) {
@@ -37,46 +37,46 @@ export class RemoteDocument<T> {
    * `keysStaleMs` or throws `unavailable`.
    */
   async get(call: Call, source: DocumentSource, freshMs: number): Promise<T> {
-    const of = JSON.stringify([source.url, source.ca]);
-    if (of !== this.#of) {
-      this.#of = of;
+    const sourceKey = JSON.stringify([source.url, source.ca]);
+    if (sourceKey !== this.#sourceKey) {
+      this.#sourceKey = sourceKey;
       this.#fetched = undefined;
-      this.#underWay = undefined;
+      this.#inFlight = undefined;
     }
-    const known = this.#fetched;
-    if (known !== undefined && call.now - known.atMs < freshMs) return known.content;
+    const cached = this.#fetched;
+    if (cached !== undefined && call.now - cached.atMs < freshMs) return cached.content;
     try {
       return (await this.#fetchOnce(call, source)).content;
-    } catch (fault) {
-      if (known !== undefined && call.now - known.atMs < keysStaleMs) return known.content;
-      throw fault;
+    } catch (error) {
+      if (cached !== undefined && call.now - cached.atMs < keysStaleMs) return cached.content;
+      throw error;
     }
   }
 
-  async #fetchOnce(call: Call, source: DocumentSource): Promise<Fetched<T>> {
-    const other = this.#underWay;
-    if (other !== undefined) {
+  async #fetchOnce(call: Call, source: DocumentSource): Promise<CacheEntry<T>> {
+    const inFlight = this.#inFlight;
+    if (inFlight !== undefined) {
       try {
-        return await other.fetched;
-      } catch (fault) {
+        return await inFlight.fetched;
+      } catch (error) {
         // If the shared fetch failed because its caller disconnected, start a new one.
-        if (!other.signal.aborted) throw fault;
+        if (!inFlight.signal.aborted) throw error;
       }
     }
-    const own = { fetched: this.#fetch(call, source), signal: call.signal };
-    this.#underWay = own;
+    const attempt = { fetched: this.#fetch(call, source), signal: call.signal };
+    this.#inFlight = attempt;
     try {
-      const fetched = await own.fetched;
-      if (this.#underWay === own) this.#fetched = fetched;
+      const fetched = await attempt.fetched;
+      if (this.#inFlight === attempt) this.#fetched = fetched;
       return fetched;
     } finally {
-      if (this.#underWay === own) this.#underWay = undefined;
+      if (this.#inFlight === attempt) this.#inFlight = undefined;
     }
   }
 
-  async #fetch(call: Call, { url, ca, bearer }: DocumentSource): Promise<Fetched<T>> {
+  async #fetch(call: Call, { url, ca, bearer }: DocumentSource): Promise<CacheEntry<T>> {
     const answer = await call.fetch(url, {
-      timeoutMs: answerMsMax,
+      timeoutMs: fetchTimeoutMs,
       ...(ca === undefined ? {} : { ca }),
       ...(bearer === undefined ? {} : { headers: { authorization: `Bearer ${bearer}` } }),
     });
@@ -88,24 +88,24 @@ export class RemoteDocument<T> {
 }
 
 /** Returns the issuer's keys that could have signed the token. Refetches the JWKS if no cached key matches. */
-export async function publishedKeys(
+export async function fetchCandidateKeys(
   call: Call,
   { configKey, ...source }: DocumentSource & { readonly configKey: string },
   token: ParsedToken,
 ): Promise<readonly VerificationKey[]> {
-  const document = configCache(call, { name: 'keys', configKey }, () => new RemoteDocument(readKeySet));
-  const known = keysFor(await document.get(call, source, keysFreshMs), token);
-  return known.length > 0 ? known : keysFor(await document.get(call, source, keysRefetchMs), token);
+  const document = getConfigScopedCache(call, { name: 'keys', configKey }, () => new RemoteDocument(readKeySet));
+  const cached = selectCandidateKeys(await document.get(call, source, keysFreshMs), token);
+  return cached.length > 0 ? cached : selectCandidateKeys(await document.get(call, source, keysRefetchMs), token);
 }
 
 /**
  * Parses a JWKS. An empty set means that the issuer withdrew its keys; treating it as an outage would keep them in use.
  */
 function readKeySet(jwks: unknown): readonly VerificationKey[] | undefined {
-  return isObject(jwks) && Array.isArray(jwks['keys']) ? jwksKeys(jwks) : undefined;
+  return isObject(jwks) && Array.isArray(jwks['keys']) ? parseJwks(jwks) : undefined;
 }
 
-export function someKeys(jwks: unknown): readonly VerificationKey[] | undefined {
-  const keys = jwksKeys(jwks);
+export function parseNonEmptyJwks(jwks: unknown): readonly VerificationKey[] | undefined {
+  const keys = parseJwks(jwks);
   return keys.length === 0 ? undefined : keys;
 }

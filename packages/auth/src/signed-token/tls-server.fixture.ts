@@ -34,7 +34,7 @@ export async function listenTls(
   handle: (request: IncomingMessage, response: ServerResponse) => Promise<void>,
 ): Promise<TlsServer> {
   const server = createServer({ key: privateKey, cert: certificate }, (request, response) => {
-    handle(request, response).catch((fault: unknown) => response.writeHead(500).end(String(fault)));
+    handle(request, response).catch((error: unknown) => response.writeHead(500).end(String(error)));
   });
   await new Promise<void>((resolve) => {
     server.listen(0, '127.0.0.1', resolve);
@@ -52,7 +52,7 @@ export async function listenTls(
   };
 }
 
-export async function bodyOf(request: IncomingMessage): Promise<string> {
+export async function readBody(request: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   for await (const chunk of request) chunks.push(chunk);
   return Buffer.concat(chunks).toString('utf8');
@@ -63,16 +63,16 @@ export function sendJson(response: ServerResponse, status: number, body: object)
 }
 
 /** A `Call.fetch` implementation for engine tests that makes real HTTPS requests. */
-export const realFetch: Call['fetch'] = (url, asked = {}) =>
+export const realFetch: Call['fetch'] = (url, options = {}) =>
   new Promise((resolve, reject) => {
-    const { method = 'GET', headers = {}, body, ca, timeoutMs = 5_000 } = asked;
+    const { method = 'GET', headers = {}, body, ca, timeoutMs = 5_000 } = options;
     const signal = AbortSignal.timeout(timeoutMs);
     const fail = (cause: unknown): void => reject(new LockstepError('unavailable', 'no answer', { cause }));
     const request = httpsRequest(url, { method, headers, signal, ...(ca === undefined ? {} : { ca }) });
     request.on('error', fail);
-    request.on('response', (answer) => {
-      bodyOf(answer).then((text) => {
-        resolve(new Response(text, { status: answer.statusCode ?? 0 }));
+    request.on('response', (incoming) => {
+      readBody(incoming).then((text) => {
+        resolve(new Response(text, { status: incoming.statusCode ?? 0 }));
       }, fail);
     });
     request.end(body);

@@ -7,7 +7,7 @@ import { keysMax, pemLengthMax } from './limits.ts';
 import type { ParsedToken } from './parse-token.ts';
 
 /** Supported signature algorithms. All are asymmetric, so a public key can never be misused as an HMAC secret. */
-export const algorithms: readonly string[] = [
+export const supportedAlgorithms: readonly string[] = [
   'RS256',
   'RS384',
   'RS512',
@@ -31,17 +31,17 @@ export interface VerificationKey {
 export async function isSignedBy(
   keys: readonly VerificationKey[],
   token: ParsedToken,
-  allowed: readonly string[] = algorithms,
+  allowed: readonly string[] = supportedAlgorithms,
 ): Promise<boolean> {
   if (!allowed.includes(token.algorithm)) return false;
-  for (const { key } of keysFor(keys, token)) {
+  for (const { key } of selectCandidateKeys(keys, token)) {
     const verified = await compactVerify(token.text, key, { algorithms: [token.algorithm] }).catch(() => undefined);
     if (verified !== undefined) return true;
   }
   return false;
 }
 
-export function keysFor(keys: readonly VerificationKey[], token: ParsedToken): readonly VerificationKey[] {
+export function selectCandidateKeys(keys: readonly VerificationKey[], token: ParsedToken): readonly VerificationKey[] {
   return keys.filter(
     ({ id, algorithm }) =>
       (id === undefined || token.keyId === undefined || id === token.keyId) &&
@@ -50,7 +50,7 @@ export function keysFor(keys: readonly VerificationKey[], token: ParsedToken): r
 }
 
 /** Parses PEM public keys or certificates. Throws an error that names `field` for any other input. */
-export function pemKeys(field: string, pems: readonly string[]): readonly VerificationKey[] {
+export function parsePemKeys(field: string, pems: readonly string[]): readonly VerificationKey[] {
   if (pems.length > keysMax) throw fieldError(field, `must have at most ${keysMax} elements`);
   return pems.map((pem) => {
     // Reject private keys, which would otherwise be accepted and stored.
@@ -60,19 +60,19 @@ export function pemKeys(field: string, pems: readonly string[]): readonly Verifi
 }
 
 /** Returns the signature keys of a JWKS, ignoring unsupported key types as RFC 7517 specifies. */
-export function jwksKeys(jwks: unknown): readonly VerificationKey[] {
+export function parseJwks(jwks: unknown): readonly VerificationKey[] {
   const listed = isObject(jwks) && Array.isArray(jwks['keys']) ? jwks['keys'] : [];
   return listed.slice(0, keysMax).flatMap((jwk: unknown) => {
     if (!isObject(jwk) || jwk['use'] === 'enc' || jwk['kty'] === 'oct') return [];
     try {
       const key = parseUntrustedPublicKey({ jwk }, 'jwks');
-      return [{ id: textOf(jwk['kid']), algorithm: textOf(jwk['alg']), key }];
+      return [{ id: asString(jwk['kid']), algorithm: asString(jwk['alg']), key }];
     } catch {
       return [];
     }
   });
 }
 
-function textOf(value: unknown): string | undefined {
+function asString(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }

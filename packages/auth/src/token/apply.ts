@@ -1,4 +1,4 @@
-import { counterValue, readCounter } from '@lockstep/contract/counter';
+import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { type TokenFact, tokenRoleCodec } from './facts.generated.ts';
@@ -6,15 +6,15 @@ import {
   accessorKey,
   childPrefix,
   dueKey,
-  endedKey,
-  heldKey,
+  pendingCleanupKey,
+  hasDependentsKey,
   loginPrefix,
   roleKey,
   saltKey,
   tokenKey,
   usesKey,
 } from './keys.ts';
-import { decodeTokenRecord, encodeTokenRecord, releasedRecord, type TokenRecord } from './token-record.ts';
+import { decodeTokenRecord, encodeTokenRecord, buildTombstone, type TokenRecord } from './token-record.ts';
 
 /**
  * Applies a token fact. For an issued token, returns its ID and accessor so that an idempotent retry can replace it.
@@ -32,12 +32,12 @@ export function apply(state: WritableState, fact: TokenFact): JsonObject | undef
     case 'tokenRevoked':
       return revoke(state, fact);
     case 'tokenUsed':
-      return spend(state, fact.id);
+      return consumeUse(state, fact.id);
     case 'tokenDependentAdded':
-      if (aliveRecord(state, fact.id) !== undefined) state.put(heldKey(fact.id), emptyValue);
+      if (readUnrevokedRecord(state, fact.id) !== undefined) state.put(hasDependentsKey(fact.id), emptyValue);
       return undefined;
     case 'dependentsCleanedUp':
-      for (const id of fact.ids) state.delete(endedKey(id));
+      for (const id of fact.ids) state.delete(pendingCleanupKey(id));
       return undefined;
     case 'roleStored':
       state.put(roleKey(fact.name), tokenRoleCodec.encode(fact));
@@ -62,14 +62,14 @@ function index(state: WritableState, { id, parentId, loginMount }: TokenRecord):
   if (loginMount !== '') state.put(loginPrefix(loginMount) + id, emptyValue);
   if (parentId === '') return;
   state.put(childPrefix(parentId) + id, emptyValue);
-  state.put(heldKey(parentId), emptyValue);
+  state.put(hasDependentsKey(parentId), emptyValue);
 }
 
 function renew(
   state: WritableState,
   renewed: { readonly id: string; readonly expiresMs: number; readonly renewedMs: number },
 ): undefined {
-  const record = aliveRecord(state, renewed.id);
+  const record = readUnrevokedRecord(state, renewed.id);
   if (record === undefined) return;
   if (record.expiresMs > 0) state.delete(dueKey(record.expiresMs, record.id));
   state.put(dueKey(renewed.expiresMs, record.id), emptyValue);
@@ -80,7 +80,7 @@ function renew(
 }
 
 function revoke(state: WritableState, revoked: { readonly id: string; readonly orphansChildren: boolean }): undefined {
-  const record = aliveRecord(state, revoked.id);
+  const record = readUnrevokedRecord(state, revoked.id);
   if (record === undefined) return;
   state.delete(accessorKey(record.accessor));
   state.delete(usesKey(record.id));
@@ -89,7 +89,7 @@ function revoke(state: WritableState, revoked: { readonly id: string; readonly o
   // Deleting the record invalidates all descendants, because lookups check their ancestors. `revoke-orphan` instead
   // leaves a permanent tombstone, since the children may never expire. Tombstones are small and rare (they require
   // sudo).
-  if (revoked.orphansChildren) state.put(tokenKey(record.id), encodeTokenRecord(releasedRecord(record)));
+  if (revoked.orphansChildren) state.put(tokenKey(record.id), encodeTokenRecord(buildTombstone(record)));
   else state.delete(tokenKey(record.id));
 }
 
@@ -100,20 +100,20 @@ function unindex(
 ): void {
   if (loginMount !== '') state.delete(loginPrefix(loginMount) + id);
   if (parentId !== '') state.delete(childPrefix(parentId) + id);
-  if (state.get(heldKey(id)) === undefined) return;
-  state.delete(heldKey(id));
-  state.put(endedKey(id), releasesChildren ? Buffer.from('releasesChildren') : emptyValue);
+  if (state.get(hasDependentsKey(id)) === undefined) return;
+  state.delete(hasDependentsKey(id));
+  state.put(pendingCleanupKey(id), releasesChildren ? Buffer.from('releasesChildren') : emptyValue);
 }
 
-function spend(state: WritableState, id: string): undefined {
+function consumeUse(state: WritableState, id: string): undefined {
   // A request may have revoked its own token, leaving nothing to count.
-  if (aliveRecord(state, id) === undefined) return;
+  if (readUnrevokedRecord(state, id) === undefined) return;
   const key = usesKey(id);
   // Keep the token after its last use: deleting it would also reset the counter to unused.
-  state.put(key, counterValue(readCounter(state.get(key)) + 1));
+  state.put(key, encodeCounter(readCounter(state.get(key)) + 1));
 }
 
-function aliveRecord(state: WritableState, id: string): TokenRecord | undefined {
+function readUnrevokedRecord(state: WritableState, id: string): TokenRecord | undefined {
   const stored = state.get(tokenKey(id));
   const record = stored === undefined ? undefined : decodeTokenRecord(stored);
   return record?.isReleased === true ? undefined : record;

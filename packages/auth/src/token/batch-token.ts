@@ -6,24 +6,24 @@ import { lookupToken, type Token } from './lookup.ts';
 import type { TokenHost } from './token-host.ts';
 
 /** Batch token prefix that Vault clients and secret scanners recognize. */
-const batchHead = 'hvb.';
+const batchTokenPrefix = 'hvb.';
 /** Prefix of batch token IDs, which have no stored record. */
-const batchIdHead = 'batch/';
+const batchIdPrefix = 'batch/';
 
 /**
  * Reports whether this is a batch token. A batch token contains its own encrypted record, so it needs no log entry but
  * cannot be renewed, revoked or use-limited.
  */
-export function isBatch(token: Pick<IssuedToken, 'id'>): boolean {
-  return token.id.startsWith(batchIdHead);
+export function isBatchToken(token: Pick<IssuedToken, 'id'>): boolean {
+  return token.id.startsWith(batchIdPrefix);
 }
 
-export function batchId(random: (size: number) => Buffer): string {
-  return `${batchIdHead}${random(12).toString('hex')}`;
+export function generateBatchId(random: (size: number) => Buffer): string {
+  return `${batchIdPrefix}${random(12).toString('hex')}`;
 }
 
 export function sealBatchToken(host: Pick<TokenHost, 'sealToken'>, issued: IssuedToken): Secret {
-  const text = batchHead + Buffer.from(host.sealToken(issuedTokenCodec.encode(issued))).toString('base64url');
+  const text = batchTokenPrefix + Buffer.from(host.sealToken(issuedTokenCodec.encode(issued))).toString('base64url');
   if (text.length > batchTokenLengthMax)
     throw new LockstepError(
       'invalid-input',
@@ -42,9 +42,12 @@ export function openBatchToken(
   { presented, nowMs }: { readonly presented: Secret; readonly nowMs: number },
 ): Token | undefined {
   const text = presented.reveal();
-  if (text.length > batchTokenLengthMax || text.subarray(0, batchHead.length).toString('latin1') !== batchHead)
+  if (
+    text.length > batchTokenLengthMax ||
+    text.subarray(0, batchTokenPrefix.length).toString('latin1') !== batchTokenPrefix
+  )
     return undefined;
-  const opened = host.openToken(Buffer.from(text.subarray(batchHead.length).toString('latin1'), 'base64url'));
+  const opened = host.openToken(Buffer.from(text.subarray(batchTokenPrefix.length).toString('latin1'), 'base64url'));
   if (opened === undefined) return undefined;
   const issued = issuedTokenCodec.decode(opened);
   if (nowMs >= issued.expiresMs) return undefined;

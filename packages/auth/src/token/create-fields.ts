@@ -4,7 +4,7 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { displayNameLengthMax, usesMax } from './limits.ts';
 
 /** Request fields of `create` and `create-orphan`, named as in Vault. */
-export const createFields: {
+export const createTokenFields: {
   readonly id: FieldSpec<string>;
   readonly policies: FieldSpec<readonly string[]>;
   readonly meta: FieldSpec<{ readonly [key: string]: string }>;
@@ -22,25 +22,31 @@ export const createFields: {
   readonly bound_cidrs: FieldSpec<readonly string[]>;
 } = {
   id: textField({ description: 'Custom token value instead of a generated one (root or sudo)', default: '' }),
-  policies: listField({ description: 'Token policies; defaults to the caller\'s', default: [] }),
+  policies: listField({ description: "Token policies; defaults to the caller's", default: [] }),
   meta: mapField({ description: 'Metadata, shown in the audit log', default: {} }),
   no_parent: booleanField({ description: 'Create an orphan token (root or sudo)', default: false }),
   no_default_policy: booleanField({ description: 'Omit the `default` policy', default: false }),
   renewable: booleanField({ description: 'Whether the token can be renewed', default: true }),
-  ttl: durationField({ description: 'Token lifetime; defaults to the mount\'s default TTL', default: 0 }),
+  ttl: durationField({ description: "Token lifetime; defaults to the mount's default TTL", default: 0 }),
   lease: aliasField('ttl', durationField({ description: 'Deprecated alias of ttl', default: 0 })),
   explicit_max_ttl: durationField({ description: 'Maximum lifetime, regardless of renewals', default: 0 }),
   display_name: textField({ description: 'Display name for the audit log', default: '', max: 256 }),
   num_uses: integerField({ description: 'Maximum number of uses; 0 means unlimited', default: 0, max: usesMax }),
-  period: durationField({ description: 'TTL granted by each renewal of a periodic token, which can be renewed indefinitely (root or sudo)', default: 0 }),
+  period: durationField({
+    description: 'TTL granted by each renewal of a periodic token, which can be renewed indefinitely (root or sudo)',
+    default: 0,
+  }),
   type: textField({
     description: 'Token type: service, or batch for a lightweight token that cannot be renewed or revoked',
     oneOf: ['service', 'batch', 'default-service', 'default-batch'],
   }),
   entity_alias: textField({
-    description: 'Entity alias to associate with the token; must match the role\'s allowed_entity_aliases',
+    description: "Entity alias to associate with the token; must match the role's allowed_entity_aliases",
     default: '',
     max: displayNameLengthMax,
   }),
-  bound_cidrs: listField({ description: 'CIDR blocks from which the token may be used; an empty list allows all', default: [] }),
+  bound_cidrs: listField({
+    description: 'CIDR blocks from which the token may be used; an empty list allows all',
+    default: [],
+  }),
 };

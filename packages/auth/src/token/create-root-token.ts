@@ -1,9 +1,9 @@
 import type { Secret } from '@lockstep/contract/secret';
-import { drawAccessor, drawToken } from './draw-token.ts';
-import { plainToken } from './facts.ts';
+import { generateAccessor, generateToken } from './draw-token.ts';
+import { tokenDefaults } from './facts.ts';
 import { tokenFacts } from './facts.generated.ts';
 import { saltBytes } from './limits.ts';
-import { tokenId } from './token-id.ts';
+import { deriveTokenId } from './token-id.ts';
 
 /**
  * Creates a non-expiring root token during cluster initialization.
@@ -11,20 +11,20 @@ import { tokenId } from './token-id.ts';
  * @returns The token and the facts to record, starting with a new salt if none was supplied. This is the only copy of
  * the token: display it once, then wipe it.
  */
-export function createRootToken(made: {
+export function createRootToken(options: {
   readonly random: (size: number) => Buffer;
   readonly nowMs: number;
   readonly salt?: Uint8Array;
   /** Token value; generated if omitted. */
   readonly token?: Secret;
 }): { readonly token: Secret; readonly facts: readonly Buffer[] } {
-  const { random, nowMs } = made;
-  const salt = made.salt ?? random(saltBytes);
-  const token = made.token?.copy() ?? drawToken(random);
+  const { random, nowMs } = options;
+  const salt = options.salt ?? random(saltBytes);
+  const token = options.token?.copy() ?? generateToken(random);
   const issued = tokenFacts.encode({
     type: 'tokenIssued',
-    id: tokenId(salt, token),
-    accessor: drawAccessor(random),
+    id: deriveTokenId(salt, token),
+    accessor: generateAccessor(random),
     policies: ['root'],
     displayName: 'root',
     meta: [],
@@ -39,10 +39,10 @@ export function createRootToken(made: {
     parentId: '',
     parentAccessor: '',
     depth: 0,
-    ...plainToken,
+    ...tokenDefaults,
   });
   return {
     token,
-    facts: made.salt === undefined ? [tokenFacts.encode({ type: 'tokenSaltGenerated', salt }), issued] : [issued],
+    facts: options.salt === undefined ? [tokenFacts.encode({ type: 'tokenSaltGenerated', salt }), issued] : [issued],
   };
 }

@@ -1,14 +1,14 @@
-import { drawName } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/draw-name';
 import { Secret } from '@lockstep/contract/secret';
 import { accessorLength, tokenBytes } from './limits.ts';
 
 type Random = (size: number) => Buffer;
 
 /** Generates a service token with the `hvs.` prefix that Vault clients and secret scanners recognize. */
-export function drawToken(random: Random): Secret {
+export function generateToken(random: Random): Secret {
   return Secret.fromText(`hvs.${random(tokenBytes).toString('base64url')}`);
 }
 
-export function drawAccessor(random: Random): string {
-  return drawName(random, accessorLength);
+export function generateAccessor(random: Random): string {
+  return generateAlphanumeric(random, accessorLength);
 }

@@ -1,19 +1,19 @@
-import { type Expect, unchanged } from '@lockstep/contract/engine';
+import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import type { ReadableState } from '@lockstep/contract/state';
 import { tokenFacts } from './facts.generated.ts';
-import { duePrefix, timeOfDue, tokenKey, tokenPrefix } from './keys.ts';
+import { duePrefix, parseDueTime, tokenKey, tokenPrefix } from './keys.ts';
 import { lookupToken, mayBeUsedUp } from './lookup.ts';
 
 /** Facts that delete one batch of invalid tokens, and the cursor for the next batch. */
-export interface EndedTokens {
+export interface TokenSweepBatch {
   readonly facts: readonly Buffer[];
   /** Expectations that the tokens have not changed since the scan. */
-  readonly expects: readonly Expect[];
+  readonly expects: readonly Expectation[];
   /** Key at which the next scan resumes. */
   readonly next: string;
 }
 
-interface Stretch {
+interface SweepRange {
   readonly nowMs: number;
   /** Start key: '' or the previous batch's `next`. */
   readonly from: string;
@@ -24,21 +24,24 @@ interface Stretch {
  * Returns revocations for up to `limit` tokens that had expired at `nowMs`. This is only cleanup: expired tokens and
  * their descendants are already rejected. New tokens expire later, so the next scan can resume at `next`.
  */
-export async function expiredTokens(state: ReadableState, { nowMs, from, limit }: Stretch): Promise<EndedTokens> {
+export async function findExpiredTokens(
+  state: ReadableState,
+  { nowMs, from, limit }: SweepRange,
+): Promise<TokenSweepBatch> {
   const keys = await state.keys({ prefix: duePrefix, limit, ...(from === '' ? {} : { from }) });
-  const due = keys.filter((key) => timeOfDue(key) <= nowMs);
+  const due = keys.filter((key) => parseDueTime(key) <= nowMs);
   const ids = due.map((key) => key.slice(key.lastIndexOf('/') + 1));
-  return { ...forgetting(state, ids), next: due.at(-1) ?? from };
+  return { ...buildRevocations(state, ids), next: due.at(-1) ?? from };
 }
 
 /**
  * Scans the next `limit` tokens for those that are permanently invalid before their expiry: an ancestor is invalid,
  * their uses are exhausted, or a restore at `rollbackMs` may have lost uses. `next` is '' when the scan is complete.
  */
-export async function deadTokens(
+export async function findInvalidatedTokens(
   state: ReadableState,
-  { nowMs, from, limit, rollbackMs = 0 }: Stretch & { readonly rollbackMs?: number },
-): Promise<EndedTokens> {
+  { nowMs, from, limit, rollbackMs = 0 }: SweepRange & { readonly rollbackMs?: number },
+): Promise<TokenSweepBatch> {
   const keys = await state.keys({ prefix: tokenPrefix, limit, ...(from === '' ? {} : { from }) });
   const dead = keys
     .map((key) => key.slice(tokenPrefix.length))
@@ -48,12 +51,12 @@ export async function deadTokens(
       return found.reason === 'ancestor' || found.reason === 'used-up';
     });
   const last = keys.at(-1);
-  return { ...forgetting(state, dead), next: last === undefined || keys.length < limit ? '' : `${last}\0` };
+  return { ...buildRevocations(state, dead), next: last === undefined || keys.length < limit ? '' : `${last}\0` };
 }
 
-function forgetting(state: ReadableState, ids: readonly string[]): Pick<EndedTokens, 'facts' | 'expects'> {
+function buildRevocations(state: ReadableState, ids: readonly string[]): Pick<TokenSweepBatch, 'facts' | 'expects'> {
   return {
     facts: ids.map((id) => tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false })),
-    expects: ids.map((id) => unchanged(state, tokenKey(id))),
+    expects: ids.map((id) => expectUnchanged(state, tokenKey(id))),
   };
 }

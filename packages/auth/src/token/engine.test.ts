@@ -5,15 +5,15 @@ import type { AuthReply, Caller, Operation, Reply } from '@lockstep/contract/eng
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, TimeMs } from '@lockstep/contract/ids';
 import { MemoryState } from '@lockstep/contract/memory-state';
-import { nobody } from '@lockstep/contract/identity-template';
+import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { Secret } from '@lockstep/contract/secret';
-import { holds, type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { isExpectationMet, type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { createRootToken } from './create-root-token.ts';
-import { tokenEngineOf } from './engine.ts';
-import { deadTokens, expiredTokens } from './ended-tokens.ts';
-import { plainToken } from './facts.ts';
+import { createTokenEngine } from './engine.ts';
+import { findInvalidatedTokens, findExpiredTokens } from './ended-tokens.ts';
+import { tokenDefaults } from './facts.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
-import { endedPrefix, saltKey } from './keys.ts';
+import { pendingCleanupPrefix, saltKey } from './keys.ts';
 import {
   ancestorsMax,
   batchTokenLengthMax,
@@ -22,14 +22,14 @@ import {
   tokenLengthMax,
   usesMax,
 } from './limits.ts';
-import { authenticate, isTokenAlive, lookupToken, type Token, useOf } from './lookup.ts';
-import { tokenId } from './token-id.ts';
+import { authenticate, isTokenAlive, lookupToken, type Token, buildTokenUse } from './lookup.ts';
+import { deriveTokenId } from './token-id.ts';
 
 /** A token engine without auth methods, so login tokens cannot be renewed. */
-const tokenEngine = tokenEngineOf({
+const tokenEngine = createTokenEngine({
   identityPolicies: () => [],
   unknownPolicies: (names) => names.filter((name) => name === 'misspelled'),
-  entityOfAlias: (_call, name) => Promise.resolve(`entity of ${name}`),
+  resolveAliasEntity: (_call, name) => Promise.resolve(`entity of ${name}`),
   renewLogin: () => Promise.reject(new Error('no login method')),
   sealToken: (record) => Buffer.from(record).reverse(),
   openToken: (sealed) => Buffer.from(sealed).reverse(),
@@ -38,29 +38,29 @@ const tokenEngine = tokenEngineOf({
 type Body = { readonly [name: string]: unknown };
 
 /** A token store with a root token, and methods to make requests with any token. */
-class Store {
+class TokenFixture {
   readonly options: { random: (size: number) => Buffer; caller?: Caller; presentedToken?: Secret; mountPath: string } =
     {
       random: randomBytes,
       mountPath: 'auth/token/',
     };
-  readonly tried: TriedEngine;
+  readonly harness: EngineHarness;
   readonly root: string;
   /** Grants sudo to every caller on every path. */
   hasSudo = false;
 
   constructor() {
-    this.tried = tryEngine(tokenEngine, this.options);
-    const made = createRootToken({ random: randomBytes, nowMs: this.tried.nowMs() });
-    this.tried.record({ facts: made.facts, reply: {} });
-    this.root = made.token.revealText();
+    this.harness = tryEngine(tokenEngine, this.options);
+    const created = createRootToken({ random: randomBytes, nowMs: this.harness.nowMs() });
+    this.harness.record({ facts: created.facts, reply: {} });
+    this.root = created.token.revealText();
   }
 
   find(token: string): Token | undefined {
-    return authenticate(this.tried.state.readable, Secret.fromText(token), this.tried.nowMs());
+    return authenticate(this.harness.state.readable, Secret.fromText(token), this.harness.nowMs());
   }
 
-  become(token: string): void {
+  authenticateAs(token: string): void {
     const found = this.find(token);
     if (found === undefined) throw new LockstepError('denied', 'permission denied');
     this.options.caller = {
@@ -72,26 +72,26 @@ class Store {
       isRoot: found.policies.includes('root'),
       hasSudo: this.hasSudo || found.policies.includes('root'),
       entityId: '',
-      identity: nobody,
-      mayUseBelow: () => true,
+      identity: emptyIdentity,
+      hasAccessUnder: () => true,
     };
     this.options.presentedToken = Secret.fromText(token);
   }
 
-  async as(token: string, operation: Operation, path: string, body: Body = {}): Promise<Reply> {
-    this.become(token);
-    return await this.tried.request(operation, path, body);
+  async requestAs(token: string, operation: Operation, path: string, body: Body = {}): Promise<Reply> {
+    this.authenticateAs(token);
+    return await this.harness.request(operation, path, body);
   }
 
   async create(token: string, body: Body = {}, path = 'create'): Promise<AuthReply> {
-    const { auth } = await this.as(token, 'write', path, body);
+    const { auth } = await this.requestAs(token, 'write', path, body);
     if (auth === undefined) throw new Error('no auth in the reply');
     return auth;
   }
 
-  async refusal(token: string, operation: Operation, path: string, body: Body = {}): Promise<string> {
+  async captureError(token: string, operation: Operation, path: string, body: Body = {}): Promise<string> {
     try {
-      await this.as(token, operation, path, body);
+      await this.requestAs(token, operation, path, body);
     } catch (error) {
       if (error instanceof LockstepError) return `${error.code}: ${error.message}`;
       throw error;
@@ -100,17 +100,17 @@ class Store {
   }
 }
 
-async function withUser(body: Body = { policies: ['web', 'db'] }): Promise<{ store: Store; user: string }> {
-  const store = new Store();
+async function withUser(body: Body = { policies: ['web', 'db'] }): Promise<{ store: TokenFixture; user: string }> {
+  const store = new TokenFixture();
   return { store, user: (await store.create(store.root, body)).clientToken };
 }
 
-describe('a token\'s entity', () => {
+describe("a token's entity", () => {
   it.each(['service', 'batch'])('comes from an entity_alias that the role allows: %s', async (type) => {
     const { store, user } = await withUser();
-    await store.as(store.root, 'write', 'roles/nomad', { allowed_entity_aliases: 'Job-*,ann', orphan: true });
-    const made = await store.create(user, { entity_alias: 'job-7', type }, 'create/nomad');
-    expect(made.entityId).toBe('entity of job-7');
+    await store.requestAs(store.root, 'write', 'roles/nomad', { allowed_entity_aliases: 'Job-*,ann', orphan: true });
+    const created = await store.create(user, { entity_alias: 'job-7', type }, 'create/nomad');
+    expect(created.entityId).toBe('entity of job-7');
   });
 
   it('is empty for an orphan without an alias', async () => {
@@ -145,46 +145,48 @@ describe('create rejects', () => {
     [{ meta: { ['k'.repeat(129)]: 'v' } }, 'invalid-input: meta: each key must be 1 to 128'],
   ])('%j', async (body, message) => {
     const { store, user } = await withUser();
-    expect(await store.refusal(user, 'write', 'create', body)).toContain(message);
+    expect(await store.captureError(user, 'write', 'create', body)).toContain(message);
   });
 
   it('the root policy from a non-root caller with sudo', async () => {
     const { store, user } = await withUser();
     store.hasSudo = true;
-    expect(await store.refusal(user, 'write', 'create', { policies: ['root'] })).toBe(
+    expect(await store.captureError(user, 'write', 'create', { policies: ['root'] })).toBe(
       'invalid-input: root tokens may not be created without parent token being root',
     );
   });
 
   it('an orphan with policies that the caller lacks', async () => {
     const { store, user } = await withUser();
-    expect(await store.refusal(user, 'write', 'create-orphan', { policies: ['other'] })).toBe(
+    expect(await store.captureError(user, 'write', 'create-orphan', { policies: ['other'] })).toBe(
       'invalid-input: child policies must be subset of parent',
     );
   });
 
   it.each(['service', 'batch'])('children of a limited-use token: %s', async (type) => {
     const { store, user } = await withUser({ policies: ['web'], num_uses: 5 });
-    expect(await store.refusal(user, 'write', 'create', { type })).toBe(
+    expect(await store.captureError(user, 'write', 'create', { type })).toBe(
       'invalid-input: restricted use token cannot generate child tokens',
     );
   });
 
   it('an entity alias that the role does not allow', async () => {
     const { store, user } = await withUser();
-    await store.as(store.root, 'write', 'roles/nomad', { allowed_entity_aliases: 'Job-*,ann', orphan: true });
+    await store.requestAs(store.root, 'write', 'roles/nomad', { allowed_entity_aliases: 'Job-*,ann', orphan: true });
     for (const entity_alias of ['bob', 'annie', 'my-job-1'])
-      expect(await store.refusal(user, 'write', 'create/nomad', { entity_alias })).toBe(
+      expect(await store.captureError(user, 'write', 'create/nomad', { entity_alias })).toBe(
         "invalid-input: invalid 'entity_alias' value",
       );
   });
 
   it('sudo-only fields even when a role is used', async () => {
     const { store, user } = await withUser();
-    await store.as(store.root, 'write', 'roles/plain', { allowed_policies: 'web' });
+    await store.requestAs(store.root, 'write', 'roles/plain', { allowed_policies: 'web' });
     const needs = 'invalid-input: root or sudo privileges required to';
-    expect(await store.refusal(user, 'write', 'create/plain', { id: 'mine' })).toBe(`${needs} specify token id`);
-    expect(await store.refusal(user, 'write', 'create/plain', { period: '1h' })).toBe(`${needs} create periodic token`);
+    expect(await store.captureError(user, 'write', 'create/plain', { id: 'mine' })).toBe(`${needs} specify token id`);
+    expect(await store.captureError(user, 'write', 'create/plain', { period: '1h' })).toBe(
+      `${needs} create periodic token`,
+    );
     for (const type of ['service', 'batch'])
       expect(await store.create(user, { no_parent: true, type }, 'create/plain')).toMatchObject({ isOrphan: false });
   });
@@ -194,45 +196,47 @@ describe('create rejects', () => {
     expect(store.find((await store.create(user)).clientToken)?.boundCidrs).toEqual(['10.1.0.0/16']);
     const narrow = await store.create(user, { bound_cidrs: '10.1.2.0/24' });
     expect(store.find(narrow.clientToken)?.boundCidrs).toEqual(['10.1.2.0/24']);
-    expect(await store.refusal(user, 'write', 'create', { bound_cidrs: '0.0.0.0/0' })).toContain('is not within');
+    expect(await store.captureError(user, 'write', 'create', { bound_cidrs: '0.0.0.0/0' })).toContain('is not within');
   });
 
   it('a non-expiring root token from an expiring one', async () => {
     const { store, user } = await withUser({ policies: ['root'], ttl: '1h' });
-    expect(await store.refusal(user, 'write', 'create')).toBe(
+    expect(await store.captureError(user, 'write', 'create')).toBe(
       'invalid-input: expiring root tokens cannot create non-expiring root tokens',
     );
   });
 
   it('a duplicate or malformed custom ID', async () => {
-    const store = new Store();
+    const store = new TokenFixture();
     expect((await store.create(store.root, { id: 'chosen' })).clientToken).toBe('chosen');
-    expect(await store.refusal(store.root, 'write', 'create', { id: 'chosen' })).toBe(
+    expect(await store.captureError(store.root, 'write', 'create', { id: 'chosen' })).toBe(
       'invalid-input: cannot create a token with a duplicate ID',
     );
     for (const id of ['a b', 'a.b', 'é', 'x'.repeat(129)])
-      expect(await store.refusal(store.root, 'write', 'create', { id })).toContain('invalid-input: id must be');
+      expect(await store.captureError(store.root, 'write', 'create', { id })).toContain('invalid-input: id must be');
   });
 
   it('policy, metadata and ancestor counts above their limits, but not at them', async () => {
-    const store = new Store();
+    const store = new TokenFixture();
     const policies = (count: number): string[] => Array.from({ length: count }, (_, i) => `p${i}`);
     const meta = (count: number): Body => Object.fromEntries(policies(count).map((key) => [key, 'v']));
     const bare = { no_default_policy: true };
     expect(
-      await store.refusal(store.root, 'write', 'create', { ...bare, policies: policies(policiesPerTokenMax) }),
+      await store.captureError(store.root, 'write', 'create', { ...bare, policies: policies(policiesPerTokenMax) }),
     ).toBe('no refusal');
     expect(
-      await store.refusal(store.root, 'write', 'create', { ...bare, policies: policies(policiesPerTokenMax + 1) }),
+      await store.captureError(store.root, 'write', 'create', { ...bare, policies: policies(policiesPerTokenMax + 1) }),
     ).toContain('at most 64');
-    expect(await store.refusal(store.root, 'write', 'create', { meta: meta(metaKeysMax) })).toBe('no refusal');
-    expect(await store.refusal(store.root, 'write', 'create', { meta: meta(metaKeysMax + 1) })).toContain(
+    expect(await store.captureError(store.root, 'write', 'create', { meta: meta(metaKeysMax) })).toBe('no refusal');
+    expect(await store.captureError(store.root, 'write', 'create', { meta: meta(metaKeysMax + 1) })).toContain(
       'at most 64 keys',
     );
     let last = store.root;
     for (let i = 0; i < ancestorsMax; i++) last = (await store.create(last, { policies: ['web'] })).clientToken;
     expect(store.find(last)?.depth).toBe(ancestorsMax);
-    expect(await store.refusal(last, 'write', 'create')).toContain('failed-precondition: this token has 16 ancestors');
+    expect(await store.captureError(last, 'write', 'create')).toContain(
+      'failed-precondition: this token has 16 ancestors',
+    );
   });
 });
 
@@ -240,8 +244,8 @@ describe('create', () => {
   it('lets a sudo caller set any non-root policy, a period, an ID and no_parent', async () => {
     const { store, user } = await withUser();
     store.hasSudo = true;
-    const wanted = { policies: ['other'], period: '1h', id: 'chosen', no_parent: true };
-    expect(await store.create(user, wanted)).toMatchObject({
+    const request = { policies: ['other'], period: '1h', id: 'chosen', no_parent: true };
+    expect(await store.create(user, request)).toMatchObject({
       clientToken: 'chosen',
       policies: ['default', 'other'],
       isOrphan: true,
@@ -250,7 +254,7 @@ describe('create', () => {
   });
 
   it('generates a Vault-format token with the requested policies and default', async () => {
-    const store = new Store();
+    const store = new TokenFixture();
     const auth = await store.create(store.root, {
       policies: ['web', 'db', 'web'],
       meta: { team: 'a' },
@@ -290,37 +294,37 @@ describe('create', () => {
     [{ period: '10m', ttl: '5h' }, 600, 0],
     [{ period: '10m', explicit_max_ttl: '5m' }, 300, 1],
   ])('%j lives %d s with %d warnings', async (body, seconds, warnings) => {
-    const store = new Store();
-    const reply = await store.as(store.root, 'write', 'create', { policies: ['web'], ...body });
+    const store = new TokenFixture();
+    const reply = await store.requestAs(store.root, 'write', 'create', { policies: ['web'], ...body });
     expect(reply.auth?.leaseDurationSeconds).toBe(seconds);
     expect(reply.warnings?.length ?? 0).toBe(warnings);
     const token = reply.auth?.clientToken ?? '';
-    store.tried.advance(seconds * 1000 - 1);
+    store.harness.advance(seconds * 1000 - 1);
     expect(store.find(token)).toBeDefined();
-    store.tried.advance(1);
+    store.harness.advance(1);
     expect(store.find(token)).toBeUndefined();
   });
 
   it('revokes the first token on an idempotent retry', async () => {
-    const store = new Store();
+    const store = new TokenFixture();
     const first = (await store.create(store.root)).clientToken;
-    store.become(store.root);
+    store.authenticateAs(store.root);
     const id = store.find(first)?.id ?? '';
     const route = tokenEngine.routes.find((row) => row.path === 'create');
     expect(route?.onRepeat).toBe('supersede');
-    const salt = store.tried.state.readable.get(saltKey) ?? new Uint8Array();
+    const salt = store.harness.state.readable.get(saltKey) ?? new Uint8Array();
     const again = await route?.handle(
       {
-        ...store.tried.call(),
+        ...store.harness.call(),
         supersedes: [{ issuedTokenId: id, accessor: 'x' }, undefined],
       },
       Object.fromEntries(Object.entries(route.fields).map(([name, spec]) => [name, spec.initial])) as never,
     );
     if (again === undefined || typeof again.reply === 'function') throw new Error('no reply');
-    expect(store.tried.record(again).kind).toBe('applied');
+    expect(store.harness.record(again).kind).toBe('applied');
     expect(store.find(first)).toBeUndefined();
     expect(store.find(again.reply.auth?.clientToken ?? '')?.id).toBe(
-      tokenId(salt, Secret.fromText(again.reply.auth?.clientToken ?? '')),
+      deriveTokenId(salt, Secret.fromText(again.reply.auth?.clientToken ?? '')),
     );
   });
 });
@@ -329,17 +333,17 @@ describe('lookup', () => {
   it('rejects invalid tokens and accessors with a generic error', async () => {
     const { store, user } = await withUser();
     const accessor = store.find(user)?.accessor ?? '';
-    expect(await store.refusal(store.root, 'write', 'lookup', { token: 'hvs.nothing' })).toBe('denied: bad token');
-    expect(await store.refusal(store.root, 'write', 'lookup', { token: accessor })).toBe('denied: bad token');
-    expect(await store.refusal(store.root, 'write', 'lookup-accessor', { accessor: 'nothing' })).toBe(
+    expect(await store.captureError(store.root, 'write', 'lookup', { token: 'hvs.nothing' })).toBe('denied: bad token');
+    expect(await store.captureError(store.root, 'write', 'lookup', { token: accessor })).toBe('denied: bad token');
+    expect(await store.captureError(store.root, 'write', 'lookup-accessor', { accessor: 'nothing' })).toBe(
       'invalid-input: invalid accessor',
     );
-    expect(await store.refusal(store.root, 'write', 'lookup-accessor', { accessor: user })).toBe(
+    expect(await store.captureError(store.root, 'write', 'lookup-accessor', { accessor: user })).toBe(
       'invalid-input: invalid accessor',
     );
-    expect(await store.refusal(store.root, 'write', 'lookup-accessor')).toBe('invalid-input: missing accessor');
+    expect(await store.captureError(store.root, 'write', 'lookup-accessor')).toBe('invalid-input: missing accessor');
     expect(
-      await store.refusal(store.root, 'write', 'lookup', { token: 'x'.repeat(batchTokenLengthMax + 1) }),
+      await store.captureError(store.root, 'write', 'lookup', { token: 'x'.repeat(batchTokenLengthMax + 1) }),
     ).toContain('invalid-input: token must be');
     expect(store.find(accessor)).toBeUndefined();
     expect(store.find('')).toBeUndefined();
@@ -348,10 +352,10 @@ describe('lookup', () => {
     expect(store.find(user.toUpperCase())).toBeUndefined();
   });
 
-  it('returns Vault\'s response format', async () => {
+  it("returns Vault's response format", async () => {
     const { store, user } = await withUser({ policies: ['web'], ttl: '1h', period: '30m', meta: { a: 'b' } });
-    store.tried.advance(1500);
-    const { data } = await store.as(store.root, 'write', 'lookup', { token: user });
+    store.harness.advance(1500);
+    const { data } = await store.requestAs(store.root, 'write', 'lookup', { token: user });
     expect(data).toEqual({
       accessor: store.find(user)?.accessor,
       creation_time: Date.UTC(2026, 0, 1) / 1000,
@@ -372,7 +376,7 @@ describe('lookup', () => {
       ttl: 1798,
       type: 'service',
     });
-    const root = await store.as(store.root, 'read', 'lookup-self');
+    const root = await store.requestAs(store.root, 'read', 'lookup-self');
     expect(root.data).toMatchObject({
       id: store.root,
       expire_time: null,
@@ -384,24 +388,24 @@ describe('lookup', () => {
     });
   });
 
-  it('echoes only the caller\'s own token', async () => {
+  it("echoes only the caller's own token", async () => {
     const { store, user } = await withUser();
-    expect((await store.as(user, 'read', 'lookup-self')).data?.['id']).toBe(user);
-    expect((await store.as(user, 'read', 'lookup-self', { token: store.root })).data?.['id']).toBe(user);
-    expect((await store.as(user, 'write', 'lookup')).data?.['id']).toBe(user);
-    expect((await store.as(user, 'write', 'renew-self')).auth?.clientToken).toBe(user);
+    expect((await store.requestAs(user, 'read', 'lookup-self')).data?.['id']).toBe(user);
+    expect((await store.requestAs(user, 'read', 'lookup-self', { token: store.root })).data?.['id']).toBe(user);
+    expect((await store.requestAs(user, 'write', 'lookup')).data?.['id']).toBe(user);
+    expect((await store.requestAs(user, 'write', 'renew-self')).auth?.clientToken).toBe(user);
   });
 
   it('paginates accessors and returns not-found after the last one', async () => {
-    const store = new Store();
+    const store = new TokenFixture();
     for (let i = 0; i < 4; i++) await store.create(store.root);
-    const { data } = await store.as(store.root, 'list', 'accessors');
+    const { data } = await store.requestAs(store.root, 'list', 'accessors');
     const all = data?.['keys'];
     if (!Array.isArray(all)) throw new Error('no list');
     expect(all).toHaveLength(5);
-    const page = await store.as(store.root, 'list', 'accessors', { after: all[1], limit: 2 });
+    const page = await store.requestAs(store.root, 'list', 'accessors', { after: all[1], limit: 2 });
     expect(page.data?.['keys']).toEqual(all.slice(2, 4));
-    expect(await store.refusal(store.root, 'list', 'accessors', { after: all[4] })).toBe('not-found: ');
+    expect(await store.captureError(store.root, 'list', 'accessors', { after: all[4] })).toBe('not-found: ');
   });
 
   it('has no public route', () => {
@@ -413,60 +417,61 @@ describe('renew', () => {
   it('rejects a token that is non-renewable, non-expiring or past its maximum TTL', async () => {
     const { store, user } = await withUser({ policies: ['web'], renewable: false });
     const refused = 'failed-precondition: lease not found or lease is not renewable';
-    expect(await store.refusal(user, 'write', 'renew-self')).toBe(refused);
-    expect(await store.refusal(store.root, 'write', 'renew-self')).toBe(refused);
-    expect(await store.refusal(store.root, 'write', 'renew', { token: 'hvs.nothing' })).toBe(
+    expect(await store.captureError(user, 'write', 'renew-self')).toBe(refused);
+    expect(await store.captureError(store.root, 'write', 'renew-self')).toBe(refused);
+    expect(await store.captureError(store.root, 'write', 'renew', { token: 'hvs.nothing' })).toBe(
       'invalid-input: token not found',
     );
     const capped = await store.create(store.root, { ttl: '1h', explicit_max_ttl: '1h', policies: ['web'] });
-    store.tried.advance(3_599_500);
-    expect(await store.refusal(capped.clientToken, 'write', 'renew-self')).toBe(
+    store.harness.advance(3_599_500);
+    expect(await store.captureError(capped.clientToken, 'write', 'renew-self')).toBe(
       'failed-precondition: past the max TTL, cannot renew',
     );
   });
 
   it('grants the increment, the original TTL or the period, up to the maximum', async () => {
-    const store = new Store();
+    const store = new TokenFixture();
     const { clientToken } = await store.create(store.root, { ttl: '1h', explicit_max_ttl: '3h', policies: ['web'] });
-    store.tried.advance(1800_000);
-    expect((await store.as(clientToken, 'write', 'renew-self')).auth?.leaseDurationSeconds).toBe(3600);
-    expect((await store.as(clientToken, 'write', 'renew-self', { increment: '10m' })).auth?.leaseDurationSeconds).toBe(
-      600,
-    );
-    expect((await store.as(clientToken, 'write', 'renew-self', { increment: 99_999 })).auth?.leaseDurationSeconds).toBe(
-      9000,
-    );
+    store.harness.advance(1800_000);
+    expect((await store.requestAs(clientToken, 'write', 'renew-self')).auth?.leaseDurationSeconds).toBe(3600);
+    expect(
+      (await store.requestAs(clientToken, 'write', 'renew-self', { increment: '10m' })).auth?.leaseDurationSeconds,
+    ).toBe(600);
+    expect(
+      (await store.requestAs(clientToken, 'write', 'renew-self', { increment: 99_999 })).auth?.leaseDurationSeconds,
+    ).toBe(9000);
     const periodic = await store.create(store.root, { period: '1h', policies: ['web'] });
     for (let i = 0; i < 1000; i++) {
-      store.tried.advance(3_599_000);
+      store.harness.advance(3_599_000);
       expect(
-        (await store.as(periodic.clientToken, 'write', 'renew-self', { increment: 5 })).auth?.leaseDurationSeconds,
+        (await store.requestAs(periodic.clientToken, 'write', 'renew-self', { increment: 5 })).auth
+          ?.leaseDurationSeconds,
       ).toBe(3600);
     }
-    store.tried.advance(3600_000);
-    expect(await store.refusal(periodic.clientToken, 'write', 'renew-self')).toBe('denied: permission denied');
+    store.harness.advance(3600_000);
+    expect(await store.captureError(periodic.clientToken, 'write', 'renew-self')).toBe('denied: permission denied');
   });
 
   // NT-054: a renewal must not revive a concurrently revoked token.
   it('conflicts with a revocation that commits first', async () => {
     const { store, user } = await withUser();
-    store.become(user);
-    const renewal = await store.tried.decide('write', 'renew-self');
-    await store.as(store.root, 'write', 'revoke', { token: user });
-    expect(store.tried.record(renewal).kind).toBe('conflict');
+    store.authenticateAs(user);
+    const renewal = await store.harness.decide('write', 'renew-self');
+    await store.requestAs(store.root, 'write', 'revoke', { token: user });
+    expect(store.harness.record(renewal).kind).toBe('conflict');
     expect(store.find(user)).toBeUndefined();
   });
 });
 
 describe('revoke', () => {
   it('succeeds for an unknown token, so that it is idempotent', async () => {
-    const store = new Store();
+    const store = new TokenFixture();
     for (const path of ['revoke', 'revoke-orphan'])
-      expect(await store.as(store.root, 'write', path, { token: 'hvs.nothing' })).toEqual({});
-    expect(await store.as(store.root, 'write', 'revoke-accessor', { accessor: 'x' })).toEqual({
+      expect(await store.requestAs(store.root, 'write', path, { token: 'hvs.nothing' })).toEqual({});
+    expect(await store.requestAs(store.root, 'write', 'revoke-accessor', { accessor: 'x' })).toEqual({
       warnings: ['No token found with this accessor'],
     });
-    expect(await store.refusal(store.root, 'write', 'revoke')).toBe('invalid-input: missing token ID');
+    expect(await store.captureError(store.root, 'write', 'revoke')).toBe('invalid-input: missing token ID');
   });
 
   it.each([
@@ -478,34 +483,34 @@ describe('revoke', () => {
     const grandchild = (await store.create(child)).clientToken;
     const orphan = (await store.create(user, { policies: ['web'] }, 'create-orphan')).clientToken;
     const named = field === 'token' ? user : (store.find(user)?.accessor ?? '');
-    expect(await store.as(store.root, 'write', path, { [field]: named })).toEqual({});
+    expect(await store.requestAs(store.root, 'write', path, { [field]: named })).toEqual({});
     for (const token of [user, child, grandchild]) expect(store.find(token)).toBeUndefined();
     expect(store.find(orphan)).toBeDefined();
   });
 
-  it('revoke-self revokes the caller\'s token', async () => {
+  it("revoke-self revokes the caller's token", async () => {
     const { store, user } = await withUser();
-    await store.as(user, 'write', 'revoke-self');
-    expect(await store.refusal(user, 'write', 'revoke-self')).toBe('denied: permission denied');
+    await store.requestAs(user, 'write', 'revoke-self');
+    expect(await store.captureError(user, 'write', 'revoke-self')).toBe('denied: permission denied');
   });
 
   it('revoke-orphan revokes only the token and orphans its children', async () => {
     const { store, user } = await withUser();
     const child = (await store.create(user)).clientToken;
     const grandchild = (await store.create(child)).clientToken;
-    await store.as(store.root, 'write', 'revoke-orphan', { token: user });
+    await store.requestAs(store.root, 'write', 'revoke-orphan', { token: user });
     expect(store.find(user)).toBeUndefined();
-    expect((await store.as(store.root, 'write', 'lookup', { token: child })).data?.['orphan']).toBe(true);
-    expect((await store.as(store.root, 'write', 'lookup', { token: grandchild })).data?.['orphan']).toBe(false);
-    await store.as(store.root, 'write', 'revoke', { token: child });
+    expect((await store.requestAs(store.root, 'write', 'lookup', { token: child })).data?.['orphan']).toBe(true);
+    expect((await store.requestAs(store.root, 'write', 'lookup', { token: grandchild })).data?.['orphan']).toBe(false);
+    await store.requestAs(store.root, 'write', 'revoke', { token: child });
     expect(store.find(grandchild)).toBeUndefined();
   });
 
-  it('reusing a custom ID does not revive the earlier token\'s children', async () => {
-    const store = new Store();
+  it("reusing a custom ID does not revive the earlier token's children", async () => {
+    const store = new TokenFixture();
     await store.create(store.root, { id: 'chosen', policies: ['web'] });
     const child = (await store.create('chosen')).clientToken;
-    await store.as(store.root, 'write', 'revoke', { token: 'chosen' });
+    await store.requestAs(store.root, 'write', 'revoke', { token: 'chosen' });
     await store.create(store.root, { id: 'chosen', policies: ['web'] });
     expect(store.find('chosen')).toBeDefined();
     expect(store.find(child)).toBeUndefined();
@@ -514,8 +519,8 @@ describe('revoke', () => {
   it('children become invalid when their parent expires', async () => {
     const { store, user } = await withUser({ policies: ['web'], ttl: '1h' });
     const child = store.find((await store.create(user, { ttl: '10h' })).clientToken);
-    store.tried.advance(3600_000);
-    expect(lookupToken(store.tried.state.readable, child?.id ?? '', store.tried.nowMs())).toEqual({
+    store.harness.advance(3600_000);
+    expect(lookupToken(store.harness.state.readable, child?.id ?? '', store.harness.nowMs())).toEqual({
       kind: 'refused',
       reason: 'ancestor',
     });
@@ -527,19 +532,19 @@ describe('limited-use tokens', () => {
     const { store, user } = await withUser({ policies: ['web'], num_uses: 2 });
     const spend = (): string => {
       const token = store.find(user);
-      const use = token === undefined ? undefined : useOf(token);
+      const use = token === undefined ? undefined : buildTokenUse(token);
       return use === undefined
         ? 'dead'
-        : store.tried.record({ facts: [use.fact], expects: [use.expect], reply: {} }).kind;
+        : store.harness.record({ facts: [use.fact], expects: [use.expect], reply: {} }).kind;
     };
     const token = store.find(user);
-    const stale = token === undefined ? undefined : useOf(token);
+    const stale = token === undefined ? undefined : buildTokenUse(token);
     expect(spend()).toBe('applied');
-    expect((await store.as(store.root, 'write', 'lookup', { token: user })).data?.['num_uses']).toBe(1);
+    expect((await store.requestAs(store.root, 'write', 'lookup', { token: user })).data?.['num_uses']).toBe(1);
     expect(spend()).toBe('applied');
     expect(spend()).toBe('dead');
-    expect(stale !== undefined && holds(stale.expect, store.tried.state.readable)).toBe(false);
-    expect(lookupToken(store.tried.state.readable, token?.id ?? '', store.tried.nowMs())).toEqual({
+    expect(stale !== undefined && isExpectationMet(stale.expect, store.harness.state.readable)).toBe(false);
+    expect(lookupToken(store.harness.state.readable, token?.id ?? '', store.harness.nowMs())).toEqual({
       kind: 'refused',
       reason: 'used-up',
     });
@@ -547,20 +552,20 @@ describe('limited-use tokens', () => {
 
   it('a request that revokes its own token leaves no counter behind', async () => {
     const { store, user } = await withUser({ policies: ['web'], num_uses: 1 });
-    store.become(user);
+    store.authenticateAs(user);
     const token = store.find(user);
-    const use = token === undefined ? undefined : useOf(token);
-    const revoking = await store.tried.decide('write', 'revoke-self');
+    const use = token === undefined ? undefined : buildTokenUse(token);
+    const revoking = await store.harness.decide('write', 'revoke-self');
     if (use === undefined) throw new Error('no use to spend');
     const both = { ...revoking, facts: [...(revoking.facts ?? []), use.fact], expects: [use.expect] };
-    expect(store.tried.record(both).kind).toBe('applied');
-    expect(store.tried.state.entries().filter(([key]) => key.startsWith('uses/'))).toEqual([]);
+    expect(store.harness.record(both).kind).toBe('applied');
+    expect(store.harness.state.entries().filter(([key]) => key.startsWith('uses/'))).toEqual([]);
   });
 
   it('an unlimited token records no uses', () => {
-    const store = new Store();
+    const store = new TokenFixture();
     const root = store.find(store.root);
-    expect(root === undefined ? 'dead' : useOf(root)).toBeUndefined();
+    expect(root === undefined ? 'dead' : buildTokenUse(root)).toBeUndefined();
   });
 });
 
@@ -568,7 +573,7 @@ describe('stored state', () => {
   it('contains no token in plaintext or as an unkeyed hash', async () => {
     const { store, user } = await withUser();
     const kept = Buffer.concat(
-      store.tried.state.entries().flatMap(([key, value]) => [Buffer.from(key), Buffer.from(value)]),
+      store.harness.state.entries().flatMap(([key, value]) => [Buffer.from(key), Buffer.from(value)]),
     );
     for (const token of [store.root, user]) {
       const hash = createHash('sha256').update(token).digest();
@@ -581,17 +586,17 @@ describe('stored state', () => {
   it('retains only the salt and a cleanup marker after all tokens are revoked', async () => {
     const { store, user } = await withUser({ policies: ['web'], num_uses: 3, period: '1h' });
     const token = store.find(user);
-    const use = token === undefined ? undefined : useOf(token);
-    if (use !== undefined) store.tried.record({ facts: [use.fact], expects: [use.expect], reply: {} });
-    await store.as(store.root, 'write', 'renew', { token: user });
-    await store.as(store.root, 'write', 'revoke', { token: user });
-    await store.as(store.root, 'write', 'revoke-self');
-    const kept = () => store.tried.state.entries().map(([key]) => key);
+    const use = token === undefined ? undefined : buildTokenUse(token);
+    if (use !== undefined) store.harness.record({ facts: [use.fact], expects: [use.expect], reply: {} });
+    await store.requestAs(store.root, 'write', 'renew', { token: user });
+    await store.requestAs(store.root, 'write', 'revoke', { token: user });
+    await store.requestAs(store.root, 'write', 'revoke-self');
+    const kept = () => store.harness.state.entries().map(([key]) => key);
     expect(kept()).toEqual([expect.stringMatching(/^ended\//), saltKey]);
     const ids = kept()
-      .filter((key) => key.startsWith(endedPrefix))
-      .map((key) => key.slice(endedPrefix.length));
-    store.tried.record({ facts: [tokenFacts.encode({ type: 'dependentsCleanedUp', ids })], reply: {} });
+      .filter((key) => key.startsWith(pendingCleanupPrefix))
+      .map((key) => key.slice(pendingCleanupPrefix.length));
+    store.harness.record({ facts: [tokenFacts.encode({ type: 'dependentsCleanedUp', ids })], reply: {} });
     expect(kept()).toEqual([saltKey]);
   });
 });
@@ -618,7 +623,7 @@ describe('apply', () => {
     depth: fc.constant(0),
     isIndexed: fc.boolean(),
     loginMount: fc.constantFrom('', 'm'),
-    loginPayload: fc.constant(plainToken.loginPayload),
+    loginPayload: fc.constant(tokenDefaults.loginPayload),
     maxTtlSeconds: fc.constant(0),
     boundCidrs: fc.constant([]),
     entityId: fc.constant(''),
@@ -654,11 +659,12 @@ describe('apply', () => {
   it('is deterministic for any sequence of facts', () => {
     fc.assert(
       fc.property(fc.array(fact, { maxLength: 20 }), (history) => {
-        const [one, two] = [new MemoryState(), new MemoryState()];
-        fold(one, history);
-        fold(two, history);
-        expect(one.entries()).toEqual(two.entries());
-        for (const known of ['a', 'b', 'c', 'd']) expect(typeof isTokenAlive(one.readable, known, 700)).toBe('boolean');
+        const [first, next] = [new MemoryState(), new MemoryState()];
+        fold(first, history);
+        fold(next, history);
+        expect(first.entries()).toEqual(next.entries());
+        for (const known of ['a', 'b', 'c', 'd'])
+          expect(typeof isTokenAlive(first.readable, known, 700)).toBe('boolean');
       }),
     );
   });
@@ -667,8 +673,8 @@ describe('apply', () => {
     fc.assert(
       fc.property(fc.array(fact, { maxLength: 10 }), fc.array(fact, { maxLength: 10 }), (before, after) => {
         const state = new MemoryState();
-        const quiet = after.filter((each) => each.type !== 'tokenIssued');
-        fold(state, [...before, { type: 'tokenRevoked', id: 'a', orphansChildren: false }, ...quiet]);
+        const nonIssuing = after.filter((each) => each.type !== 'tokenIssued');
+        fold(state, [...before, { type: 'tokenRevoked', id: 'a', orphansChildren: false }, ...nonIssuing]);
         expect(isTokenAlive(state.readable, 'a', 0)).toBe(false);
       }),
     );
@@ -687,66 +693,74 @@ describe('apply', () => {
 describe('the sweeper', () => {
   it('finds only expired tokens, in batches ordered by expiry', async () => {
     const { store } = await withUser();
-    const made = [];
-    for (const ttl of ['3s', '1s', '2s']) made.push(await store.create(store.root, { ttl, policies: ['default'] }));
-    const state = store.tried.state.readable;
-    expect((await expiredTokens(state, { nowMs: store.tried.nowMs() + 999, from: '', limit: 10 })).facts).toEqual([]);
-    const nowMs = store.tried.nowMs() + 3_000;
-    const two = await expiredTokens(state, { nowMs, from: '', limit: 2 });
-    expect(two.facts).toHaveLength(2);
-    expect(two.expects).toHaveLength(2);
-    store.tried.advance(3_000);
-    expect(store.tried.record({ ...two, reply: {} }).kind).toBe('applied');
-    const [last, first, second] = made.map(({ accessor }) => state.get(`accessor/${accessor}`));
+    const created = [];
+    for (const ttl of ['3s', '1s', '2s']) created.push(await store.create(store.root, { ttl, policies: ['default'] }));
+    const state = store.harness.state.readable;
+    expect((await findExpiredTokens(state, { nowMs: store.harness.nowMs() + 999, from: '', limit: 10 })).facts).toEqual(
+      [],
+    );
+    const nowMs = store.harness.nowMs() + 3_000;
+    const next = await findExpiredTokens(state, { nowMs, from: '', limit: 2 });
+    expect(next.facts).toHaveLength(2);
+    expect(next.expects).toHaveLength(2);
+    store.harness.advance(3_000);
+    expect(store.harness.record({ ...next, reply: {} }).kind).toBe('applied');
+    const [last, first, second] = created.map(({ accessor }) => state.get(`accessor/${accessor}`));
     expect([first, second]).toEqual([undefined, undefined]);
     expect(last).toBeDefined();
-    const third = await expiredTokens(state, { nowMs, from: two.next, limit: 2 });
+    const third = await findExpiredTokens(state, { nowMs, from: next.next, limit: 2 });
     expect(third.facts).toHaveLength(1);
-    expect(await expiredTokens(state, { nowMs, from: third.next, limit: 0 })).toMatchObject({ next: third.next });
+    expect(await findExpiredTokens(state, { nowMs, from: third.next, limit: 0 })).toMatchObject({ next: third.next });
   });
 
   it('conflicts with a renewal that commits first', async () => {
     const { store } = await withUser();
     const { clientToken } = await store.create(store.root, { ttl: '10s', policies: ['default'] });
-    const nowMs = store.tried.nowMs() + 10_000;
-    const found = await expiredTokens(store.tried.state.readable, { nowMs, from: '', limit: 10 });
-    await store.as(clientToken, 'write', 'renew-self');
-    expect(store.tried.record({ ...found, reply: {} }).kind).toBe('conflict');
+    const nowMs = store.harness.nowMs() + 10_000;
+    const found = await findExpiredTokens(store.harness.state.readable, { nowMs, from: '', limit: 10 });
+    await store.requestAs(clientToken, 'write', 'renew-self');
+    expect(store.harness.record({ ...found, reply: {} }).kind).toBe('conflict');
     expect(store.find(clientToken)).toBeDefined();
   });
 
   it('finds exhausted tokens and descendants of revoked ones, in batches', async () => {
     const { store, user } = await withUser({ policies: ['web'], ttl: '10h' });
-    const { state } = store.tried;
+    const { state } = store.harness;
     const parent = (await store.create(store.root, { policies: ['root'] })).clientToken;
     const child = (await store.create(parent, { policies: ['root'] })).clientToken;
     const grandchild = (await store.create(child, { policies: ['root'] })).clientToken;
     const once = (await store.create(store.root, { policies: ['root'], num_uses: 1 })).clientToken;
     const [childId, grandchildId, onceId] = [child, grandchild, once].map((token) => store.find(token)?.id ?? '');
-    const use = useOf(store.find(once) ?? expect.unreachable());
-    store.tried.record({ facts: use === undefined ? [] : [use.fact], reply: {} });
-    await store.as(store.root, 'write', 'revoke', { token: parent });
-    const walked: string[] = [];
+    const use = buildTokenUse(store.find(once) ?? expect.unreachable());
+    store.harness.record({ facts: use === undefined ? [] : [use.fact], reply: {} });
+    await store.requestAs(store.root, 'write', 'revoke', { token: parent });
+    const swept: string[] = [];
     let from = '';
     do {
-      const found = await deadTokens(state.readable, { nowMs: store.tried.nowMs(), from, limit: 2 });
-      walked.push(...found.expects.map(({ key }) => key));
-      expect(store.tried.record({ ...found, reply: {} }).kind).toBe('applied');
+      const found = await findInvalidatedTokens(state.readable, { nowMs: store.harness.nowMs(), from, limit: 2 });
+      swept.push(...found.expects.map(({ key }) => key));
+      expect(store.harness.record({ ...found, reply: {} }).kind).toBe('applied');
       from = found.next;
     } while (from !== '');
-    expect(walked.toSorted()).toEqual([childId, grandchildId, onceId].map((id) => `token/${id}`).toSorted());
-    for (const key of walked) expect(state.readable.get(key)).toBeUndefined();
+    expect(swept.toSorted()).toEqual([childId, grandchildId, onceId].map((id) => `token/${id}`).toSorted());
+    for (const key of swept) expect(state.readable.get(key)).toBeUndefined();
     expect([store.find(user), store.find(store.root)]).not.toContain(undefined);
-    const accessors = (await store.as(store.root, 'list', 'accessors')).data?.['keys'];
+    const accessors = (await store.requestAs(store.root, 'list', 'accessors')).data?.['keys'];
     expect(accessors).toHaveLength(2);
-    expect((await deadTokens(state.readable, { nowMs: store.tried.nowMs(), from: '', limit: 9 })).facts).toEqual([]);
+    expect(
+      (await findInvalidatedTokens(state.readable, { nowMs: store.harness.nowMs(), from: '', limit: 9 })).facts,
+    ).toEqual([]);
   });
 
   it('keeps the tombstone left by revoke-orphan', async () => {
     const { store, user } = await withUser();
     const child = (await store.create(user)).clientToken;
-    await store.as(store.root, 'write', 'revoke-orphan', { token: user });
-    const found = await deadTokens(store.tried.state.readable, { nowMs: store.tried.nowMs(), from: '', limit: 9 });
+    await store.requestAs(store.root, 'write', 'revoke-orphan', { token: user });
+    const found = await findInvalidatedTokens(store.harness.state.readable, {
+      nowMs: store.harness.nowMs(),
+      from: '',
+      limit: 9,
+    });
     expect(found.facts).toEqual([]);
     expect(store.find(child)).toBeDefined();
   });
@@ -762,7 +776,7 @@ describe('a token role', () => {
     ['batch', { type: 'service' }, 'batch'],
   ])('of type %s, given %j, issues a %s token', async (token_type, body, expected) => {
     const { store, user } = await withUser();
-    await store.as(store.root, 'write', 'roles/r', { token_type, orphan: true, renewable: false });
+    await store.requestAs(store.root, 'write', 'roles/r', { token_type, orphan: true, renewable: false });
     const { accessor } = await store.create(user, body, 'create/r');
     expect(accessor === '' ? 'batch' : 'service').toBe(expected);
   });
@@ -773,7 +787,7 @@ describe('a token role', () => {
     [9, 5],
   ])('with 5 uses, given num_uses=%i, grants %i', async (num_uses, expected) => {
     const { store, user } = await withUser();
-    await store.as(store.root, 'write', 'roles/r', { token_num_uses: 5 });
+    await store.requestAs(store.root, 'write', 'roles/r', { token_num_uses: 5 });
     const { clientToken } = await store.create(user, { num_uses }, 'create/r');
     expect(store.find(clientToken)?.numUses).toBe(expected);
   });
@@ -782,5 +796,7 @@ describe('a token role', () => {
 it('does not issue a batch token that is too long to use', async () => {
   const { store, user } = await withUser();
   const meta = Object.fromEntries(Array.from({ length: 20 }, (_, index) => [`k${index}`, 'x'.repeat(500)]));
-  expect(await store.refusal(user, 'write', 'create', { type: 'batch', meta })).toContain('batch token would exceed');
+  expect(await store.captureError(user, 'write', 'create', { type: 'batch', meta })).toContain(
+    'batch token would exceed',
+  );
 });

@@ -1,17 +1,30 @@
 // Routes of the token store, mounted at auth/token/.
-import { type Call, type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import {
+  type Call,
+  type Decision,
+  defineEngine,
+  type Engine,
+  type Route,
+  createRouteFactory,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, integerField, textField } from '@lockstep/contract/fields';
 import { apply } from './apply.ts';
-import { createFields } from './create-fields.ts';
+import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
 import { batchTokenLengthMax, listedAccessorsMax, tokenLengthMax } from './limits.ts';
 import { listAccessors } from './list-accessors.ts';
 import type { Token } from './lookup.ts';
 import { renewToken } from './renew-token.ts';
-import { lookupReply } from './replies.ts';
-import { findNamed, ownToken, findByAccessor, requireByAccessor, requireCaller } from './require-token.ts';
+import { formatTokenLookup } from './replies.ts';
+import {
+  findTokenByValue,
+  revealCallerToken,
+  findByAccessor,
+  requireByAccessor,
+  requireCaller,
+} from './require-token.ts';
 import { roleRoutes } from './roles.ts';
 import { revokeToken } from './revoke-token.ts';
 import type { TokenHost } from './token-host.ts';
@@ -19,55 +32,55 @@ import type { TokenHost } from './token-host.ts';
 const token = textField({ description: 'The token', default: '', max: batchTokenLengthMax });
 const accessor = textField({ description: "The token's accessor", default: '', max: tokenLengthMax });
 const increment = durationField({ description: 'Requested TTL', default: 0 });
-const route = routesOf<TokenFact>();
+const route = createRouteFactory<TokenFact>();
 
 function lookup(
   call: Call,
   found: Token | undefined,
-  { shownToken, host }: { readonly shownToken: string; readonly host: TokenHost },
+  { presentedToken, host }: { readonly presentedToken: string; readonly host: TokenHost },
 ): Decision<TokenFact> {
   if (found === undefined) throw new LockstepError('denied', 'bad token');
   // Omit the identity fields if empty: clients distinguish a missing list from an empty one.
   const identity = host.identityPolicies(found.entityId);
-  const more = identity.length === 0 ? {} : { identity_policies: identity, external_namespace_policies: {} };
-  return { reply: { data: { ...lookupReply(call, found, shownToken), ...more } } };
+  const identityFields = identity.length === 0 ? {} : { identity_policies: identity, external_namespace_policies: {} };
+  return { reply: { data: { ...formatTokenLookup(call, found, presentedToken), ...identityFields } } };
 }
 
-function requireNamed(call: Call, named: string, host: TokenHost): Token {
-  const found = findNamed(call, named, host);
+function requireByValue(call: Call, value: string, host: TokenHost): Token {
+  const found = findTokenByValue(call, value, host);
   if (found === undefined) throw new LockstepError('invalid-input', 'token not found');
   return found;
 }
 
-const creating = (host: TokenHost): readonly Route<TokenFact>[] => [
+const createRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'create',
-    summary: 'Create a child of the caller\'s token',
-    fields: createFields,
+    summary: "Create a child of the caller's token",
+    fields: createTokenFields,
     onRepeat: 'supersede',
-    handle: (call, fields) => createToken(call, fields, { host, as: { isOrphan: false, path: 'auth/token/create' } }),
+    handle: (call, fields) => createToken(call, fields, { host, mode: { isOrphan: false, path: 'auth/token/create' } }),
   }),
   route({
     operation: 'write',
     path: 'create-orphan',
     summary: 'Create an orphan token',
-    fields: createFields,
+    fields: createTokenFields,
     onRepeat: 'supersede',
     handle: (call, fields) =>
-      createToken(call, fields, { host, as: { isOrphan: true, path: 'auth/token/create-orphan' } }),
+      createToken(call, fields, { host, mode: { isOrphan: true, path: 'auth/token/create-orphan' } }),
   }),
 ];
 
-const lookingUp = (host: TokenHost): readonly Route<TokenFact>[] => [
+const lookupRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
   // The Go client uses GET; older clients use POST.
   ...(['read', 'write'] as const).map((operation) =>
     route({
       operation,
       path: 'lookup-self',
-      summary: 'Look up the caller\'s token',
+      summary: "Look up the caller's token",
       fields: {},
-      handle: (call) => lookup(call, requireCaller(call, host), { shownToken: ownToken(call), host }),
+      handle: (call) => lookup(call, requireCaller(call, host), { presentedToken: revealCallerToken(call), host }),
     }),
   ),
   ...(['read', 'write'] as const).map((operation) =>
@@ -78,8 +91,8 @@ const lookingUp = (host: TokenHost): readonly Route<TokenFact>[] => [
       fields: { token },
       handle: (call, fields) =>
         fields.token === ''
-          ? lookup(call, requireCaller(call, host), { shownToken: ownToken(call), host })
-          : lookup(call, findNamed(call, fields.token, host), { shownToken: fields.token, host }),
+          ? lookup(call, requireCaller(call, host), { presentedToken: revealCallerToken(call), host })
+          : lookup(call, findTokenByValue(call, fields.token, host), { presentedToken: fields.token, host }),
     }),
   ),
   route({
@@ -87,7 +100,7 @@ const lookingUp = (host: TokenHost): readonly Route<TokenFact>[] => [
     path: 'lookup-accessor',
     summary: 'Look up a token by accessor, without revealing the token',
     fields: { accessor },
-    handle: (call, fields) => lookup(call, requireByAccessor(call, fields.accessor), { shownToken: '', host }),
+    handle: (call, fields) => lookup(call, requireByAccessor(call, fields.accessor), { presentedToken: '', host }),
   }),
   route({
     operation: 'list',
@@ -95,14 +108,18 @@ const lookingUp = (host: TokenHost): readonly Route<TokenFact>[] => [
     summary: 'List the accessors of all tokens',
     fields: {
       after: textField({ description: 'List only accessors after this one', default: '' }),
-      limit: integerField({ description: 'Maximum number of results; 0 returns all', default: 0, max: listedAccessorsMax }),
+      limit: integerField({
+        description: 'Maximum number of results; 0 returns all',
+        default: 0,
+        max: listedAccessorsMax,
+      }),
     },
     needsSudo: true,
     handle: async (call, fields) => ({ reply: { data: { keys: await listAccessors(call, fields) } } }),
   }),
 ];
 
-const renewing = (host: TokenHost): readonly Route<TokenFact>[] => [
+const renewRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'renew-self',
@@ -115,7 +132,7 @@ const renewing = (host: TokenHost): readonly Route<TokenFact>[] => [
         {
           token: requireCaller(call, host),
           incrementSeconds: fields.increment,
-          shownToken: ownToken(call),
+          presentedToken: revealCallerToken(call),
         },
         host,
       ),
@@ -130,9 +147,9 @@ const renewing = (host: TokenHost): readonly Route<TokenFact>[] => [
       renewToken(
         call,
         {
-          token: requireNamed(call, fields.token, host),
+          token: requireByValue(call, fields.token, host),
           incrementSeconds: fields.increment,
-          shownToken: fields.token,
+          presentedToken: fields.token,
         },
         host,
       ),
@@ -149,18 +166,18 @@ const renewing = (host: TokenHost): readonly Route<TokenFact>[] => [
         {
           token: requireByAccessor(call, fields.accessor),
           incrementSeconds: fields.increment,
-          shownToken: '',
+          presentedToken: '',
         },
         host,
       ),
   }),
 ];
 
-const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
+const revokeRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke-self',
-    summary: 'Revoke the caller\'s token and its descendants',
+    summary: "Revoke the caller's token and its descendants",
     allowedWhenDiskFull: true,
     fields: {},
     handle: (call) => revokeToken(requireCaller(call, host), { orphansChildren: false }),
@@ -171,7 +188,7 @@ const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
     summary: 'Revoke a token and its descendants',
     allowedWhenDiskFull: true,
     fields: { token },
-    handle: (call, fields) => revokeToken(findNamed(call, fields.token, host), { orphansChildren: false }),
+    handle: (call, fields) => revokeToken(findTokenByValue(call, fields.token, host), { orphansChildren: false }),
   }),
   route({
     operation: 'write',
@@ -193,12 +210,12 @@ const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
     allowedWhenDiskFull: true,
     fields: { token },
     needsSudo: true,
-    handle: (call, fields) => revokeToken(findNamed(call, fields.token, host), { orphansChildren: true }),
+    handle: (call, fields) => revokeToken(findTokenByValue(call, fields.token, host), { orphansChildren: true }),
   }),
 ];
 
 /** No-op route for compatibility with scripts that call Vault's tidy endpoint. */
-const tidying = route({
+const tidyRoute = route({
   operation: 'write',
   path: 'tidy',
   summary: 'Do nothing; expired tokens are deleted automatically',
@@ -212,13 +229,20 @@ const tidying = route({
 });
 
 /** Creates the token engine, using the node services in `host`. */
-export function tokenEngineOf(host: TokenHost): Engine {
+export function createTokenEngine(host: TokenHost): Engine {
   return defineEngine<TokenFact>({
     class: 'auth',
     kind: 'token',
     description: 'Token-based authentication',
     facts: tokenFacts,
-    routes: [...creating(host), ...roleRoutes(host), ...lookingUp(host), ...renewing(host), ...revoking(host), tidying],
+    routes: [
+      ...createRoutes(host),
+      ...roleRoutes(host),
+      ...lookupRoutes(host),
+      ...renewRoutes(host),
+      ...revokeRoutes(host),
+      tidyRoute,
+    ],
     apply,
   });
 }

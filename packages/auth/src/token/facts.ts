@@ -1,7 +1,7 @@
 import type { IssuedToken } from './facts.generated.ts';
 
 /** Default values for the optional settings of an `IssuedToken`. */
-export const plainToken: Pick<
+export const tokenDefaults: Pick<
   IssuedToken,
   'isIndexed' | 'loginMount' | 'loginPayload' | 'maxTtlSeconds' | 'boundCidrs' | 'entityId' | 'role'
 > = {

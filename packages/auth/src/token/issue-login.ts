@@ -1,24 +1,24 @@
-import type { AuthReply, Call, Expect, LoginGrant, MountView } from '@lockstep/contract/engine';
-import { isWithin, ownNetwork } from '@lockstep/net/cidr';
+import type { AuthReply, Call, Expectation, LoginGrant, MountView } from '@lockstep/contract/engine';
+import { isAddressInCidrs, toHostCidr } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { TokenKind } from '@lockstep/contract/token-terms';
-import { grantTtl } from '@lockstep/contract/ttl';
-import { batchId, sealBatchToken } from './batch-token.ts';
-import { drawAccessor, drawToken } from './draw-token.ts';
-import { plainToken } from './facts.ts';
+import { calculateTtl } from '@lockstep/contract/ttl';
+import { generateBatchId, sealBatchToken } from './batch-token.ts';
+import { generateAccessor, generateToken } from './draw-token.ts';
+import { tokenDefaults } from './facts.ts';
 import { type IssuedToken, tokenFacts } from './facts.generated.ts';
 import { tokenKey } from './keys.ts';
 import { displayNameLengthMax, policiesPerTokenMax } from './limits.ts';
-import { authReply } from './replies.ts';
-import { metaPairs } from './token-metadata.ts';
+import { buildAuthReply } from './replies.ts';
+import { toMetaPairs } from './token-metadata.ts';
 import type { TokenHost } from './token-host.ts';
-import { readSalt, tokenId } from './token-id.ts';
+import { readSalt, deriveTokenId } from './token-id.ts';
 
 /** A token issued for a login: the fact for the token mount, and the response. */
 export interface LoginToken {
   /** Undefined for a batch token, which is not stored. */
-  readonly record: { readonly fact: Buffer; readonly expect: Expect } | undefined;
+  readonly record: { readonly fact: Buffer; readonly expect: Expectation } | undefined;
   readonly auth: AuthReply;
   readonly warnings: readonly string[];
 }
@@ -29,7 +29,7 @@ export interface LoginToken {
  * @throws {LockstepError} `denied` if the client address is outside the bound CIDRs; `failed-precondition` if the
  * policies or TTL are not allowed.
  */
-export function issueLogin(of: {
+export function issueLoginToken(of: {
   readonly tokens: Pick<ReadableState, 'get'>;
   readonly host: Pick<TokenHost, 'sealToken'>;
   readonly mount: MountView;
@@ -44,22 +44,27 @@ export function issueLogin(of: {
 }): LoginToken {
   const { login, mount, now, random } = of;
   const { terms } = login;
-  if (terms.boundCidrs.length > 0 && login.allowsAnyLoginAddress !== true && !isWithin(terms.boundCidrs, of.address))
+  if (
+    terms.boundCidrs.length > 0 &&
+    login.allowsAnyLoginAddress !== true &&
+    !isAddressInCidrs(terms.boundCidrs, of.address)
+  )
     throw new LockstepError('denied', 'permission denied');
-  const makesBatch = kindOf(mount, terms.kind) === 'batch';
-  const token = drawToken(random);
-  const ttl = grantTtl(mount, { ...lifeOf(login), ageSeconds: 0 });
-  if (ttl.seconds === 0) throw new LockstepError('failed-precondition', 'the mount\'s TTL limits leave the token with a TTL of zero');
+  const makesBatch = resolveTokenType(mount, terms.kind) === 'batch';
+  const token = generateToken(random);
+  const ttl = calculateTtl(mount, { ...getTtlBounds(login), ageSeconds: 0 });
+  if (ttl.seconds === 0)
+    throw new LockstepError('failed-precondition', "the mount's TTL limits leave the token with a TTL of zero");
   const issued: IssuedToken = {
-    ...plainToken,
-    id: makesBatch ? batchId(random) : tokenId(readSalt(of.tokens), token),
-    accessor: makesBatch ? '' : drawAccessor(random),
-    policies: policiesOfLogin(login),
+    ...tokenDefaults,
+    id: makesBatch ? generateBatchId(random) : deriveTokenId(readSalt(of.tokens), token),
+    accessor: makesBatch ? '' : generateAccessor(random),
+    policies: resolveLoginPolicies(login),
     displayName: [mount.path.slice('auth/'.length, -1), login.displayName]
       .filter((part) => part !== '')
       .join('-')
       .slice(0, displayNameLengthMax),
-    meta: metaPairs(login.metadata),
+    meta: toMetaPairs(login.metadata),
     createdMs: now,
     expiresMs: now + ttl.seconds * 1_000,
     ttlSeconds: ttl.seconds,
@@ -74,11 +79,11 @@ export function issueLogin(of: {
     depth: 0,
     loginMount: mount.id,
     // The payload may hold a credential, and only renewal needs it.
-    loginPayload: makesBatch ? plainToken.loginPayload : login.payload,
-    boundCidrs: terms.bindsToAddress ? [ownNetwork(of.address)] : terms.boundCidrs,
+    loginPayload: makesBatch ? tokenDefaults.loginPayload : login.payload,
+    boundCidrs: terms.bindsToAddress ? [toHostCidr(of.address)] : terms.boundCidrs,
     entityId: of.entityId,
   };
-  const given = makesBatch ? sealBatchToken(of.host, issued) : token;
+  const clientToken = makesBatch ? sealBatchToken(of.host, issued) : token;
   return {
     record: makesBatch
       ? undefined
@@ -86,7 +91,7 @@ export function issueLogin(of: {
           fact: tokenFacts.encode({ type: 'tokenIssued', ...issued }),
           expect: { kind: 'absent', key: tokenKey(issued.id) },
         },
-    auth: authReply(issued, { token: given.revealText(), ttlSeconds: ttl.seconds, isOrphan: true }),
+    auth: buildAuthReply(issued, { token: clientToken.revealText(), ttlSeconds: ttl.seconds, isOrphan: true }),
     warnings: ttl.warnings,
   };
 }
@@ -94,13 +99,16 @@ export function issueLogin(of: {
 /**
  * Resolves the token type as Vault does: a type forced by the mount, then the role's type, then the mount's default.
  */
-function kindOf({ tokenKind = 'default' }: Pick<MountView, 'tokenKind'>, ofRole: TokenKind): 'service' | 'batch' {
-  const decisive = tokenKind === 'service' || tokenKind === 'batch' || ofRole === 'default' ? tokenKind : ofRole;
+function resolveTokenType(
+  { tokenKind = 'default' }: Pick<MountView, 'tokenKind'>,
+  roleKind: TokenKind,
+): 'service' | 'batch' {
+  const decisive = tokenKind === 'service' || tokenKind === 'batch' || roleKind === 'default' ? tokenKind : roleKind;
   return decisive === 'batch' || decisive === 'default-batch' ? 'batch' : 'service';
 }
 
-/** Returns a login's TTL bounds for `grantTtl`. The role's maximum TTL applies only to non-periodic tokens. */
-export function lifeOf({ terms }: Pick<LoginGrant, 'terms'>): {
+/** Returns a login's TTL bounds for `calculateTtl`. The role's maximum TTL applies only to non-periodic tokens. */
+export function getTtlBounds({ terms }: Pick<LoginGrant, 'terms'>): {
   readonly ttlSeconds: number;
   readonly periodSeconds: number;
   readonly explicitMaxTtlSeconds: number;
@@ -114,7 +122,7 @@ export function lifeOf({ terms }: Pick<LoginGrant, 'terms'>): {
   };
 }
 
-function policiesOfLogin({ terms }: LoginGrant): readonly string[] {
+function resolveLoginPolicies({ terms }: LoginGrant): readonly string[] {
   const named = terms.policies.map((name) => name.toLowerCase());
   const policies = new Set(terms.noDefaultPolicy ? named : [...named, 'default']);
   if (policies.has('root')) throw new LockstepError('failed-precondition', 'auth methods cannot create root tokens');
@@ -130,7 +138,7 @@ function policiesOfLogin({ terms }: LoginGrant): readonly string[] {
  * @throws {LockstepError} `failed-precondition` if the policies differ.
  */
 export function requireCurrentPolicies({ policies }: Pick<IssuedToken, 'policies'>, login: LoginGrant): void {
-  const granted = policiesOfLogin(login);
+  const granted = resolveLoginPolicies(login);
   const hasRemoved = policies.some((name) => name !== 'default' && !granted.includes(name));
   const hasAdded = granted.some((name) => name !== 'default' && !policies.includes(name));
   if (hasRemoved || (hasAdded && login.allowsAddedPolicies !== true))

@@ -33,18 +33,18 @@ export function loginPrefix(mount: string): string {
 }
 
 /** Returns the key of an empty marker that is set once a token has children, leases or cubbyhole data. */
-export function heldKey(id: string): string {
+export function hasDependentsKey(id: string): string {
   return `held/${id}`;
 }
 
-export const endedPrefix = 'ended/';
+export const pendingCleanupPrefix = 'ended/';
 
 /**
  * Returns the marker key of a revoked token whose dependents await cleanup. The value is `releasesChildren` if its
  * children stay valid.
  */
-export function endedKey(id: string): string {
-  return `${endedPrefix}${id}`;
+export function pendingCleanupKey(id: string): string {
+  return `${pendingCleanupPrefix}${id}`;
 }
 
 export const rolePrefix = 'role/';
@@ -64,6 +64,6 @@ export function dueKey(expiresMs: number, id: string): string {
 }
 
 /** Extracts the expiry time, in epoch milliseconds, from a key built by `dueKey`. */
-export function timeOfDue(key: string): number {
+export function parseDueTime(key: string): number {
   return Number(key.slice(duePrefix.length, duePrefix.length + 15));
 }

@@ -33,4 +33,4 @@ export const rolesListedMax = 10_000;
  */
 export const listedAccessorsMax = 100_000;
 /** Number of keys fetched per range read while listing. */
-export const listPageKeys = 1000;
+export const listBatchSize = 1000;

@@ -1,7 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { accessorPrefix } from './keys.ts';
-import { listedAccessorsMax, listPageKeys } from './limits.ts';
+import { listedAccessorsMax, listBatchSize } from './limits.ts';
 
 /**
  * Lists accessors in byte order, including those of expired tokens that are not yet swept. Throws if the list is empty
@@ -15,7 +15,7 @@ export async function listAccessors(
   const accessors: string[] = [];
   let from = page.after === '' ? accessorPrefix : `${accessorPrefix}${page.after}\0`;
   while (accessors.length < wanted) {
-    const limit = Math.min(listPageKeys, wanted - accessors.length);
+    const limit = Math.min(listBatchSize, wanted - accessors.length);
     const keys = await call.state.keys({ prefix: accessorPrefix, from, limit });
     accessors.push(...keys.map((key) => key.slice(accessorPrefix.length)));
     const last = keys.at(-1);

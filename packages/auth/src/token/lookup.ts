@@ -1,11 +1,11 @@
 import { readCounter } from '@lockstep/contract/counter';
-import type { Expect } from '@lockstep/contract/engine';
+import type { Expectation } from '@lockstep/contract/engine';
 import type { Secret } from '@lockstep/contract/secret';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { tokenFacts } from './facts.generated.ts';
 import { accessorKey, saltKey, tokenKey, usesKey } from './keys.ts';
 import { ancestorsMax, tokenLengthMax } from './limits.ts';
-import { tokenId } from './token-id.ts';
+import { deriveTokenId } from './token-id.ts';
 import { decodeTokenRecord, type TokenRecord } from './token-record.ts';
 
 /** A validated token. `id` is its keyed hash; the token value is not stored. */
@@ -26,12 +26,12 @@ export function authenticate(state: TokenState, presented: Secret, nowMs: number
   const salt = state.get(saltKey);
   const bytes = presented.reveal();
   if (salt === undefined || bytes.length === 0 || bytes.length > tokenLengthMax) return undefined;
-  const found = lookupToken(state, tokenId(salt, presented), nowMs);
+  const found = lookupToken(state, deriveTokenId(salt, presented), nowMs);
   return found.kind === 'alive' ? found.token : undefined;
 }
 
 /** Returns the accessor's token if it is valid at `nowMs`. */
-export function tokenOfAccessor(state: TokenState, accessor: string, nowMs: number): Token | undefined {
+export function findTokenByAccessor(state: TokenState, accessor: string, nowMs: number): Token | undefined {
   const id = state.get(accessorKey(accessor));
   const found = id === undefined ? undefined : lookupToken(state, Buffer.from(id).toString('utf8'), nowMs);
   return found?.kind === 'alive' ? found.token : undefined;
@@ -52,13 +52,13 @@ export function isTokenAlive(state: TokenState, id: string, nowMs: number): bool
 export function lookupToken(state: TokenState, id: string, nowMs: number): TokenLookup {
   const token = readRecord(state, id);
   if (token === undefined || token.isReleased) return { kind: 'refused', reason: 'unknown' };
-  const ended = endOf(state, token, nowMs);
-  if (ended !== undefined) return { kind: 'refused', reason: ended };
+  const reason = getInvalidReason(state, token, nowMs);
+  if (reason !== undefined) return { kind: 'refused', reason };
   let child = token;
   for (let generation = 0; child.parentId !== ''; generation++) {
     const parent = readRecord(state, child.parentId);
     const isGone = parent === undefined || parent.accessor !== child.parentAccessor || generation >= ancestorsMax;
-    if (isGone || (!parent.isReleased && endOf(state, parent, nowMs) !== undefined))
+    if (isGone || (!parent.isReleased && getInvalidReason(state, parent, nowMs) !== undefined))
       return { kind: 'refused', reason: 'ancestor' };
     if (parent.isReleased) break;
     child = parent;
@@ -67,7 +67,7 @@ export function lookupToken(state: TokenState, id: string, nowMs: number): Token
 }
 
 /** Returns a valid token followed by the ancestors that its validity depends on. */
-export function lineageOf(state: TokenState, token: Token): readonly Token[] {
+export function getTokenLineage(state: TokenState, token: Token): readonly Token[] {
   const lineage = [token];
   let child = token;
   for (let generation = 0; child.parentId !== '' && generation < ancestorsMax; generation++) {
@@ -87,12 +87,12 @@ export function mayBeUsedUp({ numUses, createdMs }: Token, rollbackMs: number): 
   return numUses > 0 && createdMs < rollbackMs;
 }
 
-function endOf(state: TokenState, token: Token, nowMs: number): 'expired' | 'used-up' | undefined {
+function getInvalidReason(state: TokenState, token: Token, nowMs: number): 'expired' | 'used-up' | undefined {
   if (token.expiresMs > 0 && nowMs >= token.expiresMs) return 'expired';
-  return token.numUses > 0 && usesLeft(state, token) === 0 ? 'used-up' : undefined;
+  return token.numUses > 0 && getRemainingUses(state, token) === 0 ? 'used-up' : undefined;
 }
 
-const decodeRecord = memoise(decodeTokenRecord);
+const decodeRecord = memoizeParser(decodeTokenRecord);
 
 function readRecord(state: TokenState, id: string): TokenRecord | undefined {
   const bytes = state.get(tokenKey(id));
@@ -100,13 +100,13 @@ function readRecord(state: TokenState, id: string): TokenRecord | undefined {
 }
 
 /** Reads a token's record without checking its validity. Returns undefined if it is unknown or revoked. */
-export function tokenAt(state: TokenState, id: string): Token | undefined {
+export function readTokenRecord(state: TokenState, id: string): Token | undefined {
   const token = readRecord(state, id);
   return token?.isReleased === true ? undefined : token;
 }
 
 /** Returns the number of remaining uses. Also returns 0 for an unlimited token, so check `numUses` first. */
-export function usesLeft(state: TokenState, token: Token): number {
+export function getRemainingUses(state: TokenState, token: Token): number {
   return Math.max(0, token.numUses - readCounter(state.get(usesKey(token.id))));
 }
 
@@ -114,7 +114,7 @@ export function usesLeft(state: TokenState, token: Token): number {
  * Returns the fact that consumes one use, or undefined for an unlimited token. Every request, even a read, must record
  * it before responding. The expectation prevents concurrent requests from exceeding the limit.
  */
-export function useOf(token: Token): { readonly fact: Buffer; readonly expect: Expect } | undefined {
+export function buildTokenUse(token: Token): { readonly fact: Buffer; readonly expect: Expectation } | undefined {
   if (token.numUses === 0) return undefined;
   return {
     fact: tokenFacts.encode({ type: 'tokenUsed', id: token.id }),
@@ -126,6 +126,6 @@ export function useOf(token: Token): { readonly fact: Buffer; readonly expect: E
  * Reports whether a valid token has a parent, meaning that it was neither created as an orphan nor orphaned by
  * `revoke-orphan`.
  */
-export function hasLivingParent(state: TokenState, token: Token): boolean {
+export function hasParent(state: TokenState, token: Token): boolean {
   return token.parentId !== '' && readRecord(state, token.parentId)?.isReleased === false;
 }

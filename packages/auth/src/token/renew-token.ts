@@ -1,16 +1,16 @@
-import { type Call, type Decision, type MountView, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type MountView, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { restoredTerms, type TokenTerms } from '@lockstep/contract/token-terms';
-import { isBatch } from './batch-token.ts';
+import { restoreTokenTerms, type TokenTerms } from '@lockstep/contract/token-terms';
+import { isBatchToken } from './batch-token.ts';
 import type { TokenFact } from './facts.generated.ts';
-import { lifeOf } from './issue-login.ts';
+import { getTtlBounds } from './issue-login.ts';
 import { tokenKey } from './keys.ts';
-import { hasLivingParent, type Token } from './lookup.ts';
-import { authReply, warningsOf, withIdentity } from './replies.ts';
-import { boundsPolicies, policiesByRole } from './role-policies.ts';
+import { hasParent, type Token } from './lookup.ts';
+import { buildAuthReply, formatTtlWarnings, withIdentityPolicies } from './replies.ts';
+import { restrictsPolicies, resolveRolePolicies } from './role-policies.ts';
 import { readRole } from './roles.ts';
 import type { TokenHost } from './token-host.ts';
-import { grantTtl } from '@lockstep/contract/ttl';
+import { calculateTtl } from '@lockstep/contract/ttl';
 
 /**
  * Resets a token's TTL to `incrementSeconds`, its default TTL or its period. The renewal expects the record to be
@@ -18,58 +18,58 @@ import { grantTtl } from '@lockstep/contract/ttl';
  */
 export async function renewToken(
   call: Call,
-  renewed: { readonly token: Token; readonly incrementSeconds: number; readonly shownToken: string },
+  renewal: { readonly token: Token; readonly incrementSeconds: number; readonly presentedToken: string },
   services: TokenHost,
 ): Promise<Decision<TokenFact>> {
-  const { token } = renewed;
-  if (isBatch(token)) throw new LockstepError('invalid-input', 'batch tokens cannot be renewed');
-  const record = unchanged(call.state, tokenKey(token.id));
+  const { token } = renewal;
+  if (isBatchToken(token)) throw new LockstepError('invalid-input', 'batch tokens cannot be renewed');
+  const record = expectUnchanged(call.state, tokenKey(token.id));
   if (!token.isRenewable) throw new LockstepError('failed-precondition', 'lease not found or lease is not renewable');
-  const { mount, life, warnings = [] } = await lifeNow(call, token, services, renewed.incrementSeconds);
+  const { mount, bounds, warnings = [] } = await resolveRenewalBounds(call, token, services, renewal.incrementSeconds);
   // A role can lower the explicit maximum that the token was issued with, but cannot raise it.
-  const maxima = [life.explicitMaxTtlSeconds, token.explicitMaxTtlSeconds].filter((seconds) => seconds > 0);
-  const ttl = grantTtl(mount, {
-    ...life,
+  const maxima = [bounds.explicitMaxTtlSeconds, token.explicitMaxTtlSeconds].filter((seconds) => seconds > 0);
+  const ttl = calculateTtl(mount, {
+    ...bounds,
     explicitMaxTtlSeconds: maxima.length === 0 ? 0 : Math.min(...maxima),
-    ttlSeconds: renewed.incrementSeconds > 0 ? renewed.incrementSeconds : life.ttlSeconds,
+    ttlSeconds: renewal.incrementSeconds > 0 ? renewal.incrementSeconds : bounds.ttlSeconds,
     ageSeconds: Math.ceil((call.now - token.createdMs) / 1000),
   });
   if (ttl.seconds === 0) throw new LockstepError('failed-precondition', 'past the max TTL, cannot renew');
-  const shown = {
-    token: renewed.shownToken,
+  const replyOptions = {
+    token: renewal.presentedToken,
     ttlSeconds: ttl.seconds,
-    isOrphan: !hasLivingParent(call.state, token),
+    isOrphan: !hasParent(call.state, token),
   };
   return {
     facts: [{ type: 'tokenRenewed', id: token.id, expiresMs: call.now + ttl.seconds * 1000, renewedMs: call.now }],
     expects: [record],
     reply: {
-      auth: withIdentity(authReply(token, shown), services.identityPolicies(token.entityId)),
-      ...warningsOf({ ...ttl, warnings: [...warnings, ...ttl.warnings] }),
+      auth: withIdentityPolicies(buildAuthReply(token, replyOptions), services.identityPolicies(token.entityId)),
+      ...formatTtlWarnings({ ...ttl, warnings: [...warnings, ...ttl.warnings] }),
     },
   };
 }
 
 /** Returns the current TTL bounds. For a login token they come from its auth method, which may reject the renewal. */
-async function lifeNow(
+async function resolveRenewalBounds(
   call: Call,
   token: Token,
   services: TokenHost,
   incrementSeconds: number,
 ): Promise<{
   readonly mount: MountView;
-  readonly life: ReturnType<typeof lifeOf>;
+  readonly bounds: ReturnType<typeof getTtlBounds>;
   readonly warnings?: readonly string[];
 }> {
   if (token.loginMount !== '') {
     const { mount, login, warnings } = await services.renewLogin(call, token, incrementSeconds);
-    return { mount, life: lifeOf(login), warnings };
+    return { mount, bounds: getTtlBounds(login), warnings };
   }
   const { periodSeconds, explicitMaxTtlSeconds } = token.role === '' ? token : revalidateRole(call, token);
   const { renewedMs } = token;
   // As in Vault, a renewal without an increment repeats the TTL that was granted last.
   const ttlSeconds = renewedMs === 0 ? token.ttlSeconds : Math.round((token.expiresMs - renewedMs) / 1000);
-  return { mount: call.mount, life: { ttlSeconds, periodSeconds, explicitMaxTtlSeconds } };
+  return { mount: call.mount, bounds: { ttlSeconds, periodSeconds, explicitMaxTtlSeconds } };
 }
 
 /** Returns the current terms of the token's role. Throws if the role is gone or no longer allows the token's policies. */
@@ -81,6 +81,7 @@ function revalidateRole(call: Call, token: Token): TokenTerms {
       `original token role "${token.role}" could not be found, not renewing`,
     );
   const policies = token.policies.filter((name) => name !== 'default');
-  if (boundsPolicies(role) && policies.length > 0) policiesByRole(token, { policies, wantsDefault: false, role });
-  return restoredTerms(role.terms);
+  if (restrictsPolicies(role) && policies.length > 0)
+    resolveRolePolicies(token, { policies, wantsDefault: false, role });
+  return restoreTokenTerms(role.terms);
 }

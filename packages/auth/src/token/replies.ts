@@ -1,72 +1,72 @@
 import type { AuthReply, Call } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { IssuedToken } from './facts.generated.ts';
-import type { Ttl } from '@lockstep/contract/ttl';
-import { isBatch } from './batch-token.ts';
-import { metadataOf } from './token-metadata.ts';
-import { hasLivingParent, type Token, usesLeft } from './lookup.ts';
+import type { EffectiveTtl } from '@lockstep/contract/ttl';
+import { isBatchToken } from './batch-token.ts';
+import { getTokenMetadata } from './token-metadata.ts';
+import { hasParent, type Token, getRemainingUses } from './lookup.ts';
 
-export function authReply(
+export function buildAuthReply(
   token: IssuedToken,
-  given: { readonly token: string; readonly ttlSeconds: number; readonly isOrphan: boolean },
+  options: { readonly token: string; readonly ttlSeconds: number; readonly isOrphan: boolean },
 ): AuthReply {
   return {
-    clientToken: given.token,
+    clientToken: options.token,
     accessor: token.accessor,
     policies: token.policies,
-    metadata: metadataOf(token),
-    leaseDurationSeconds: given.ttlSeconds,
+    metadata: getTokenMetadata(token),
+    leaseDurationSeconds: options.ttlSeconds,
     isRenewable: token.isRenewable,
-    isOrphan: given.isOrphan,
-    tokenType: isBatch(token) ? 'batch' : 'service',
+    isOrphan: options.isOrphan,
+    tokenType: isBatchToken(token) ? 'batch' : 'service',
     numUses: token.numUses,
     entityId: token.entityId,
   };
 }
 
 /** Merges identity policies into an auth response, and lists token and identity policies separately. */
-export function withIdentity(auth: AuthReply, identityPolicies: readonly string[]): AuthReply {
+export function withIdentityPolicies(auth: AuthReply, identityPolicies: readonly string[]): AuthReply {
   if (identityPolicies.length === 0) return auth;
   const policies = [...new Set([...auth.policies, ...identityPolicies])].sort();
   return { ...auth, policies, tokenPolicies: auth.policies, identityPolicies };
 }
 
 /** Returns the reply's `warnings` field, or omits it if empty, since clients distinguish null from an empty list. */
-export function warningsOf(ttl: Ttl | undefined): { readonly warnings?: readonly string[] } {
+export function formatTtlWarnings(ttl: EffectiveTtl | undefined): { readonly warnings?: readonly string[] } {
   return ttl === undefined || ttl.warnings.length === 0 ? {} : { warnings: ttl.warnings };
 }
 
 /** Builds a token lookup response in Vault's format. `presentedToken` is empty for a lookup by accessor. */
-export function lookupReply(call: Call, token: Token, shownToken: string): JsonObject {
-  const hasEnd = token.expiresMs > 0;
+export function formatTokenLookup(call: Call, token: Token, presentedToken: string): JsonObject {
+  const expires = token.expiresMs > 0;
   return {
     accessor: token.accessor,
     creation_time: Math.floor(token.createdMs / 1000),
     creation_ttl: token.ttlSeconds,
     display_name: token.displayName,
     entity_id: token.entityId,
-    expire_time: hasEnd ? rfc3339(token.expiresMs) : null,
+    expire_time: expires ? formatRfc3339(token.expiresMs) : null,
     explicit_max_ttl: token.explicitMaxTtlSeconds,
-    id: shownToken,
-    ...(hasEnd ? { issue_time: rfc3339(token.createdMs) } : {}),
+    id: presentedToken,
+    ...(expires ? { issue_time: formatRfc3339(token.createdMs) } : {}),
     ...(token.renewedMs > 0
-      ? { last_renewal: rfc3339(token.renewedMs), last_renewal_time: Math.floor(token.renewedMs / 1000) }
+      ? { last_renewal: formatRfc3339(token.renewedMs), last_renewal_time: Math.floor(token.renewedMs / 1000) }
       : {}),
-    meta: token.meta.length === 0 ? null : metadataOf(token),
+    meta: token.meta.length === 0 ? null : getTokenMetadata(token),
     // A self-lookup consumes one use, so subtract it.
-    num_uses: Math.max(0, usesLeft(call.state, token) - (call.caller?.tokenId === token.id ? 1 : 0)),
-    orphan: !hasLivingParent(call.state, token),
+    num_uses: Math.max(0, getRemainingUses(call.state, token) - (call.caller?.tokenId === token.id ? 1 : 0)),
+    orphan: !hasParent(call.state, token),
     path: token.path,
     ...(token.periodSeconds > 0 ? { period: token.periodSeconds } : {}),
     ...(token.boundCidrs.length > 0 ? { bound_cidrs: token.boundCidrs } : {}),
     ...(token.role === '' ? {} : { role: token.role }),
     policies: token.policies,
     renewable: token.isRenewable,
-    ttl: hasEnd ? Math.floor((token.expiresMs - call.now) / 1000) : 0,
-    type: isBatch(token) ? 'batch' : 'service',
+    ttl: expires ? Math.floor((token.expiresMs - call.now) / 1000) : 0,
+    type: isBatchToken(token) ? 'batch' : 'service',
   };
 }
 
-function rfc3339(ms: number): string {
+function formatRfc3339(ms: number): string {
   return new Date(ms).toISOString();
 }

@@ -2,9 +2,9 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { openBatchToken } from './batch-token.ts';
-import { lookupToken, tokenOfAccessor, type Token } from './lookup.ts';
+import { lookupToken, findTokenByAccessor, type Token } from './lookup.ts';
 import type { TokenHost } from './token-host.ts';
-import { readSalt, tokenId } from './token-id.ts';
+import { readSalt, deriveTokenId } from './token-id.ts';
 
 /** Returns the caller's token. Throws `denied` if it is invalid. */
 export function requireCaller(call: Call, host: Pick<TokenHost, 'openToken'>): Token {
@@ -20,11 +20,11 @@ export function requireCaller(call: Call, host: Pick<TokenHost, 'openToken'>): T
  * Looks up the value of a request's `token` field. Returns undefined if the token is invalid, so each route can choose
  * its response.
  */
-export function findNamed(call: Call, named: string, host: Pick<TokenHost, 'openToken'>): Token | undefined {
-  if (named === '') throw new LockstepError('invalid-input', 'missing token ID');
-  const batch = openBatchToken(host, call.state, { presented: Secret.fromText(named), nowMs: call.now });
+export function findTokenByValue(call: Call, value: string, host: Pick<TokenHost, 'openToken'>): Token | undefined {
+  if (value === '') throw new LockstepError('invalid-input', 'missing token ID');
+  const batch = openBatchToken(host, call.state, { presented: Secret.fromText(value), nowMs: call.now });
   if (batch !== undefined) return batch;
-  const found = lookupToken(call.state, tokenId(readSalt(call.state), Secret.fromText(named)), call.now);
+  const found = lookupToken(call.state, deriveTokenId(readSalt(call.state), Secret.fromText(value)), call.now);
   return found.kind === 'alive' ? found.token : undefined;
 }
 
@@ -37,10 +37,10 @@ export function requireByAccessor(call: Call, accessor: string): Token {
 
 export function findByAccessor(call: Call, accessor: string): Token | undefined {
   if (accessor === '') throw new LockstepError('invalid-input', 'missing accessor');
-  return tokenOfAccessor(call.state, accessor, call.now);
+  return findTokenByAccessor(call.state, accessor, call.now);
 }
 
 /** Returns the caller's token as text, for responses that echo it. */
-export function ownToken(call: Call): string {
+export function revealCallerToken(call: Call): string {
   return call.presentedToken?.revealText() ?? '';
 }

@@ -1,18 +1,18 @@
 import type { Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { isBatch } from './batch-token.ts';
+import { isBatchToken } from './batch-token.ts';
 import type { TokenFact } from './facts.generated.ts';
 import type { Token } from './lookup.ts';
 
 /** Revokes a token and all its descendants atomically, or only the token if `releasesChildren` is set. */
 export function revokeToken(
   token: Token | undefined,
-  how: { readonly orphansChildren: boolean },
+  options: { readonly orphansChildren: boolean },
   /** Warning to return if the token does not exist. */
   warning?: string,
 ): Decision<TokenFact> {
   // Revocation is idempotent, so that a retried request does not fail.
   if (token === undefined) return { reply: warning === undefined ? {} : { warnings: [warning] } };
-  if (isBatch(token)) throw new LockstepError('invalid-input', 'batch tokens cannot be revoked');
-  return { facts: [{ type: 'tokenRevoked', id: token.id, orphansChildren: how.orphansChildren }], reply: {} };
+  if (isBatchToken(token)) throw new LockstepError('invalid-input', 'batch tokens cannot be revoked');
+  return { facts: [{ type: 'tokenRevoked', id: token.id, orphansChildren: options.orphansChildren }], reply: {} };
 }

@@ -1,12 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { policyName } from '@lockstep/contract/policy-name';
+import { parsePolicyName } from '@lockstep/contract/policy-name';
 import type { TokenRole } from './facts.generated.ts';
 import { policiesPerTokenMax } from './limits.ts';
 import type { Token } from './lookup.ts';
 
 /** Reports whether the role has policy allow or deny lists. If not, the caller's own policies are the limit. */
-export function boundsPolicies(role: TokenRole): boolean {
+export function restrictsPolicies(role: TokenRole): boolean {
   const { allowedPolicies, disallowedPolicies, allowedGlobs, disallowedGlobs } = role;
   return [allowedPolicies, disallowedPolicies, allowedGlobs, disallowedGlobs].some((list) => list.length > 0);
 }
@@ -15,14 +15,14 @@ export function boundsPolicies(role: TokenRole): boolean {
  * Resolves a new token's policies and checks them against the role. Defaults to the role's allowed policies, or else to
  * the caller's.
  */
-export function policiesByRole(
+export function resolveRolePolicies(
   parent: Token,
   asked: { readonly policies: readonly string[]; readonly wantsDefault: boolean; readonly role: TokenRole },
 ): readonly string[] {
   const { role } = asked;
-  const named = asked.policies.map((name) => policyName('policies', name));
+  const requested = asked.policies.map((name) => parsePolicyName('policies', name));
   const bounded = role.allowedPolicies.length + role.allowedGlobs.length > 0;
-  const wanted = named.length > 0 ? named : bounded ? role.allowedPolicies : parent.policies;
+  const wanted = requested.length > 0 ? requested : bounded ? role.allowedPolicies : parent.policies;
   const addsDefault = asked.wantsDefault && !role.disallowedPolicies.includes('default');
   const policies = new Set(addsDefault ? [...wanted, 'default'] : wanted);
   if (policies.has('root')) throw new LockstepError('invalid-input', 'a role cannot make root tokens');
@@ -30,11 +30,11 @@ export function policiesByRole(
     name === 'default' ||
     role.allowedPolicies.includes(name) ||
     role.allowedGlobs.some((glob) => matchesGlob(glob, name));
-  const isRefused = (name: string): boolean =>
+  const isDisallowed = (name: string): boolean =>
     role.disallowedPolicies.includes(name) || role.disallowedGlobs.some((glob) => matchesGlob(glob, name));
-  const tooMuch = [...policies].find((name) => (bounded && !isAllowed(name)) || isRefused(name));
-  if (tooMuch !== undefined)
-    throw new LockstepError('invalid-input', `role "${role.name}" does not allow its tokens the policy "${tooMuch}"`);
+  const forbidden = [...policies].find((name) => (bounded && !isAllowed(name)) || isDisallowed(name));
+  if (forbidden !== undefined)
+    throw new LockstepError('invalid-input', `role "${role.name}" does not allow its tokens the policy "${forbidden}"`);
   if (policies.size > policiesPerTokenMax)
     throw new LockstepError('invalid-input', `policies must have at most ${policiesPerTokenMax} elements`);
   return [...policies].sort();

@@ -1,17 +1,17 @@
-import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
-import { type JsonObject, orNull } from '@lockstep/contract/json';
-import { changedTerms, restoredTerms, termsReply, tokenTermFields } from '@lockstep/contract/token-terms';
+import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
+import { updateTokenTerms, restoreTokenTerms, formatTokenTerms, tokenTermFields } from '@lockstep/contract/token-terms';
 import { aliasField } from '@lockstep/contract/canonical';
-import { createFields } from './create-fields.ts';
+import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
 import { type TokenFact, type TokenRole, tokenRoleCodec } from './facts.generated.ts';
 import { roleKey, rolePrefix } from './keys.ts';
 import { roleNameLengthMax, rolesListedMax } from './limits.ts';
 import type { TokenHost } from './token-host.ts';
 
-const route = routesOf<TokenFact>();
+const route = createRouteFactory<TokenFact>();
 const name = textField({ description: 'Name of the role', required: true, max: roleNameLengthMax });
 const { token_ttl: _ttl, token_max_ttl: _max, token_policies: _policies, ...terms } = tokenTermFields;
 const fields = {
@@ -53,60 +53,60 @@ function withLowerCasePolicies(role: TokenRole): TokenRole {
   };
 }
 
-function writeRole(call: Call, given: FieldValues<typeof fields>): Decision<TokenFact> {
-  if (!/^[\w.-]+$/.test(given.role_name))
+function writeRole(call: Call, input: FieldValues<typeof fields>): Decision<TokenFact> {
+  if (!/^[\w.-]+$/.test(input.role_name))
     throw fieldError('role_name', 'may hold letters, digits, "_", "-" and "." only');
-  const before = readRole(call, given.role_name);
+  const before = readRole(call, input.role_name);
   const role: TokenRole = {
-    name: given.role_name,
-    allowedPolicies: given.allowed_policies ?? before?.allowedPolicies ?? [],
-    disallowedPolicies: given.disallowed_policies ?? before?.disallowedPolicies ?? [],
-    allowedGlobs: given.allowed_policies_glob ?? before?.allowedGlobs ?? [],
-    disallowedGlobs: given.disallowed_policies_glob ?? before?.disallowedGlobs ?? [],
-    isOrphan: given.orphan ?? before?.isOrphan ?? false,
-    isRenewable: given.renewable ?? before?.isRenewable ?? true,
-    pathSuffix: given.path_suffix ?? before?.pathSuffix ?? '',
-    allowedAliases: given.allowed_entity_aliases?.map((alias) => alias.toLowerCase()) ?? before?.allowedAliases ?? [],
-    terms: changedTerms(restoredTerms(before?.terms), {
-      ...given,
+    name: input.role_name,
+    allowedPolicies: input.allowed_policies ?? before?.allowedPolicies ?? [],
+    disallowedPolicies: input.disallowed_policies ?? before?.disallowedPolicies ?? [],
+    allowedGlobs: input.allowed_policies_glob ?? before?.allowedGlobs ?? [],
+    disallowedGlobs: input.disallowed_policies_glob ?? before?.disallowedGlobs ?? [],
+    isOrphan: input.orphan ?? before?.isOrphan ?? false,
+    isRenewable: input.renewable ?? before?.isRenewable ?? true,
+    pathSuffix: input.path_suffix ?? before?.pathSuffix ?? '',
+    allowedAliases: input.allowed_entity_aliases?.map((alias) => alias.toLowerCase()) ?? before?.allowedAliases ?? [],
+    terms: updateTokenTerms(restoreTokenTerms(before?.terms), {
+      ...input,
       token_ttl: undefined,
       token_max_ttl: undefined,
       token_policies: undefined,
-      token_period: given.token_period ?? given.period,
-      token_explicit_max_ttl: given.token_explicit_max_ttl ?? given.explicit_max_ttl,
-      token_bound_cidrs: given.token_bound_cidrs ?? given.bound_cidrs,
+      token_period: input.token_period ?? input.period,
+      token_explicit_max_ttl: input.token_explicit_max_ttl ?? input.explicit_max_ttl,
+      token_bound_cidrs: input.token_bound_cidrs ?? input.bound_cidrs,
     }),
   };
-  requireSensible(role);
+  validateRole(role);
   return {
     facts: [{ type: 'roleStored', ...role }],
-    expects: [unchanged(call.state, roleKey(role.name))],
+    expects: [expectUnchanged(call.state, roleKey(role.name))],
     reply: {},
   };
 }
 
-function requireSensible({ pathSuffix, terms: stored, isOrphan, isRenewable }: TokenRole): void {
+function validateRole({ pathSuffix, terms: stored, isOrphan, isRenewable }: TokenRole): void {
   if (pathSuffix !== '' && !/^\w[\w.-]+\w$/.test(pathSuffix))
     throw new LockstepError(
       'invalid-input',
       'given role path suffix contains invalid characters; must match \\w[\\w-.]+\\w',
     );
   if (stored?.kind !== 'batch') return;
-  const unfit = isOrphan ? (isRenewable ? 'renewable' : undefined) : 'non-orphan';
-  if (unfit !== undefined)
+  const conflict = isOrphan ? (isRenewable ? 'renewable' : undefined) : 'non-orphan';
+  if (conflict !== undefined)
     throw new LockstepError(
       'invalid-input',
-      `'token_type' cannot be 'batch' when role is set to generate ${unfit} tokens`,
+      `'token_type' cannot be 'batch' when role is set to generate ${conflict} tokens`,
     );
 }
 
-function roleReply(role: TokenRole): JsonObject {
+function formatRole(role: TokenRole): JsonObject {
   const {
     token_ttl: _unset,
     token_max_ttl: _none,
     token_policies: _own,
     ...rest
-  } = termsReply(restoredTerms(role.terms));
+  } = formatTokenTerms(restoreTokenTerms(role.terms));
   return {
     name: role.name,
     allowed_policies: role.allowedPolicies,
@@ -116,7 +116,7 @@ function roleReply(role: TokenRole): JsonObject {
     orphan: role.isOrphan,
     renewable: role.isRenewable,
     path_suffix: role.pathSuffix,
-    allowed_entity_aliases: orNull(role.allowedAliases),
+    allowed_entity_aliases: nullIfEmpty(role.allowedAliases),
     // Also return the deprecated field names, for clients that use them.
     period: rest['token_period'] ?? 0,
     explicit_max_ttl: rest['token_explicit_max_ttl'] ?? 0,
@@ -141,10 +141,10 @@ export function roleRoutes(host: TokenHost): readonly Route<TokenFact>[] {
       path: 'roles/:role_name',
       summary: 'Read a token role',
       fields: { role_name: name },
-      handle: (call, given) => {
-        const role = readRole(call, given.role_name);
+      handle: (call, input) => {
+        const role = readRole(call, input.role_name);
         if (role === undefined) throw new LockstepError('not-found', '');
-        return { reply: { data: roleReply(role) } };
+        return { reply: { data: formatRole(role) } };
       },
     }),
     route({
@@ -162,20 +162,20 @@ export function roleRoutes(host: TokenHost): readonly Route<TokenFact>[] {
       path: 'roles/:role_name',
       summary: 'Delete a token role; existing tokens are not revoked',
       fields: { role_name: name },
-      handle: (_call, given) => ({ facts: [{ type: 'roleRemoved', name: given.role_name }], reply: {} }),
+      handle: (_call, input) => ({ facts: [{ type: 'roleRemoved', name: input.role_name }], reply: {} }),
     }),
     route({
       operation: 'write',
       path: 'create/:role_name',
       summary: 'Create a token from a role',
-      fields: { ...createFields, role_name: name },
+      fields: { ...createTokenFields, role_name: name },
       onRepeat: 'supersede',
-      handle: async (call, given) => {
-        const role = readRole(call, given.role_name);
-        if (role === undefined) throw new LockstepError('invalid-input', `unknown role ${given.role_name}`);
+      handle: async (call, input) => {
+        const role = readRole(call, input.role_name);
+        if (role === undefined) throw new LockstepError('invalid-input', `unknown role ${input.role_name}`);
         const suffix = role.pathSuffix === '' ? '' : `/${role.pathSuffix}`;
         const as = { isOrphan: false, path: `auth/token/create/${role.name}${suffix}`, role };
-        return await createToken(call, given, { as, host });
+        return await createToken(call, input, { mode: as, host });
       },
     }),
   ];

@@ -15,7 +15,7 @@ export interface TokenHost {
    * Returns the ID of the entity with this alias on the token mount, creating and committing it immediately if needed.
    * Rejects with `denied` if the entity is disabled.
    */
-  readonly entityOfAlias: (call: Call, name: string) => Promise<string>;
+  readonly resolveAliasEntity: (call: Call, name: string) => Promise<string>;
   /**
    * Revalidates a token with the auth method that issued it. Rejects if the method denies the renewal or no longer
    * exists.

@@ -8,7 +8,7 @@ import { saltKey } from './keys.ts';
  * Derives a token's storage ID with HMAC-SHA256 keyed by the cluster's secret salt. The state therefore contains no
  * tokens, and lookup timing reveals nothing about other tokens.
  */
-export function tokenId(salt: Uint8Array, token: Secret): string {
+export function deriveTokenId(salt: Uint8Array, token: Secret): string {
   // Pass a KeyObject: Node takes 12 µs longer with raw key bytes.
   return createHmac('sha256', createSecretKey(salt)).update(token.reveal()).digest('base64url');
 }

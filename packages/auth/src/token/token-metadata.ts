@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { IssuedToken, MetaPair } from './facts.generated.ts';
 import { metaKeyLengthMax, metaKeysMax, metaValueLengthMax } from './limits.ts';
 
-export function metadataOf(token: IssuedToken): { readonly [key: string]: string } {
+export function getTokenMetadata(token: IssuedToken): { readonly [key: string]: string } {
   return Object.fromEntries(token.meta.map(({ key, value }) => [key, value]));
 }
 
@@ -10,7 +10,7 @@ export function metadataOf(token: IssuedToken): { readonly [key: string]: string
  * Returns metadata as entries sorted by key. Throws if it exceeds the size limits, since it appears in every audit
  * record.
  */
-export function metaPairs(meta: { readonly [key: string]: string }): readonly MetaPair[] {
+export function toMetaPairs(meta: { readonly [key: string]: string }): readonly MetaPair[] {
   const pairs = Object.entries(meta).map(([key, value]) => ({ key, value }));
   if (pairs.length > metaKeysMax)
     throw new LockstepError('invalid-input', `meta must have at most ${metaKeysMax} keys`);

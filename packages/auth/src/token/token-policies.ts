@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { policyName } from '@lockstep/contract/policy-name';
+import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { policiesPerTokenMax } from './limits.ts';
 import type { Token } from './lookup.ts';
 
@@ -10,21 +10,21 @@ const defaultPolicy = 'default';
  * Resolves a new token's policies, defaulting to the parent's. Without sudo they must be a subset of the parent's, and
  * only root can grant `root`.
  */
-export function policiesOfNew(
+export function resolveChildPolicies(
   parent: Token,
-  asked: { readonly policies: readonly string[]; readonly wantsDefault: boolean; readonly maySurpass: boolean },
+  asked: { readonly policies: readonly string[]; readonly wantsDefault: boolean; readonly hasSudo: boolean },
 ): readonly string[] {
-  const own = new Set(parent.policies);
-  const isRoot = own.has(rootPolicy);
-  const named = [...new Set(asked.policies.map((name) => policyName('policies', name)))];
-  if (!isRoot && !asked.maySurpass && !named.every((name) => own.has(name)))
+  const parentPolicies = new Set(parent.policies);
+  const isRoot = parentPolicies.has(rootPolicy);
+  const requested = [...new Set(asked.policies.map((name) => parsePolicyName('policies', name)))];
+  if (!isRoot && !asked.hasSudo && !requested.every((name) => parentPolicies.has(name)))
     throw new LockstepError('invalid-input', 'child policies must be subset of parent');
-  const policies = new Set(named.length === 0 ? parent.policies : named);
+  const policies = new Set(requested.length === 0 ? parent.policies : requested);
   if (policies.has(rootPolicy) && !isRoot)
     throw new LockstepError('invalid-input', 'root tokens may not be created without parent token being root');
   if (policies.has(rootPolicy)) return [rootPolicy];
   if (!asked.wantsDefault) policies.delete(defaultPolicy);
-  else if (isRoot || asked.maySurpass || own.has(defaultPolicy)) policies.add(defaultPolicy);
+  else if (isRoot || asked.hasSudo || parentPolicies.has(defaultPolicy)) policies.add(defaultPolicy);
   if (policies.size > policiesPerTokenMax)
     throw new LockstepError('invalid-input', `policies must have at most ${policiesPerTokenMax} elements`);
   return [...policies].sort();

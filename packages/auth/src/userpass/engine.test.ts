@@ -1,47 +1,47 @@
 import { randomBytes } from 'node:crypto';
-import { usualLockout } from '@lockstep/contract/lockout';
+import { defaultLockout } from '@lockstep/contract/lockout';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { hashSync } from 'bcryptjs';
 import { describe, expect, it } from 'vitest';
 import { userpass } from './engine.ts';
 import { passwordBytesMax } from './limits.ts';
 
-const { threshold: failuresMax, lockedMs: lockoutMs } = usualLockout;
+const { threshold: failuresMax, lockedMs: lockoutMs } = defaultLockout;
 
-async function withAnn() {
+async function createMountWithUser() {
   const tried = tryEngine(userpass, { random: randomBytes, mountPath: 'auth/userpass/' });
   await tried.request('write', 'users/ann', { password: 'right', token_policies: 'web', token_ttl: '1h' });
   return tried;
 }
-const refusal = { code: 'invalid-input', message: 'invalid username or password' };
+const invalidCredentials = { code: 'invalid-input', message: 'invalid username or password' };
 
 describe('a login', () => {
   it('succeeds with the correct password and a username in any case', async () => {
-    const login = await (await withAnn()).logIn('login/Ann', { password: 'right' });
+    const login = await (await createMountWithUser()).logIn('login/Ann', { password: 'right' });
     expect(login).toMatchObject({ alias: { name: 'ann' }, displayName: 'ann', terms: { policies: ['web'] } });
   });
 
   it('returns the same error for an unknown user and a wrong password', async () => {
-    const tried = await withAnn();
-    await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(refusal);
-    await expect(tried.logIn('login/bob', { password: 'right' })).rejects.toMatchObject(refusal);
+    const tried = await createMountWithUser();
+    await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(invalidCredentials);
+    await expect(tried.logIn('login/bob', { password: 'right' })).rejects.toMatchObject(invalidCredentials);
   });
 
   it('is rejected during a lockout, even with the correct password', async () => {
-    const tried = await withAnn();
+    const tried = await createMountWithUser();
     for (let n = 0; n < failuresMax; n++)
-      await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(refusal);
-    await expect(tried.logIn('login/ann', { password: 'right' })).rejects.toMatchObject(refusal);
+      await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(invalidCredentials);
+    await expect(tried.logIn('login/ann', { password: 'right' })).rejects.toMatchObject(invalidCredentials);
     tried.advance(lockoutMs);
     expect((await tried.logIn('login/ann', { password: 'right' })).displayName).toBe('ann');
-    await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(refusal);
+    await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(invalidCredentials);
     expect((await tried.logIn('login/ann', { password: 'right' })).displayName).toBe('ann');
   });
 });
 
 describe('concurrent password guesses', () => {
   it('cannot exceed the lockout threshold', async () => {
-    const tried = await withAnn();
+    const tried = await createMountWithUser();
     const wrong = Array.from({ length: failuresMax }, () => tried.logIn('login/ann', { password: 'wrong' }));
     const right = tried.logIn('login/ann', { password: 'right' });
     await Promise.allSettled(wrong);
@@ -51,7 +51,7 @@ describe('concurrent password guesses', () => {
 
 describe('a user', () => {
   it('can be imported with a bcrypt hash', async () => {
-    const tried = await withAnn();
+    const tried = await createMountWithUser();
     await tried.request('write', 'users/carl', { password_hash: hashSync('moved', 4) });
     expect((await tried.logIn('login/carl', { password: 'moved' })).displayName).toBe('carl');
   });
@@ -62,11 +62,11 @@ describe('a user', () => {
     [{ password_hash: 'plain' }, 'must be a bcrypt hash'],
     [{ password: 'a'.repeat(passwordBytesMax + 1) }, 'password must be at most'],
   ])('is refused with %j', async (fields, message) => {
-    await expect((await withAnn()).request('write', 'users/new', fields)).rejects.toThrow(message);
+    await expect((await createMountWithUser()).request('write', 'users/new', fields)).rejects.toThrow(message);
   });
 
   it('cannot change other fields through the password or policies endpoint', async () => {
-    const tried = await withAnn();
+    const tried = await createMountWithUser();
     await tried.request('write', 'users/ann/password', {
       password: 'next',
       token_policies: 'admin',
@@ -80,7 +80,7 @@ describe('a user', () => {
   });
 
   it('is read without the password and supports partial updates', async () => {
-    const tried = await withAnn();
+    const tried = await createMountWithUser();
     await tried.request('write', 'users/ann/password', { password: 'next' });
     await tried.request('write', 'users/ann/policies', { token_policies: 'ops' });
     const { data = {} } = await tried.request('read', 'users/ann');
@@ -89,6 +89,6 @@ describe('a user', () => {
     expect((await tried.logIn('login/ann', { password: 'next' })).terms.policies).toEqual(['ops']);
     await expect(tried.request('write', 'users/bob/password', { password: 'a' })).rejects.toThrow('does not exist');
     await tried.request('delete', 'users/ann');
-    await expect(tried.logIn('login/ann', { password: 'next' })).rejects.toMatchObject(refusal);
+    await expect(tried.logIn('login/ann', { password: 'next' })).rejects.toMatchObject(invalidCredentials);
   });
 });

@@ -1,5 +1,5 @@
 // Routes of the userpass auth method.
-import { defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { listNames, pageFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
@@ -7,10 +7,10 @@ import { apply } from './apply.ts';
 import { type UserpassFact, userpassFacts } from './facts.generated.ts';
 import { passwordBytesMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
-import { changeUser, passwordFields, policyFields, readUser, userFields, users, writeUser } from './users.ts';
+import { updateUser, passwordFields, policyFields, readUser, userFields, users, writeUser } from './users.ts';
 
-const route = routesOf<UserpassFact>();
-const named = { username: userFields.username };
+const route = createRouteFactory<UserpassFact>();
+const usernameFields = { username: userFields.username };
 
 export const userpass: Engine = defineEngine<UserpassFact>({
   class: 'auth',
@@ -36,30 +36,30 @@ export const userpass: Engine = defineEngine<UserpassFact>({
     route({
       operation: 'read',
       path: 'users/:username',
-      summary: 'Read a user\'s token settings',
-      fields: named,
+      summary: "Read a user's token settings",
+      fields: usernameFields,
       handle: (call, fields) => readUser(call, fields.username),
     }),
     route({
       operation: 'delete',
       path: 'users/:username',
       summary: 'Delete a user; existing tokens remain valid until they expire or are revoked',
-      fields: named,
+      fields: usernameFields,
       handle: (_call, fields) => ({ facts: [{ type: 'userRemoved', name: fields.username }], reply: {} }),
     }),
     route({
       operation: 'write',
       path: 'users/:username/password',
-      summary: 'Update a user\'s password',
+      summary: "Update a user's password",
       fields: passwordFields,
-      handle: changeUser,
+      handle: updateUser,
     }),
     route({
       operation: 'write',
       path: 'users/:username/policies',
-      summary: 'Update a user\'s policies',
+      summary: "Update a user's policies",
       fields: policyFields,
-      handle: changeUser,
+      handle: updateUser,
     }),
     route({
       operation: 'write',

@@ -1,12 +1,18 @@
-import { type Call, type Decision, type Held, type LoginGrant, unchanged } from '@lockstep/contract/engine';
+import {
+  type Call,
+  type Decision,
+  type IssuedCredential,
+  type LoginGrant,
+  expectUnchanged,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { restoredTerms } from '@lockstep/contract/token-terms';
-import { failedNow, failuresKey, hasFailed, isLockedOut } from '../lockout/failures.ts';
+import { restoreTokenTerms } from '@lockstep/contract/token-terms';
+import { buildFailedLogin, failuresKey, hasFailedLogins, isLockedOut } from '../lockout/failures.ts';
 import type { User, UserpassFact } from './facts.generated.ts';
-import { users, worker } from './users.ts';
+import { users, passwordWorkerUrl } from './users.ts';
 
 /** Hash verified for unknown users, so that response time does not reveal whether a user exists. */
-const nobodysHash = `$argon2id$v=19$m=19456,t=2,p=1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
+const dummyHash = `$argon2id$v=19$m=19456,t=2,p=1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 
 /**
  * Logs in with a password. A wrong password, an unknown user and a locked-out user all get the same error. Failures are
@@ -18,44 +24,48 @@ export async function logIn(
 ): Promise<Decision<UserpassFact>> {
   if (fields.password === '') throw new LockstepError('invalid-input', 'missing password');
   const found = users.find(call.state, fields.username);
-  const failures = unchanged(call.state, failuresKey(fields.username));
-  const isOut = isLockedOut(call, fields.username);
-  const hadFailed = hasFailed(call.state, fields.username);
-  const argument = { password: fields.password, hash: found?.role.passwordHash ?? nobodysHash };
-  const isRight = await call.offload<boolean>({ module: worker, exportName: 'verifyPassword', argument });
+  const failures = expectUnchanged(call.state, failuresKey(fields.username));
+  const isLocked = isLockedOut(call, fields.username);
+  const hadFailed = hasFailedLogins(call.state, fields.username);
+  const argument = { password: fields.password, hash: found?.role.passwordHash ?? dummyHash };
+  const isCorrect = await call.offload<boolean>({ module: passwordWorkerUrl, exportName: 'verifyPassword', argument });
   // Record a no-op fact so that this takes as long as a wrong password, which prevents user enumeration by timing.
-  if (found === undefined || isOut)
-    return { facts: [{ type: 'failuresReset', name: '' }], refusal: refused(), reply: {} };
-  if (!isRight)
-    return { facts: [{ type: 'loginFailed', ...failedNow(call, found.role.name) }], refusal: refused(), reply: {} };
+  if (found === undefined || isLocked)
+    return { facts: [{ type: 'failuresReset', name: '' }], refusal: invalidCredentialsError(), reply: {} };
+  if (!isCorrect)
+    return {
+      facts: [{ type: 'loginFailed', ...buildFailedLogin(call, found.role.name) }],
+      refusal: invalidCredentialsError(),
+      reply: {},
+    };
   return {
     facts: hadFailed ? [{ type: 'failuresReset', name: found.role.name }] : [],
     expects: [found.unchanged, failures],
     reply: {},
-    login: grantOf(found.role),
+    login: buildGrant(found.role),
   };
 }
 
-function refused(): LockstepError {
+function invalidCredentialsError(): LockstepError {
   return new LockstepError('invalid-input', 'invalid username or password');
 }
 
 /** Renews a token with the user's current settings. Fails if the user was deleted or recreated. */
-export async function renewLogin(call: Call, held: Held): Promise<Decision<UserpassFact>> {
+export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<UserpassFact>> {
   const [name = '', uid = ''] = Buffer.from(held.payload).toString().split('/');
   const found = users.find(call.state, name);
   if (found?.role.uid !== uid) throw new LockstepError('failed-precondition', 'the user does not exist any more');
-  return { expects: [found.unchanged], reply: {}, login: grantOf(found.role) };
+  return { expects: [found.unchanged], reply: {}, login: buildGrant(found.role) };
 }
 
-function grantOf({ name, uid, terms }: User): LoginGrant {
+function buildGrant({ name, uid, terms }: User): LoginGrant {
   const metadata = { username: name };
   return {
     alias: { name, metadata },
     groups: [],
     displayName: name,
     metadata,
-    terms: restoredTerms(terms),
+    terms: restoreTokenTerms(terms),
     payload: Buffer.from(`${name}/${uid}`),
   };
 }

@@ -1,27 +1,32 @@
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldValues, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { changedTerms, restoredTerms, tokenTermFields } from '@lockstep/contract/token-terms';
+import { updateTokenTerms, restoreTokenTerms, tokenTermFields } from '@lockstep/contract/token-terms';
 import { lowerCaseField } from '@lockstep/contract/canonical';
-import { type Roles, rolesOf } from '../roles/find-role.ts';
-import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
+import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
+import {
+  trackLegacyNames,
+  legacyTokenFields,
+  formatTermsWithLegacyNames,
+  resolveLegacyFields,
+} from '../roles/old-terms.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
 import { type User, userCodec, type UserpassFact } from './facts.generated.ts';
 import { bcryptCostMax, passwordBytesMax, saltBytes } from './limits.ts';
 
 /** User lookup. Usernames are case-insensitive, as in Vault. */
-export const users: Roles<User> = rolesOf(userCodec);
-export const worker: URL = new URL('./password-hash.ts', import.meta.url);
+export const users: RoleReader<User> = createRoleReader(userCodec);
+export const passwordWorkerUrl: URL = new URL('./password-hash.ts', import.meta.url);
 
 export const userFields: typeof tokenTermFields &
-  typeof oldTermFields & {
+  typeof legacyTokenFields & {
     readonly username: FieldSpec<string>;
     readonly password: FieldSpec<string>;
     readonly password_hash: FieldSpec<string>;
   } = {
   ...tokenTermFields,
-  ...oldTermFields,
+  ...legacyTokenFields,
   username: lowerCaseField(roleNameField),
   password: textField({ description: 'The password', default: '', max: passwordBytesMax }),
   password_hash: textField({ description: 'bcrypt hash to use instead of password', default: '' }),
@@ -42,42 +47,42 @@ export const policyFields: Pick<typeof userFields, 'username' | 'token_policies'
   policies: userFields.policies,
 };
 
-type Given = FieldValues<typeof userFields>;
-const nothingGiven: Omit<Given, 'username'> = parseFields(userFields, { username: 'nobody' }).values;
+type UserInput = FieldValues<typeof userFields>;
+const emptyValues: Omit<UserInput, 'username'> = parseFields(userFields, { username: 'nobody' }).values;
 
 /** Creates a user, or updates the supplied fields of an existing one. */
-export async function writeUser(call: Call, fields: Given): Promise<Decision<UserpassFact>> {
+export async function writeUser(call: Call, fields: UserInput): Promise<Decision<UserpassFact>> {
   const before = users.find(call.state, fields.username)?.role;
-  const given = fields.password !== '' || fields.password_hash !== '';
-  if (before === undefined && !given) throw new LockstepError('invalid-input', 'missing password');
-  const passwordHash = given ? await hashOf(call, fields) : (before?.passwordHash ?? '');
+  const hasPassword = fields.password !== '' || fields.password_hash !== '';
+  if (before === undefined && !hasPassword) throw new LockstepError('invalid-input', 'missing password');
+  const passwordHash = hasPassword ? await resolvePasswordHash(call, fields) : (before?.passwordHash ?? '');
   const stored: User = {
     name: fields.username.toLowerCase(),
     uid: before?.uid ?? call.random(8).toString('hex'),
     passwordHash,
-    terms: changedTerms(restoredTerms(before?.terms), underNewNames(fields)),
-    legacyFieldNames: oldNamesUsed(before?.legacyFieldNames ?? [], fields),
+    terms: updateTokenTerms(restoreTokenTerms(before?.terms), resolveLegacyFields(fields)),
+    legacyFieldNames: trackLegacyNames(before?.legacyFieldNames ?? [], fields),
   };
   return {
     facts: [{ type: 'userStored', ...stored }],
-    expects: [unchanged(call.state, roleKey(fields.username))],
+    expects: [expectUnchanged(call.state, roleKey(fields.username))],
     reply: {},
   };
 }
 
 /** Updates the supplied fields of a user. Throws `invalid-input` if the user does not exist. */
-export async function changeUser(
+export async function updateUser(
   call: Call,
-  fields: Partial<Given> & Pick<Given, 'username'>,
+  fields: Partial<UserInput> & Pick<UserInput, 'username'>,
 ): Promise<Decision<UserpassFact>> {
   if (users.find(call.state, fields.username) === undefined)
     throw new LockstepError('invalid-input', 'username does not exist');
   if ('password' in fields && fields.password === '' && fields.password_hash === '')
     throw new LockstepError('invalid-input', 'must provide either password or password_hash');
-  return await writeUser(call, { ...nothingGiven, ...fields });
+  return await writeUser(call, { ...emptyValues, ...fields });
 }
 
-async function hashOf(call: Call, fields: Pick<Given, 'password' | 'password_hash'>): Promise<string> {
+async function resolvePasswordHash(call: Call, fields: Pick<UserInput, 'password' | 'password_hash'>): Promise<string> {
   const { password, password_hash: hash } = fields;
   if (password !== '' && hash !== '')
     throw new LockstepError('invalid-input', 'give password or password_hash, not both');
@@ -85,7 +90,7 @@ async function hashOf(call: Call, fields: Pick<Given, 'password' | 'password_has
     if (Buffer.byteLength(password) > passwordBytesMax)
       throw fieldError('password', `must be at most ${passwordBytesMax} bytes long`);
     const argument = { password, salt: call.random(saltBytes) };
-    return await call.offload<string>({ module: worker, exportName: 'hashPassword', argument });
+    return await call.offload<string>({ module: passwordWorkerUrl, exportName: 'hashPassword', argument });
   }
   const cost = Number(/^\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{53}$/.exec(hash)?.[1] ?? Number.NaN);
   if (!(cost >= 4 && cost <= bcryptCostMax))
@@ -95,5 +100,5 @@ async function hashOf(call: Call, fields: Pick<Given, 'password' | 'password_has
 
 export function readUser(call: Call, name: string): { readonly reply: { readonly data: JsonObject } } {
   const { role } = users.require(call.state, name);
-  return { reply: { data: termsReplyWithOldNames(restoredTerms(role.terms), role.legacyFieldNames) } };
+  return { reply: { data: formatTermsWithLegacyNames(restoreTokenTerms(role.terms), role.legacyFieldNames) } };
 }

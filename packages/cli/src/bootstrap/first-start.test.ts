@@ -8,10 +8,10 @@ import { pipeline } from 'node:stream';
 import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { Secret } from '@lockstep/contract/secret';
-import { anyBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { firstRootToken } from '@lockstep/server/features/cluster/auto-join/first-root-token';
-import { gatheringKeys } from '@lockstep/server/features/cluster/auto-join/gathering';
-import { IdentityFolder } from '@lockstep/server/node/bootstrap/node-identity';
+import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { deriveInitialRootToken } from '@lockstep/server/features/cluster/auto-join/first-root-token';
+import { deriveAutoJoinKeys } from '@lockstep/server/features/cluster/auto-join/gathering';
+import { NodeIdentityStore } from '@lockstep/server/node/bootstrap/node-identity';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { run } from '../program.ts';
@@ -34,13 +34,13 @@ beforeAll(async () => {
   writeFileSync(join(home, 'kubernetes-ca.pem'), rootCertificates[0] ?? '');
   writeFileSync(join(home, 'seal.key'), randomBytes(32), { mode: 0o600 });
   writeFileSync(join(home, 'secret'), randomBytes(32).toString('base64'));
-  const ports = await pickPorts(names.length, anyBasePort());
+  const ports = await pickPorts(names.length, nextBasePort());
   const nodes = names.map((name, at) => {
     const { http, grpc, peer } = ports[at] ?? expect.unreachable();
     addresses.set(name, `https://127.0.0.1:${http}`);
     const audit = [{ type: 'file', path: `${name}.audit` }];
-    const doors = { http, grpc, peer };
-    const own = Object.entries(doors).map(([door, port]) => [door, { address: `127.0.0.1:${port}` }]);
+    const listeners = { http, grpc, peer };
+    const own = Object.entries(listeners).map(([listener, port]) => [listener, { address: `127.0.0.1:${port}` }]);
     return [name, { ...Object.fromEntries(own), data_dir: name, audit }];
   });
   const seal = { type: 'static', key_file: 'seal.key' };
@@ -49,7 +49,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await Promise.all(names.map(end));
+  await Promise.all(names.map(kill));
   rmSync(home, { recursive: true });
 });
 
@@ -64,7 +64,7 @@ function start(name: Name): void {
   processes.set(name, child);
 }
 
-async function end(name: Name): Promise<void> {
+async function kill(name: Name): Promise<void> {
   const child = processes.get(name);
   processes.delete(name);
   if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -73,16 +73,19 @@ async function end(name: Name): Promise<void> {
   await ended;
 }
 
-const logOf = (name: Name): string => {
+const readLog = (name: Name): string => {
   const log = join(home, `${name}.log`);
   return existsSync(log) ? readFileSync(log, 'utf8') : '';
 };
 
-async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  const logs = (): string => names.map((name) => logOf(name).slice(-2_000)).join('\n');
+async function until(description: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+  const logs = (): string => names.map((name) => readLog(name).slice(-2_000)).join('\n');
   await expect
-    .poll(async () => ((await isSo()) ? what : `${what}: not yet\n${logs()}`), { timeout: withinMs, interval: 100 })
-    .toBe(what);
+    .poll(async () => ((await condition()) ? description : `${description}: not yet\n${logs()}`), {
+      timeout: withinMs,
+      interval: 100,
+    })
+    .toBe(description);
 }
 
 async function lockstep(
@@ -103,7 +106,7 @@ async function lockstep(
 }
 
 /** A policy that lets the test user run the documented example and apply the file. */
-const everything = `
+const operatorPolicy = `
   operator: |
     path "*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }
 `;
@@ -122,34 +125,34 @@ test('does not bootstrap if an attacker relays the other nodes’ ports to the f
     );
   writeFileSync(file, cluster);
   start('node-1');
-  await until('the node receives its own responses', () => /founding|answers as/.test(logOf('node-1')));
-  await end('node-1');
+  await until('the node receives its own responses', () => /founding|answers as/.test(readLog('node-1')));
+  await kill('node-1');
   for (const relay of relays) relay.close();
-  expect(logOf('node-1')).not.toContain('founding');
+  expect(readLog('node-1')).not.toContain('founding');
 });
 
 test('the other nodes finish the setup if the bootstrap node is killed', { timeout: withinMs }, async () => {
   // Make the last object invalid, so that the setup stalls.
   const early = example
-    .replace('policies:\n', `policies:${everything}`)
+    .replace('policies:\n', `policies:${operatorPolicy}`)
     .replace('token_ttl: 1h }', 'token_policies: [operator] }');
   writeFileSync(
     file,
     `${cluster}${early.replace('  sys/quotas/rate-limit/logins: { path: auth/userpass', '  sys/quotas/rate-limit/logins: { path: auth/none')}`,
   );
   names.forEach(start);
-  await until('the file is refused', () => logOf('node-1').includes('first-start-waits'));
-  expect(logOf('node-1')).toMatch(/cluster\.yaml:\d+: sys\/quotas\/rate-limit\/logins/);
-  const { clusterId } = new IdentityFolder(join(home, 'node-1')).read() ?? expect.unreachable();
-  const keys = gatheringKeys(Secret.fromText(readFileSync(join(home, 'secret'), 'utf8')));
-  const rootToken = firstRootToken({ nodes: [], keys }, clusterId).revealText();
+  await until('the file is refused', () => readLog('node-1').includes('first-start-waits'));
+  expect(readLog('node-1')).toMatch(/cluster\.yaml:\d+: sys\/quotas\/rate-limit\/logins/);
+  const { clusterId } = new NodeIdentityStore(join(home, 'node-1')).read() ?? expect.unreachable();
+  const keys = deriveAutoJoinKeys(Secret.fromText(readFileSync(join(home, 'secret'), 'utf8')));
+  const rootToken = deriveInitialRootToken({ nodes: [], keys }, clusterId).revealText();
   expect((await lockstep('node-1', 'login', rootToken)).code).toBe(0);
-  await until('all nodes are voters', allVote);
-  await end('node-1');
+  await until('all nodes are voters', areAllVoters);
+  await kill('node-1');
   writeFileSync(file, `${cluster}${early}`);
-  await until('the setup finishes', () => names.some((name) => logOf(name).includes('first-start-done')));
+  await until('the setup finishes', () => names.some((name) => readLog(name).includes('first-start-done')));
   expect((await lockstep('node-2', 'token', 'lookup')).err).toMatch(/permission denied/);
-  expect(names.map(logOf).join()).not.toContain(rootToken);
+  expect(names.map(readLog).join()).not.toContain(rootToken);
   start('node-1');
   await until('node-1 serves', async () => (await lockstep('node-1', 'status')).code === 0);
   // A node rejects manual initialization from the moment it starts listening.
@@ -172,10 +175,10 @@ test('every node serves the declared resources to a declared user', { timeout: w
     'BEGIN CERTIFICATE',
   );
   expect(await lockstep('node-2', 'drift', '-f', file)).toEqual({ code: 0, out: 'Nothing differs.\n', err: '' });
-  await until('all nodes are voters', allVote);
+  await until('all nodes are voters', areAllVoters);
 });
 
-async function allVote(): Promise<boolean> {
+async function areAllVoters(): Promise<boolean> {
   const { out } = await lockstep('node-1', 'cluster', 'members');
   return names.every((name) => new RegExp(`${name} +voter`).test(out));
 }
@@ -193,18 +196,19 @@ test('detects and reverts a manual change', { timeout: withinMs }, async () => {
 test('a bootstrap node that lost its disk creates no second cluster, and rejoins once its old member is removed', {
   timeout: withinMs,
 }, async () => {
-  await end('node-1');
+  await kill('node-1');
   rmSync(join(home, 'node-1'), { recursive: true });
   rmSync(join(home, 'node-1.log'));
   start('node-1');
-  const why = /node-1 at \S+ is a member already, with another disk: remove it first \(lockstep cluster remove \d+\)/;
-  await until('the node logs why it is waiting', () => why.test(logOf('node-1')));
+  const reason =
+    /node-1 at \S+ is a member already, with another disk: remove it first \(lockstep cluster remove \d+\)/;
+  await until('the node logs why it is waiting', () => reason.test(readLog('node-1')));
   await until('it is removed', async () => (await lockstep('node-2', 'cluster', 'remove', 'node-1')).code === 0);
   await until(
     'it serves',
     async () =>
       existsSync(join(home, 'node-1', 'identity', 'ca.pem')) && (await lockstep('node-1', 'status')).code === 0,
   );
-  expect(logOf('node-1')).not.toMatch(/founding|cluster-initialized/);
+  expect(readLog('node-1')).not.toMatch(/founding|cluster-initialized/);
   expect((await lockstep('node-1', 'drift', '-f', file)).out).toBe('Nothing differs.\n');
 });

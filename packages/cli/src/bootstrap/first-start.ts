@@ -1,15 +1,15 @@
 import { setTimeout } from 'node:timers/promises';
 import type { NewCluster } from '@lockstep/server/main';
 import { type Api, openApi } from '../api.ts';
-import { carryOut, plan } from '../declarative/plan.ts';
-import { readDeclared } from '../declarative/read-file.ts';
-import { Failure, localFailure } from '../failure.ts';
+import { applyPlanStep, buildPlan } from '../declarative/plan.ts';
+import { readClusterFile } from '../declarative/read-file.ts';
+import { CliError, localError } from '../failure.ts';
 import { readSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** Delay before retrying, for example while a database starts or the file is being corrected. */
-const againMs = 5_000;
-const leaderAgainMs = 1_000;
+const retryDelayMs = 5_000;
+const leaderPollMs = 1_000;
 
 /**
  * Applies the cluster file to a new cluster, then revokes the initial root token, leaving only the declared logins.
@@ -17,7 +17,7 @@ const leaderAgainMs = 1_000;
  *
  * Every node runs this and the leader does the work, so the token is revoked even if the bootstrap node is lost.
  */
-export async function firstStart(
+export async function applyOnFirstStart(
   file: string,
   { address, rootToken, log }: NewCluster,
   terminal: Terminal,
@@ -29,13 +29,13 @@ export async function firstStart(
     try {
       const { data: seal } = await api.call('read', 'sys/seal-status');
       if (seal?.['sealed'] === false) {
-        if (await isOver(api)) return;
+        if (await isRootTokenRevoked(api)) return;
         if (await applyAsLeader(api, { file, log, terminal })) return log.info('first-start-done', { file });
       }
-      await setTimeout(leaderAgainMs, undefined, { ref: false });
-    } catch (fault) {
-      log.error('first-start-waits', { reason: fault instanceof Error ? fault.message : String(fault) });
-      await setTimeout(againMs, undefined, { ref: false });
+      await setTimeout(leaderPollMs, undefined, { ref: false });
+    } catch (error) {
+      log.error('first-start-waits', { reason: error instanceof Error ? error.message : String(error) });
+      await setTimeout(retryDelayMs, undefined, { ref: false });
     }
   }
 }
@@ -47,14 +47,12 @@ async function applyAsLeader(
 ): Promise<boolean> {
   const isLeader = async (): Promise<boolean> => (await api.call('read', 'sys/leader')).data?.['is_self'] === true;
   if (!(await isLeader())) return false;
-  const declared = readDeclared(file, terminal.environment);
+  const declared = readClusterFile(file, terminal.environment);
   if (!declared.some(({ path }) => path.startsWith('sys/auth/')))
-    throw localFailure(
-      `${file}: auth must have a login method, because the root token is revoked after setup`,
-    );
-  for (const step of await plan(api, declared, { prunes: false })) {
+    throw localError(`${file}: auth must have a login method, because the root token is revoked after setup`);
+  for (const step of await buildPlan(api, declared, { prunes: false })) {
     if (!(await isLeader())) return false;
-    await carryOut(api, step);
+    await applyPlanStep(api, step);
     log.info('declared', { path: step.path });
   }
   await api.call('write', 'auth/token/revoke-self');
@@ -62,12 +60,12 @@ async function applyAsLeader(
 }
 
 /** Returns whether the root token is revoked, which means that the setup has finished. */
-async function isOver(api: Api): Promise<boolean> {
+async function isRootTokenRevoked(api: Api): Promise<boolean> {
   try {
     await api.call('read', 'auth/token/lookup-self');
     return false;
-  } catch (fault) {
-    if (fault instanceof Failure && fault.status === 403) return true;
-    throw fault;
+  } catch (error) {
+    if (error instanceof CliError && error.status === 403) return true;
+    throw error;
   }
 }

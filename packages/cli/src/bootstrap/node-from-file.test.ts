@@ -2,15 +2,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { nodeFromFile } from './node-from-file.ts';
+import { readNodeConfigFromClusterFile } from './node-from-file.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-node-from-file-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function nodeOf(text: string, asked: string | undefined, hostname = 'node-2.example.com'): unknown {
+function loadNode(text: string, nodeName: string | undefined, hostname = 'node-2.example.com'): unknown {
   const file = join(folder, 'cluster.yaml');
   writeFileSync(file, text);
-  return nodeFromFile(file, asked, hostname);
+  return readNodeConfigFromClusterFile(file, nodeName, hostname);
 }
 
 const three = `
@@ -27,7 +27,7 @@ test.each([
   ['its full hostname', 'node-2.example.com'],
   ['its short hostname', 'node-2'],
 ])('selects the node by %s', (_, hostname) => {
-  expect(nodeOf(three, undefined, hostname)).toEqual({
+  expect(loadNode(three, undefined, hostname)).toEqual({
     node: { name: 'node-2' },
     data_dir: '/var/lib/lockstep',
     audit: [{ type: 'file', path: '/var/log/lockstep/audit.log' }],
@@ -43,7 +43,7 @@ test.each([
 });
 
 test('node settings override shared settings', () => {
-  expect(nodeOf(three, 'node-3')).toMatchObject({ data_dir: '/data', http: { address: '10.0.0.3:443' } });
+  expect(loadNode(three, 'node-3')).toMatchObject({ data_dir: '/data', http: { address: '10.0.0.3:443' } });
 });
 
 test.each<readonly [string, string, string | undefined, RegExp]>([
@@ -51,20 +51,15 @@ test.each<readonly [string, string, string | undefined, RegExp]>([
   ['invalid YAML', ': : :\n\t- {', undefined, /cluster\.yaml/],
   ['no nodes', 'cluster: { secret_file: secret }', undefined, /cluster\.nodes must map names to hosts/],
   ['a node that is a number', 'cluster: { nodes: { a: 5 } }', 'a', /cluster\.nodes\.a must be a host, or/],
-  [
-    'no node for this hostname',
-    three.replaceAll('node-2', 'other'),
-    undefined,
-    /select a node with --node/,
-  ],
+  ['no node for this hostname', three.replaceAll('node-2', 'other'), undefined, /select a node with --node/],
   ['no node of the requested name', three, 'node-9', /has no node-9; choose from node-1, node-2, node-3/],
   ['no secret', three.replace('secret_file: secret', ''), 'node-1', /cluster\.secret_file must name a file/],
-])('rejects a file with %s', (_, text, asked, why) => {
-  expect(() => nodeOf(text, asked)).toThrow(why);
+])('rejects a file with %s', (_, text, nodeName, reason) => {
+  expect(() => loadNode(text, nodeName)).toThrow(reason);
 });
 
 test('shared listener options apply to a node that is given only by its host', () => {
-  expect(nodeOf(`${three}  http: { disable_unauthed_generate_root_endpoints: false }`, 'node-1')).toMatchObject({
+  expect(loadNode(`${three}  http: { disable_unauthed_generate_root_endpoints: false }`, 'node-1')).toMatchObject({
     http: { address: '0.0.0.0:8200', disable_unauthed_generate_root_endpoints: false },
   });
 });

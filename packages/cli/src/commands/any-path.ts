@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
 import { command, type Connect } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { printAnswer, printKeys } from '../output.ts';
+import { printResponse, printKeys } from '../output.ts';
 
 interface FieldOption {
   readonly field?: string;
 }
 
 /** Builds `read`, `write`, `patch`, `list`, `scan` and `delete`, which work on any API path. */
-export function anyPathCommands(connect: Connect): readonly Command[] {
+export function genericCommands(connect: Connect): readonly Command[] {
   const read = command('read', 'read any path', [
     'lockstep read pki/roles/web',
     'lockstep read -field=ttl auth/token/lookup-self',
@@ -18,8 +18,8 @@ export function anyPathCommands(connect: Connect): readonly Command[] {
     .option('--field <name>', 'print only this field')
     .action(async (path: string, args: string[], options: FieldOption, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call('read', path, await parseKeyValues(args, terminal.readStdin));
-      printAnswer(terminal, answer, { format, field: options.field, done: '' });
+      const response = await api.call('read', path, await parseKeyValues(args, terminal.readStdin));
+      printResponse(terminal, response, { format, field: options.field, done: '' });
     });
   const write = command('write', 'write any path', [
     'lockstep write pki/issue/web common_name=a.example ttl=1h',
@@ -35,8 +35,8 @@ export function anyPathCommands(connect: Connect): readonly Command[] {
         const { api, format, terminal } = connect(self);
         if (args.length === 0 && options.force !== true)
           self.error('error: give key=value fields, or --force for none');
-        const answer = await api.call('write', path, await parseKeyValues(args, terminal.readStdin));
-        printAnswer(terminal, answer, { format, field: options.field, done: `Success! Data written to: ${path}` });
+        const response = await api.call('write', path, await parseKeyValues(args, terminal.readStdin));
+        printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });
       },
     );
   const remove = command('delete', 'delete any path', ['lockstep delete pki/roles/web'])
@@ -44,13 +44,13 @@ export function anyPathCommands(connect: Connect): readonly Command[] {
     .argument('[key=value...]', 'parameters')
     .action(async (path: string, args: string[], _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call('delete', path, await parseKeyValues(args, terminal.readStdin));
-      printAnswer(terminal, answer, { format, done: `Success! Data deleted (if it existed) at: ${path}` });
+      const response = await api.call('delete', path, await parseKeyValues(args, terminal.readStdin));
+      printResponse(terminal, response, { format, done: `Success! Data deleted (if it existed) at: ${path}` });
     });
-  return [read, write, patch(connect), ...listings(connect), remove];
+  return [read, write, patch(connect), ...listCommands(connect), remove];
 }
 
-function listings(connect: Connect): readonly Command[] {
+function listCommands(connect: Connect): readonly Command[] {
   const listing = (operation: 'list' | 'scan', summary: string, examples: readonly string[]): Command =>
     command(operation, summary, examples)
       .argument('<path>')
@@ -79,7 +79,7 @@ function patch(connect: Connect): Command {
     .option('--field <name>', 'print only this field')
     .action(async (path: string, args: string[], options: FieldOption, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call('patch', path, await parseKeyValues(args, terminal.readStdin));
-      printAnswer(terminal, answer, { format, field: options.field, done: `Success! Data written to: ${path}` });
+      const response = await api.call('patch', path, await parseKeyValues(args, terminal.readStdin));
+      printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });
     });
 }

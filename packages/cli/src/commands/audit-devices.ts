@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { isObject } from '../api.ts';
 import { command, type Connect } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { grid, json, printAnswer, spelled } from '../output.ts';
+import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
 
 /** Builds the Vault-compatible `audit enable`, `audit disable` and `audit list` commands. */
 export function auditDeviceCommands(connect: Connect): readonly Command[] {
@@ -28,25 +28,25 @@ function enableCommand(connect: Connect): Command {
     .action(async (type: string, pairs: readonly string[], options: EnableOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const path = (options.path ?? type).replace(/\/+$/, '');
-      const answer = await api.call('write', `sys/audit/${path}`, {
+      const response = await api.call('write', `sys/audit/${path}`, {
         type,
         options: await parseKeyValues(pairs, terminal.readStdin),
         description: options.description ?? '',
         local: options.local === true,
       });
-      printAnswer(terminal, answer, { format, done: `Success! Enabled the ${type} audit device at: ${path}/` });
+      printResponse(terminal, response, { format, done: `Success! Enabled the ${type} audit device at: ${path}/` });
     });
 }
 
 function disableCommand(connect: Connect): Command {
   return command('disable', 'disable an audit device on every node', ['lockstep audit disable siem'])
     .argument('<path>')
-    .action(async (given: string, _options: object, self: Command) => {
+    .action(async (input: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const path = given.replace(/\/+$/, '');
-      const answer = await api.call('delete', `sys/audit/${path}`);
+      const path = input.replace(/\/+$/, '');
+      const response = await api.call('delete', `sys/audit/${path}`);
       const done = `Success! Disabled audit device (if it was enabled) at: ${path}/`;
-      printAnswer(terminal, answer, { format, done });
+      printResponse(terminal, response, { format, done });
     });
 }
 
@@ -57,10 +57,14 @@ function listCommand(connect: Connect): Command {
       const { data = {} } = await api.call('read', 'sys/audit');
       const rows = Object.entries(data).map(([path, device]) => {
         const { type, description, options } = isObject(device) ? device : {};
-        const to = isObject(options) ? (options['file_path'] ?? options['address'] ?? options['uri']) : undefined;
-        return [path, spelled(type), spelled(to), spelled(description)];
+        const destination = isObject(options)
+          ? (options['file_path'] ?? options['address'] ?? options['uri'])
+          : undefined;
+        return [path, formatValue(type), formatValue(destination), formatValue(description)];
       });
-      terminal.print(format === 'json' ? json(data) : grid(['Path', 'Type', 'Writes to', 'Description'], rows));
+      terminal.print(
+        format === 'json' ? formatJson(data) : formatGrid(['Path', 'Type', 'Writes to', 'Description'], rows),
+      );
     },
   );
 }

@@ -1,14 +1,14 @@
-import type { TrailQuery } from '@lockstep/audit/query-trail';
+import type { AuditQuery } from '@lockstep/audit/query-trail';
 import type { Command } from 'commander';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import { type Api, isObject } from '../api.ts';
 import { command, type Connect } from '../command.ts';
-import { localFailure } from '../failure.ts';
+import { localError } from '../failure.ts';
 import { type GlobalOptions, readFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
-import { spelled } from '../output.ts';
+import { formatValue } from '../output.ts';
 
-export const filesHelp = 'audit files from one node, in any order, optionally gzipped';
+export const auditFilesHelp = 'audit files from one node, in any order, optionally gzipped';
 
 interface QueryOptions extends GlobalOptions {
   readonly path?: string;
@@ -21,12 +21,12 @@ interface QueryOptions extends GlobalOptions {
   readonly limit?: string;
 }
 
-export function queryCommand(connect: Connect, terminal: Terminal): Command {
+export function auditQueryCommand(connect: Connect, terminal: Terminal): Command {
   return command('query', 'search audit files, or the audit log of a running node', [
     "lockstep audit query --path 'secret/data/web/*' --operation read --since 24h",
     'lockstep audit query --since 2026-03-01 --until 2026-03-02T12:00:00Z -format=json /var/log/lockstep/audit.log*',
   ])
-    .argument('[file...]', `${filesHelp}; omit them to query the node`)
+    .argument('[file...]', `${auditFilesHelp}; omit them to query the node`)
     .option('--path <path>', 'a pattern as in a policy: + matches one segment, a trailing * any suffix')
     .option('--operation <name>', 'create, read, update, patch, delete or list')
     .option(
@@ -41,50 +41,51 @@ export function queryCommand(connect: Connect, terminal: Terminal): Command {
     .action(async (files: readonly string[], _options: object, self: Command) => {
       const options: QueryOptions = self.optsWithGlobals();
       const asJson = readFormat(options, terminal) === 'json';
-      const print = (found: Found): void => terminal.print(asJson ? `${JSON.stringify(found)}\n` : lineOf(found));
-      if (files.length === 0) for (const found of await askNode(connect(self).api, options)) print(found);
+      const print = (found: AuditMatch): void =>
+        terminal.print(asJson ? `${JSON.stringify(found)}\n` : formatMatch(found));
+      if (files.length === 0) for (const found of await queryNode(connect(self).api, options)) print(found);
       else await searchFiles(files, options, { print, terminal });
     });
 }
 
 /** A matching request, with the API's field names. */
-type Found = { readonly [name: string]: string };
+type AuditMatch = { readonly [name: string]: string };
 
 async function searchFiles(
   files: readonly string[],
   options: QueryOptions,
-  { print, terminal }: { readonly print: (found: Found) => void; readonly terminal: Terminal },
+  { print, terminal }: { readonly print: (found: AuditMatch) => void; readonly terminal: Terminal },
 ): Promise<void> {
-  const query = queryOf(options);
-  const { oldestFirst } = await import('@lockstep/audit/read-trail');
-  const { actionFields, queryTrail } = await import('@lockstep/audit/query-trail');
+  const query = buildQuery(options);
+  const { sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
+  const { formatAuditedAction, queryAuditTrail } = await import('@lockstep/audit/query-trail');
   let unreadable = 0;
-  await reading(async () => {
+  await withFileErrors(async () => {
     // Print matches as they are found, because the files may not fit in memory.
-    for await (const action of queryTrail(await oldestFirst(files), query, () => unreadable++))
-      print(actionFields(action));
+    for await (const action of queryAuditTrail(await sortFilesOldestFirst(files), query, () => unreadable++))
+      print(formatAuditedAction(action));
   });
   if (unreadable > 0)
     terminal.printError(`WARNING! ${unreadable} lines are not valid audit lines: lockstep audit verify lists them\n`);
 }
 
 /** Returns the node's most recent matching requests, oldest first. */
-async function askNode(api: Api, options: QueryOptions): Promise<readonly Found[]> {
+async function queryNode(api: Api, options: QueryOptions): Promise<readonly AuditMatch[]> {
   const { path, operation, accessor, entity, displayName, since, until } = options;
   const limit = Number(options.limit);
-  if (!Number.isSafeInteger(limit) || limit < 1) throw localFailure('limit must be a positive integer');
-  const asked = { path, operation, accessor, entity_id: entity, display_name: displayName, since, until };
-  const given = Object.fromEntries(Object.entries(asked).flatMap(([name, value]) => (value ? [[name, value]] : [])));
-  const found: Found[] = [];
+  if (!Number.isSafeInteger(limit) || limit < 1) throw localError('limit must be a positive integer');
+  const filters = { path, operation, accessor, entity_id: entity, display_name: displayName, since, until };
+  const input = Object.fromEntries(Object.entries(filters).flatMap(([name, value]) => (value ? [[name, value]] : [])));
+  const found: AuditMatch[] = [];
   let after = '';
   do {
     const pageLimit = Math.min(limit - found.length, pageMax);
-    const { data } = await api.call('read', 'sys/audit-query', { ...given, after, limit: pageLimit });
+    const { data } = await api.call('read', 'sys/audit-query', { ...input, after, limit: pageLimit });
     const requests = Array.isArray(data?.['requests']) ? data['requests'] : [];
     for (const request of requests)
       if (isObject(request))
-        found.push(Object.fromEntries(Object.entries(request).map(([name, value]) => [name, spelled(value)])));
-    after = spelled(data?.['next'] ?? '');
+        found.push(Object.fromEntries(Object.entries(request).map(([name, value]) => [name, formatValue(value)])));
+    after = formatValue(data?.['next'] ?? '');
   } while (after !== '' && found.length < limit);
   return found.toReversed();
 }
@@ -92,9 +93,9 @@ async function askNode(api: Api, options: QueryOptions): Promise<readonly Found[
 /** Maximum page size of `sys/audit-query`. */
 const pageMax = 200;
 
-function queryOf({ path, operation, accessor, entity, displayName, since, until }: QueryOptions): TrailQuery {
+function buildQuery({ path, operation, accessor, entity, displayName, since, until }: QueryOptions): AuditQuery {
   if (accessor !== undefined && !accessor.startsWith('hmac-sha256:'))
-    throw localFailure(
+    throw localError(
       'accessor must be a fingerprint, hmac-sha256:…, which lockstep write sys/audit-hash/file input=… gives',
     );
   return {
@@ -104,40 +105,40 @@ function queryOf({ path, operation, accessor, entity, displayName, since, until 
     accessor,
     entity,
     displayName,
-    sinceMs: momentOf('since', since),
-    untilMs: momentOf('until', until),
+    sinceMs: parseTimeOption('since', since),
+    untilMs: parseTimeOption('until', until),
   };
 }
 
-function momentOf(option: string, text: string | undefined): number | undefined {
+function parseTimeOption(option: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const ago = tryParseDuration(text);
   if (ago !== undefined && ago >= 0) return Date.now() - ago * 1000;
-  const isMoment = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/.test(text);
-  const ms = isMoment ? Date.parse(text) : Number.NaN;
+  const isTimestamp = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/.test(text);
+  const ms = isTimestamp ? Date.parse(text) : Number.NaN;
   if (Number.isNaN(ms))
-    throw localFailure(`${option} must be like 2026-03-01, 2026-03-01T12:00:00Z or 24h, not "${text}"`);
+    throw localError(`${option} must be like 2026-03-01, 2026-03-01T12:00:00Z or 24h, not "${text}"`);
   return ms;
 }
 
-function lineOf(found: Found): string {
+function formatMatch(found: AuditMatch): string {
   const { time, display_name: name, remote_address: address, operation = '', path, outcome, error } = found;
-  const why = error === '' ? '' : `: ${error}`;
-  const who = name === '' ? 'unknown' : name;
-  return `${printable(`${time}  ${who} (${address})  ${operation.padEnd(6)}  ${path}  ${outcome}${why}`)}\n`;
+  const reason = error === '' ? '' : `: ${error}`;
+  const client = name === '' ? 'unknown' : name;
+  return `${stripControlCharacters(`${time}  ${client} (${address})  ${operation.padEnd(6)}  ${path}  ${outcome}${reason}`)}\n`;
 }
 
 /** Replaces control characters, because untrusted paths and errors may contain terminal escape sequences. */
-function printable(text: string): string {
+function stripControlCharacters(text: string): string {
   return text.replaceAll(/\p{Cc}/gu, ' ');
 }
 
 /** Runs `read` and converts file system errors to one-line CLI failures. */
-export async function reading<T>(read: () => Promise<T>): Promise<T> {
+export async function withFileErrors<T>(read: () => Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (cause) {
-    if (cause instanceof Error && 'code' in cause) throw localFailure(cause.message);
+    if (cause instanceof Error && 'code' in cause) throw localError(cause.message);
     throw cause;
   }
 }

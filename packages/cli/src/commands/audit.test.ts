@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { openFileSink } from '@lockstep/audit/file/file-sink';
-import { Trail } from '@lockstep/audit/trail';
+import { AuditTrail } from '@lockstep/audit/trail';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
 
@@ -29,11 +29,11 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function gunzipped(file: string): string {
+function readGzipped(file: string): string {
   return gunzipSync(readFileSync(file)).toString();
 }
 
-interface Asked {
+interface TestRequest {
   readonly id: string;
   readonly path: string;
   readonly operation: string;
@@ -43,9 +43,9 @@ interface Asked {
   readonly atMs?: number;
 }
 
-async function writeRun(name: string, requests: readonly Asked[]): Promise<void> {
+async function writeRun(name: string, requests: readonly TestRequest[]): Promise<void> {
   let nowMs = day;
-  const trail = new Trail({ sink: await openFileSink(newer), wallMs: () => nowMs, run: name });
+  const trail = new AuditTrail({ sink: await openFileSink(newer), wallMs: () => nowMs, run: name });
   for (const { id, path, operation, who, entity, error, atMs = day } of requests) {
     nowMs = atMs;
     const auth = { display_name: who, accessor: `hmac-sha256:${who}`, entity_id: entity };
@@ -58,10 +58,13 @@ async function writeRun(name: string, requests: readonly Asked[]): Promise<void>
   await trail.close();
 }
 
-async function audit(what: string, ...args: readonly string[]): Promise<{ code: number; out: string; err: string }> {
+async function audit(
+  subcommand: string,
+  ...args: readonly string[]
+): Promise<{ code: number; out: string; err: string }> {
   let [out, err] = ['', ''];
-  const heads = what === 'verify' && !args.includes('--heads') ? ['--offline'] : [];
-  const code = await run(['audit', what, ...heads, ...args], {
+  const heads = subcommand === 'verify' && !args.includes('--heads') ? ['--offline'] : [];
+  const code = await run(['audit', subcommand, ...heads, ...args], {
     print: (text) => (out += text),
     printError: (text) => (err += text),
     readStdin: async () => '',
@@ -82,8 +85,8 @@ test('verifies intact files given in any order', async () => {
 });
 
 test('reports each corruption by file and line, and exits with 2', async () => {
-  const lines = gunzipped(older).split(/(?<=\n)/);
-  const damaged = join(folder, 'damaged.log');
+  const lines = readGzipped(older).split(/(?<=\n)/);
+  const corrupt = join(folder, 'damaged.log');
   const cases: readonly [string, readonly string[], number, RegExp][] = [
     ['removed', lines.toSpliced(1, 1), 2, /1 missing: 2 to 2/],
     ['changed', lines.with(1, (lines[1] ?? '').replace('ann', 'bob')), 3, /line 2 of its run: that line was modified/],
@@ -91,27 +94,27 @@ test('reports each corruption by file and line, and exits with 2', async () => {
     ['torn', lines.with(3, (lines[3] ?? '').slice(0, 40)), 4, /truncated/],
   ];
   for (const [, content, line, problem] of cases) {
-    writeFileSync(damaged, content.join(''));
-    const { code, out } = await audit('verify', '-format=json', damaged);
+    writeFileSync(corrupt, content.join(''));
+    const { code, out } = await audit('verify', '-format=json', corrupt);
     expect(code).toBe(2);
-    expect(JSON.parse(out).problems).toContainEqual({ file: damaged, line, problem: expect.stringMatching(problem) });
+    expect(JSON.parse(out).problems).toContainEqual({ file: corrupt, line, problem: expect.stringMatching(problem) });
   }
-  writeFileSync(damaged, gzipSync(lines.join('')).subarray(0, -20));
-  const { code, out } = await audit('verify', damaged);
+  writeFileSync(corrupt, gzipSync(lines.join('')).subarray(0, -20));
+  const { code, out } = await audit('verify', corrupt);
   expect([code, out]).toEqual([2, expect.stringMatching(/damaged\.log:\d: cannot be decompressed/)]);
 });
 
 test('detects a truncated or rewritten chain from the recorded heads', async () => {
-  const [cut, kept] = [join(folder, 'tail.log'), join(folder, 'heads.json')];
-  const lines = gunzipped(older).split(/(?<=\n)/);
+  const [truncated, headsFile] = [join(folder, 'tail.log'), join(folder, 'heads.json')];
+  const lines = readGzipped(older).split(/(?<=\n)/);
   const links = lines.map((line) => JSON.parse(line).chain);
   const { run: name, sequence } = links.at(-1);
   const hashOf = (line: string): string => createHash('sha256').update(line).digest('base64url');
   const head = { node: '1', device: 'file', run: name, sequence, time: '2026-03-01T05:00:00.000Z' };
   const verify = async (content: readonly string[], hash: string): Promise<string> => {
-    writeFileSync(cut, content.join(''));
-    writeFileSync(kept, JSON.stringify({ heads: [{ ...head, hash }] }));
-    const { code, out } = await audit('verify', '--heads', kept, cut);
+    writeFileSync(truncated, content.join(''));
+    writeFileSync(headsFile, JSON.stringify({ heads: [{ ...head, hash }] }));
+    const { code, out } = await audit('verify', '--heads', headsFile, truncated);
     return `${code} ${out}`;
   };
   const newest = hashOf(lines.at(-1) ?? '');
@@ -121,16 +124,16 @@ test('detects a truncated or rewritten chain from the recorded heads', async () 
   );
   expect(await verify(lines, 'another')).toMatch(/^2 .*does not match the hash recorded by the cluster/);
   expect(await verify([], newest)).toMatch(/^2 .*no audit lines found, but the cluster recorded some/);
-  writeFileSync(kept, JSON.stringify({ heads: [{ ...head, run: 'other', hash: newest }] }));
-  expect((await audit('verify', '--heads', kept, newer)).out).toMatch(/belong to no node known to the cluster/);
+  writeFileSync(headsFile, JSON.stringify({ heads: [{ ...head, run: 'other', hash: newest }] }));
+  expect((await audit('verify', '--heads', headsFile, newer)).out).toMatch(/belong to no node known to the cluster/);
 });
 
 test('detects missing lines at the start of a later run', async () => {
-  const cut = join(folder, 'cut.log');
-  const [, second = ''] = gunzipped(older).split(/(?<=\n)/);
-  writeFileSync(cut, readFileSync(newer, 'utf8') + second);
-  const { code, out } = await audit('verify', cut);
-  expect([code, out]).toEqual([2, expect.stringContaining(`${cut}:2: follows a gap of 1: lines 1 to 1`)]);
+  const truncated = join(folder, 'cut.log');
+  const [, second = ''] = readGzipped(older).split(/(?<=\n)/);
+  writeFileSync(truncated, readFileSync(newer, 'utf8') + second);
+  const { code, out } = await audit('verify', truncated);
+  expect([code, out]).toEqual([2, expect.stringContaining(`${truncated}:2: follows a gap of 1: lines 1 to 1`)]);
 });
 
 test('filters requests by path, operation, accessor, entity and time', async () => {

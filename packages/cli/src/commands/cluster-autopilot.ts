@@ -1,37 +1,37 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { isObject, objectIn } from '../api.ts';
+import { isObject, getObject } from '../api.ts';
 import { command, type Connect } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { grid, json, printAnswer, spelled } from '../output.ts';
+import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
 
 const configuration = 'sys/storage/raft/autopilot/configuration';
 
 /** Builds `cluster autopilot`, which shows member health and configures automatic membership changes. */
 export function autopilotCommand(connect: Connect): Command {
-  const made = command('autopilot', 'show member health, and configure automatic promotion and removal', [
+  const cmd = command('autopilot', 'show member health, and configure automatic promotion and removal', [
     'lockstep cluster autopilot state',
     'lockstep cluster autopilot config',
     'lockstep cluster autopilot config cleanup_dead_servers=true min_quorum=3',
   ]);
-  return made.addCommand(state(connect)).addCommand(config(connect));
+  return cmd.addCommand(state(connect)).addCommand(config(connect));
 }
 
 /** Builds `operator raft autopilot`, the Vault-compatible form of `cluster autopilot`. */
 export function raftAutopilotCommand(connect: Connect): Command {
-  const made = command('autopilot', 'Vault-compatible autopilot commands', [
+  const cmd = command('autopilot', 'Vault-compatible autopilot commands', [
     'lockstep operator raft autopilot state',
     'lockstep operator raft autopilot get-config',
     'lockstep operator raft autopilot set-config -min-quorum=3 -cleanup-dead-servers=true',
   ]);
-  return made.addCommand(state(connect)).addCommand(getConfig(connect)).addCommand(setConfig(connect));
+  return cmd.addCommand(state(connect)).addCommand(getConfig(connect)).addCommand(setConfig(connect));
 }
 
 function getConfig(connect: Connect): Command {
   return command('get-config', 'show the settings', ['lockstep operator raft autopilot get-config']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      printAnswer(terminal, await api.call('read', configuration), { format, done: '' });
+      printResponse(terminal, await api.call('read', configuration), { format, done: '' });
     },
   );
 }
@@ -47,17 +47,17 @@ const settings: { readonly [option: string]: string } = {
 };
 
 function setConfig(connect: Connect): Command {
-  const made = command('set-config', 'change the given settings', [
+  const cmd = command('set-config', 'change the given settings', [
     'lockstep operator raft autopilot set-config -server-stabilization-time=30s',
   ]);
   for (const name of Object.values(settings))
-    made.option(`--${name.replaceAll('_', '-')} <value>`, 'see lockstep cluster autopilot config');
-  return made.action(async (options: { readonly [option: string]: string }, self: Command) => {
+    cmd.option(`--${name.replaceAll('_', '-')} <value>`, 'see lockstep cluster autopilot config');
+  return cmd.action(async (options: { readonly [option: string]: string }, self: Command) => {
     const { api, format, terminal } = connect(self);
     if (Object.keys(options).length === 0) self.error('error: give at least one setting');
-    const given = Object.entries(options).map(([option, value]) => [settings[option] ?? option, value]);
-    const answer = await api.call('write', configuration, Object.fromEntries(given));
-    printAnswer(terminal, answer, { format, done: 'Success! Updated the autopilot configuration.' });
+    const input = Object.entries(options).map(([option, value]) => [settings[option] ?? option, value]);
+    const response = await api.call('write', configuration, Object.fromEntries(input));
+    printResponse(terminal, response, { format, done: 'Success! Updated the autopilot configuration.' });
   });
 }
 
@@ -68,23 +68,25 @@ function state(connect: Connect): Command {
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
     const { data = {}, body } = await api.call('read', 'sys/storage/raft/autopilot/state');
-    terminal.print(format === 'json' ? json(body) : stateText(data));
+    terminal.print(format === 'json' ? formatJson(body) : formatState(data));
   });
 }
 
-function stateText(data: JsonObject): string {
-  const servers = Object.values(objectIn(data, 'servers') ?? {}).filter(isObject);
+function formatState(data: JsonObject): string {
+  const servers = Object.values(getObject(data, 'servers') ?? {}).filter(isObject);
   const rows = servers.map((server) => [
-    spelled(server['id']),
-    spelled(server['name']),
-    spelled(server['status']),
-    spelled(server['last_contact']),
-    spelled(server['last_index']),
-    server['healthy'] === true ? `since ${spelled(server['stable_since'])}` : `no: ${spelled(server['ailment'])}`,
+    formatValue(server['id']),
+    formatValue(server['name']),
+    formatValue(server['status']),
+    formatValue(server['last_contact']),
+    formatValue(server['last_index']),
+    server['healthy'] === true
+      ? `since ${formatValue(server['stable_since'])}`
+      : `no: ${formatValue(server['ailment'])}`,
   ]);
-  const heldBy = data['held_by'] === '' ? '' : `Membership changes are paused: ${spelled(data['held_by'])}.\n`;
-  return `${grid(['Id', 'Name', 'Status', 'Last contact', 'Last entry', 'Healthy'], rows)}
-The cluster is ${data['healthy'] === true ? '' : 'not '}healthy: ${spelled(data['failure_tolerance'])} healthy voters may be lost.
+  const heldBy = data['held_by'] === '' ? '' : `Membership changes are paused: ${formatValue(data['held_by'])}.\n`;
+  return `${formatGrid(['Id', 'Name', 'Status', 'Last contact', 'Last entry', 'Healthy'], rows)}
+The cluster is ${data['healthy'] === true ? '' : 'not '}healthy: ${formatValue(data['failure_tolerance'])} healthy voters may be lost.
 ${heldBy}`;
 }
 
@@ -98,6 +100,6 @@ function config(connect: Connect): Command {
     .action(async (args: string[], _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       if (args.length > 0) await api.call('write', configuration, await parseKeyValues(args, terminal.readStdin));
-      printAnswer(terminal, await api.call('read', configuration), { format, done: '' });
+      printResponse(terminal, await api.call('read', configuration), { format, done: '' });
     });
 }

@@ -29,6 +29,6 @@ test.each<readonly [string, readonly string[], RegExp]>([
     ['--dir', folder, '-yes-lose-unreplicated-writes'],
     /is not the data directory of a/,
   ],
-])('exits with 1 given %s', async (_, args, why) => {
-  expect(await recover(...args)).toEqual([1, expect.stringMatching(why)]);
+])('exits with 1 given %s', async (_, args, reason) => {
+  expect(await recover(...args)).toEqual([1, expect.stringMatching(reason)]);
 });

@@ -1,11 +1,11 @@
 import { hostname, userInfo } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
-import type { RecoverAt, RecoveredNode } from '@lockstep/server/node/recovery/recover-node';
+import type { RecoveryTarget, RecoveryResult } from '@lockstep/server/node/recovery/recover-node';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
-import { Failure, localFailure } from '../failure.ts';
-import { several } from '../option-values.ts';
-import { grid, json, type Row, table } from '../output.ts';
+import { CliError, localError } from '../failure.ts';
+import { collectRepeated } from '../option-values.ts';
+import { formatGrid, formatJson, type TableRow, formatTable } from '../output.ts';
 import { type GlobalOptions, readFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -25,66 +25,76 @@ export function recoverCommand(terminal: Terminal): Command {
   ])
     .option('--config <file>', "the node's configuration")
     .option('--dir <directory>', "the node's data directory, if you have no configuration file")
-    .option('--surviving <node>', 'another surviving node, by id or name; can be repeated', several)
+    .option('--surviving <node>', 'another surviving node, by id or name; can be repeated', collectRepeated)
     .option('--dry-run', 'only show what is on this disk and what would change')
     .option('--yes-lose-unreplicated-writes', 'confirm that writes held only by the lost nodes are discarded')
     .action(async (_options: object, self: Command) => {
       const options: RecoverCommandOptions = self.optsWithGlobals();
       const isConfirmed = options.dryRun !== true && options.yesLoseUnreplicatedWrites === true;
       const recovered = await recover(options, isConfirmed);
-      terminal.print(readFormat(options, terminal) === 'json' ? json(described(recovered)) : told(recovered));
+      terminal.print(
+        readFormat(options, terminal) === 'json' ? formatJson(recoveryToJson(recovered)) : formatRecovery(recovered),
+      );
       if (isConfirmed) return;
       const [refusal] = recovered.refusals;
-      if (refusal !== undefined) throw localFailure(`it would be refused: ${refusal}`);
+      if (refusal !== undefined) throw localError(`it would be refused: ${refusal}`);
       if (options.dryRun !== true)
-        throw localFailure(
+        throw localError(
           'nothing was changed: it needs --yes-lose-unreplicated-writes',
           'First make sure that the other nodes listed above never start again, and that no other survivor has a newer log.',
         );
     });
 }
 
-async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Promise<RecoveredNode> {
+async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Promise<RecoveryResult> {
   const { surviving = [] } = options;
-  const at = whereIn(options);
+  const at = parseTarget(options);
   // Use the server's umask, because it determines the permissions of LevelDB's files.
   process.umask(0o077);
   const { recoverNode } = await import('@lockstep/server/node/recovery/recover-node');
-  const place = 'configFile' in at ? `--config ${at.configFile}` : `--dir ${at.directory}`;
-  const typed = ['lockstep cluster recover', place, ...surviving.map((node) => `--surviving ${node}`)];
+  const targetFlag = 'configFile' in at ? `--config ${at.configFile}` : `--dir ${at.directory}`;
+  const commandLine = ['lockstep cluster recover', targetFlag, ...surviving.map((node) => `--surviving ${node}`)];
   const by = `${userInfo().username}@${hostname()}`;
   const uid = process.getuid?.();
   try {
-    return await recoverNode({ at, surviving, isConfirmed, nowMs: Date.now(), command: typed.join(' '), by, uid });
+    return await recoverNode({
+      target: at,
+      surviving,
+      isConfirmed,
+      nowMs: Date.now(),
+      command: commandLine.join(' '),
+      by,
+      uid,
+    });
   } catch (error) {
-    const { startFailure } = await import('@lockstep/server/node/start-failure');
-    throw new Failure(1, startFailure(error).message);
+    const { describeStartFailure } = await import('@lockstep/server/node/start-failure');
+    throw new CliError(1, describeStartFailure(error).message);
   }
 }
 
-function whereIn({ config, dir }: RecoverCommandOptions): RecoverAt {
+function parseTarget({ config, dir }: RecoverCommandOptions): RecoveryTarget {
   if (config !== undefined && dir === undefined) return { configFile: config };
   if (dir !== undefined && config === undefined) return { directory: dir };
-  throw localFailure('one of --config and --dir must be given');
+  throw localError('one of --config and --dir must be given');
 }
 
-function described(of: RecoveredNode): JsonObject {
-  const { forced, self, refusals } = of;
+function recoveryToJson(recovery: RecoveryResult): JsonObject {
+  const { forced, self, refusals } = recovery;
   return {
-    done: of.isDone,
-    allowed: of.isDone || refusals.length === 0,
+    done: recovery.isDone,
+    allowed: recovery.isDone || refusals.length === 0,
     refusals: [...refusals],
-    cluster_id: of.clusterId,
+    cluster_id: recovery.clusterId,
     node_id: String(self.node),
     node_name: self.name,
-    data_dir: of.dataDirectory,
+    data_dir: recovery.dataDirectory,
     last_term: forced.lastTerm,
     ...(forced.impossibleTerm === undefined ? {} : { impossible_term: forced.impossibleTerm }),
     last_index: forced.lastIndex,
     commit_index: forced.commit,
-    state_index: of.stateApplied,
-    unconfirmed_entries: of.unconfirmed,
-    last_written: new Date(of.lastWrittenMs).toISOString(),
+    state_index: recovery.stateApplied,
+    unconfirmed_entries: recovery.unconfirmed,
+    last_written: new Date(recovery.lastWrittenMs).toISOString(),
     epoch_before: forced.before.roster?.epoch ?? 0,
     epoch_after: forced.after.roster?.epoch ?? 0,
     voters_before: forced.before.voters.map(String),
@@ -96,49 +106,49 @@ function described(of: RecoveredNode): JsonObject {
   };
 }
 
-function told(of: RecoveredNode): string {
-  const { forced, self } = of;
-  const rows: readonly Row[] = [
+function formatRecovery(recovery: RecoveryResult): string {
+  const { forced, self } = recovery;
+  const rows: readonly TableRow[] = [
     ['node', `${self.node} ${self.name}`.trim()],
-    ['cluster', of.clusterId],
-    ['data_dir', of.dataDirectory],
+    ['cluster', recovery.clusterId],
+    ['data_dir', recovery.dataDirectory],
     ['last_term', forced.lastTerm],
     ...(forced.impossibleTerm === undefined ? [] : [['impossible_term', forced.impossibleTerm] as const]),
     ['last_index', forced.lastIndex],
     ['commit_index', forced.commit],
-    ['state_index', of.stateApplied],
-    ['last_written', new Date(of.lastWrittenMs).toISOString()],
+    ['state_index', recovery.stateApplied],
+    ['last_written', new Date(recovery.lastWrittenMs).toISOString()],
     ['epoch', `${forced.before.roster?.epoch ?? 0}, then ${forced.after.roster?.epoch ?? 0}`],
   ];
   const members = [self, ...forced.leftBehind].map((member) => [
     String(member.node),
     member.name,
-    roleIn(of, member.node),
+    getPreviousRole(recovery, member.node),
     member.peerAddress,
     member.node === self.node ? 'the only member' : 'removed permanently',
   ]);
-  return `${table(rows)}\n${grid(['Id', 'Name', 'Role', 'Peers', 'Then'], members)}\n${of.isDone ? next : meaning(of)}`;
+  return `${formatTable(rows)}\n${formatGrid(['Id', 'Name', 'Role', 'Peers', 'Then'], members)}\n${recovery.isDone ? nextSteps : describeConsequences(recovery)}`;
 }
 
-function roleIn({ forced }: RecoveredNode, node: number): string {
+function getPreviousRole({ forced }: RecoveryResult, node: number): string {
   const { voters, votersOutgoing } = forced.before;
   return [...voters, ...votersOutgoing].some((voter) => voter === node) ? 'voter' : 'learner';
 }
 
-function meaning({ forced, unconfirmed }: RecoveredNode): string {
+function describeConsequences({ forced, unconfirmed }: RecoveryResult): string {
   const { lastIndex } = forced;
-  const kept =
+  const commitNote =
     unconfirmed === 0
       ? 'Everything in this log is known to be committed.'
       : `The last ${unconfirmed} of its entries are not known to be committed. Recovery keeps and commits them.`;
-  return `${kept}
+  return `${commitNote}
 Acknowledged writes that are missing from this log will be lost: entries after ${lastIndex}, if there were any.
 Compare the survivors first, by the same command with -dry-run on each: recover the one with the highest last_term, and of those the
 highest last_index. The others rejoin, with empty directories. Nothing was changed.
 `;
 }
 
-const next = `Done. Start the node, unseal it as usual, and check it with lockstep cluster members.
+const nextSteps = `Done. Start the node, unseal it as usual, and check it with lockstep cluster members.
 Leases and changes to external systems are paused. Review them with lockstep lease resume -dry-run, then run lockstep lease resume.
 The nodes that were left behind must never start again with their old directories. New ones join by lockstep cluster invite.
 `;

@@ -1,39 +1,43 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { type Answer, isObject, objectIn, readSource } from '../api.ts';
+import { type NodeResponse, isObject, getObject, readSource } from '../api.ts';
 import { command, type Connect, type Session } from '../command.ts';
-import { localFailure } from '../failure.ts';
-import { wholeNumber } from '../option-values.ts';
-import { grid, json, printAnswer, spelled } from '../output.ts';
+import { localError } from '../failure.ts';
+import { parseWholeNumber } from '../option-values.ts';
+import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { autopilotCommand } from './cluster-autopilot.ts';
-import { foundCommand } from './cluster-disk.ts';
+import { bootstrapCommand } from './cluster-disk.ts';
 import { recoverCommand } from './cluster-recover.ts';
 
 /** Builds `cluster`, which manages cluster membership. */
 export function clusterCommand(connect: Connect, terminal: Terminal): Command {
-  const made = command('cluster', 'manage cluster members', [
+  const cmd = command('cluster', 'manage cluster members', [
     'lockstep cluster members',
     'lockstep cluster invite -field=token > token',
     'lockstep cluster remove node-3 -dry-run',
   ]);
-  for (const one of [
-    foundCommand(terminal),
+  for (const item of [
+    bootstrapCommand(terminal),
     members(connect),
     invite(connect),
     invites(connect),
     revoke(connect),
     join(connect),
-    change(connect, { name: 'promote', summary: 'promote a learner to voter', done: 'is a voter' }),
-    change(connect, { name: 'demote', summary: 'demote a voter to learner', done: 'is a learner' }),
-    change(connect, { name: 'remove', summary: 'remove a node permanently', done: 'is no longer a member' }),
+    membershipChangeCommand(connect, { name: 'promote', summary: 'promote a learner to voter', done: 'is a voter' }),
+    membershipChangeCommand(connect, { name: 'demote', summary: 'demote a voter to learner', done: 'is a learner' }),
+    membershipChangeCommand(connect, {
+      name: 'remove',
+      summary: 'remove a node permanently',
+      done: 'is no longer a member',
+    }),
     transfer(connect),
     leave(connect),
     autopilotCommand(connect),
     recoverCommand(terminal),
   ])
-    made.addCommand(one);
-  return made;
+    cmd.addCommand(item);
+  return cmd;
 }
 
 const dryRun = ['--dry-run', 'only show the effect on quorum, and whether the change would be refused'] as const;
@@ -45,30 +49,30 @@ function members(connect: Connect): Command {
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
     const { data = {}, body } = await api.call('read', 'sys/cluster/members');
-    terminal.print(format === 'json' ? json(body) : membersText(data));
+    terminal.print(format === 'json' ? formatJson(body) : formatMembers(data));
   });
 }
 
-function membersText(data: JsonObject): string {
-  const rows = objectsIn(data, 'members').map((member) => [
-    spelled(member['id']),
-    spelled(member['name']),
-    member['is_leader'] === true ? `${spelled(member['role'])}, leads` : spelled(member['role']),
+function formatMembers(data: JsonObject): string {
+  const rows = getObjects(data, 'members').map((member) => [
+    formatValue(member['id']),
+    formatValue(member['name']),
+    member['is_leader'] === true ? `${formatValue(member['role'])}, leads` : formatValue(member['role']),
     member['is_reachable'] === true ? 'yes' : 'no',
-    spelled(member['entries_behind']),
-    spelled(member['peer_address']),
-    spelled(member['api_address']),
+    formatValue(member['entries_behind']),
+    formatValue(member['peer_address']),
+    formatValue(member['api_address']),
   ]);
-  const { voters = 0, quorum, failures_tolerated: tolerated, failures_left: left } = quorumIn(data, 'quorum');
-  return `${grid(['Id', 'Name', 'Role', 'Reachable', 'Behind', 'Peers', 'API'], rows)}
-${spelled(voters)} voters, ${spelled(quorum)} are a quorum: ${spelled(tolerated)} may fail, ${spelled(left)} more as things are now.
-Membership ${spelled(data['membership_index'])}${data['is_joint'] === true ? ', which is being changed' : ''}, epoch ${spelled(data['epoch'])}.
+  const { voters = 0, quorum, failures_tolerated: tolerated, failures_left: left } = getQuorum(data, 'quorum');
+  return `${formatGrid(['Id', 'Name', 'Role', 'Reachable', 'Behind', 'Peers', 'API'], rows)}
+${formatValue(voters)} voters, ${formatValue(quorum)} are a quorum: ${formatValue(tolerated)} may fail, ${formatValue(left)} more as things are now.
+Membership ${formatValue(data['membership_index'])}${data['is_joint'] === true ? ', which is being changed' : ''}, epoch ${formatValue(data['epoch'])}.
 `;
 }
 
 /** Returns a response's quorum state, with the voter and learner lists replaced by counts. */
-function quorumIn(data: JsonObject, name: string): JsonObject {
-  const state = objectIn(data, name) ?? {};
+function getQuorum(data: JsonObject, name: string): JsonObject {
+  const state = getObject(data, name) ?? {};
   const { voters, learners } = state;
   const count = (value: Json | undefined): Json => (Array.isArray(value) ? value.length : (value ?? 0));
   return { ...state, voters: count(voters), learners: count(learners) };
@@ -95,13 +99,13 @@ function invite(connect: Connect): Command {
     .option(...dryRun)
     .action(async (options: InviteOptions, self: Command) => {
       const session = connect(self);
-      const answer = await session.api.call('write', 'sys/cluster/invite', {
-        ...definedOnly({ ttl: options.ttl, note: options.note }),
+      const response = await session.api.call('write', 'sys/cluster/invite', {
+        ...omitUndefined({ ttl: options.ttl, note: options.note }),
         non_voter: options.nonVoter === true,
         dry_run: options.dryRun === true,
       });
-      if (options.dryRun === true) printPlan(session, answer, '');
-      else printAnswer(session.terminal, answer, { format: session.format, field: options.field, done: '' });
+      if (options.dryRun === true) printPlan(session, response, '');
+      else printResponse(session.terminal, response, { format: session.format, field: options.field, done: '' });
     });
 }
 
@@ -111,18 +115,18 @@ function invites(connect: Connect): Command {
     'lockstep cluster invites -format=json',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
-    const answer = await api.call('list', 'sys/cluster/invites');
+    const response = await api.call('list', 'sys/cluster/invites');
     if (format === 'json') {
-      terminal.print(json(answer.body));
+      terminal.print(formatJson(response.body));
       return;
     }
-    const info = objectIn(answer.data ?? {}, 'key_info') ?? {};
+    const info = getObject(response.data ?? {}, 'key_info') ?? {};
     const rows = Object.entries(info).map(([id, value]) => {
       const invitation = isObject(value) ? value : {};
-      const use = invitation['used_by'] === '' ? 'nobody' : spelled(invitation['used_by']);
-      return [id, spelled(invitation['expires_at']), use, spelled(invitation['note'])];
+      const use = invitation['used_by'] === '' ? 'nobody' : formatValue(invitation['used_by']);
+      return [id, formatValue(invitation['expires_at']), use, formatValue(invitation['note'])];
     });
-    terminal.print(grid(['Id', 'Ends', 'Used by', 'Note'], rows));
+    terminal.print(formatGrid(['Id', 'Ends', 'Used by', 'Note'], rows));
   });
 }
 
@@ -131,8 +135,8 @@ function revoke(connect: Connect): Command {
     .argument('<id>', 'the id from lockstep cluster invites')
     .action(async (id: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call('delete', `sys/cluster/invites/${encodeURIComponent(id)}`);
-      printAnswer(terminal, answer, { format, done: `Success! Revoked invitation ${id}.` });
+      const response = await api.call('delete', `sys/cluster/invites/${encodeURIComponent(id)}`);
+      printResponse(terminal, response, { format, done: `Success! Revoked invitation ${id}.` });
     });
 }
 
@@ -146,9 +150,9 @@ function join(connect: Connect): Command {
     .action(async (file: string, options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
       const token = (await readSource(file, () => terminal.readStdin())).trim();
-      if (token === '') throw localFailure('no token was given');
-      const answer = await api.call('write', 'sys/cluster/join', { token, dry_run: options.dryRun === true });
-      printAnswer(terminal, answer, { format, done: 'Success! The node is a member.' });
+      if (token === '') throw localError('no token was given');
+      const response = await api.call('write', 'sys/cluster/join', { token, dry_run: options.dryRun === true });
+      printResponse(terminal, response, { format, done: 'Success! The node is a member.' });
     });
 }
 
@@ -157,9 +161,9 @@ interface ChangeOptions {
   readonly ifMembershipIndex?: number;
 }
 
-function changeOptions(made: Command): Command {
-  return made
-    .option('--if-membership-index <index>', 'fail unless this is the current membership index', wholeNumber)
+function addChangeOptions(cmd: Command): Command {
+  return cmd
+    .option('--if-membership-index <index>', 'fail unless this is the current membership index', parseWholeNumber)
     .option(...dryRun);
 }
 
@@ -171,32 +175,32 @@ function changeFields(options: ChangeOptions): JsonObject {
 }
 
 /** Builds a `promote`, `demote` or `remove` command. */
-export function change(
+export function membershipChangeCommand(
   connect: Connect,
-  of: { readonly name: string; readonly summary: string; readonly done: string; readonly route?: string },
+  spec: { readonly name: string; readonly summary: string; readonly done: string; readonly route?: string },
 ): Command {
-  const route = of.route ?? of.name;
-  return changeOptions(
-    command(of.name, of.summary, [`lockstep cluster ${route} node-3`, `lockstep cluster ${route} node-3 -dry-run`]),
+  const route = spec.route ?? spec.name;
+  return addChangeOptions(
+    command(spec.name, spec.summary, [`lockstep cluster ${route} node-3`, `lockstep cluster ${route} node-3 -dry-run`]),
   )
     .argument('<node>', "the node's id or name")
     .action(async (node: string, options: ChangeOptions, self: Command) => {
       const session = connect(self);
-      const answer = await session.api.call('write', `sys/cluster/${route}`, { node, ...changeFields(options) });
-      printPlan(session, answer, `Success! ${node} ${of.done}.`);
+      const response = await session.api.call('write', `sys/cluster/${route}`, { node, ...changeFields(options) });
+      printPlan(session, response, `Success! ${node} ${spec.done}.`);
     });
 }
 
 function leave(connect: Connect): Command {
-  return changeOptions(
+  return addChangeOptions(
     command('leave', 'have the addressed node transfer leadership and leave the cluster permanently', [
       'lockstep cluster leave -address=https://node-3.example.com:8200',
       'lockstep cluster leave -dry-run',
     ]),
   ).action(async (options: ChangeOptions, self: Command) => {
     const session = connect(self);
-    const answer = await session.api.call('write', 'sys/cluster/leave', changeFields(options));
-    printPlan(session, answer, 'Success! The node has left: it can be stopped.');
+    const response = await session.api.call('write', 'sys/cluster/leave', changeFields(options));
+    printPlan(session, response, 'Success! The node has left: it can be stopped.');
   });
 }
 
@@ -209,36 +213,36 @@ function transfer(connect: Connect): Command {
     .option('--dry-run', 'only show which voters could take over')
     .action(async (node: string | undefined, options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal, exitWith } = connect(self);
-      const answer = await api.call('write', 'sys/cluster/transfer', {
+      const response = await api.call('write', 'sys/cluster/transfer', {
         ...(node === undefined ? {} : { node }),
         dry_run: options.dryRun === true,
       });
-      printAnswer(terminal, answer, { format, done: '' });
-      if (answer.data?.['allowed'] === false) exitWith(2);
+      printResponse(terminal, response, { format, done: '' });
+      if (response.data?.['allowed'] === false) exitWith(2);
     });
 }
 
 /** Prints a change's effect on the quorum. A dry run exits with 2 if the change would be rejected. */
-function printPlan({ terminal, format, exitWith }: Session, answer: Answer, done: string): void {
-  const data = answer.data ?? {};
+function printPlan({ terminal, format, exitWith }: Session, response: NodeResponse, done: string): void {
+  const data = response.data ?? {};
   const isDryRun = data['dry_run'] === true;
   if (data['allowed'] === false) exitWith(2);
   if (format === 'json') {
-    terminal.print(json(answer.body));
+    terminal.print(formatJson(response.body));
     return;
   }
   if (!isDryRun) terminal.print(`${done}\n\n`);
   const names = ['voters', 'learners', 'quorum', 'reachable', 'failures_tolerated', 'failures_left'];
-  const states = ['before', 'after', 'once_caught_up'].filter((name) => objectIn(data, name) !== undefined);
-  const quorums = states.map((name) => quorumIn(data, name));
+  const states = ['before', 'after', 'once_caught_up'].filter((name) => getObject(data, name) !== undefined);
+  const quorums = states.map((name) => getQuorum(data, name));
   const heading = ['', ...states.map((name) => (name === 'once_caught_up' ? 'once caught up' : name))];
   const rows = names.map((name) => [
     name.replaceAll('_', ' '),
-    ...quorums.map((quorum) => (quorum[name] === undefined ? '' : spelled(quorum[name]))),
+    ...quorums.map((quorum) => (quorum[name] === undefined ? '' : formatValue(quorum[name]))),
   ]);
-  terminal.print(grid(heading, rows));
+  terminal.print(formatGrid(heading, rows));
   if (!isDryRun) return;
-  const refusals = objectsIn(data, 'refusals').map((refusal) => `  ${spelled(refusal['text'])}\n`);
+  const refusals = getObjects(data, 'refusals').map((refusal) => `  ${formatValue(refusal['text'])}\n`);
   terminal.print(
     refusals.length === 0
       ? '\nThe change would succeed. Nothing was changed.\n'
@@ -246,11 +250,11 @@ function printPlan({ terminal, format, exitWith }: Session, answer: Answer, done
   );
 }
 
-function objectsIn(data: JsonObject, name: string): readonly JsonObject[] {
+function getObjects(data: JsonObject, name: string): readonly JsonObject[] {
   const list = data[name];
   return Array.isArray(list) ? list.filter(isObject) : [];
 }
 
-function definedOnly(fields: { readonly [name: string]: string | undefined }): JsonObject {
+function omitUndefined(fields: { readonly [name: string]: string | undefined }): JsonObject {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }

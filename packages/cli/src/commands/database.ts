@@ -1,9 +1,9 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { command, type Connect } from '../command.ts';
-import { json } from '../output.ts';
+import { formatJson } from '../output.ts';
 
-const exitUnfit = 2;
+const exitCheckFailed = 2;
 
 /** Builds `database`, which tests a role against the real database. */
 export function databaseCommand(connect: Connect, exitWith: (code: number) => void): Command {
@@ -20,18 +20,18 @@ export function databaseCommand(connect: Connect, exitWith: (code: number) => vo
         const { api, format, terminal } = connect(self);
         const mount = options.mount.replace(/\/$/, '');
         const { data = {} } = await api.call('write', `${mount}/try/${connection}/${role}`, {});
-        terminal.print(format === 'json' ? json(data) : report(data));
-        if (data['fits'] !== true) exitWith(exitUnfit);
+        terminal.print(format === 'json' ? formatJson(data) : formatReport(data));
+        if (data['fits'] !== true) exitWith(exitCheckFailed);
       }),
   );
   return database;
 }
 
-function report(data: JsonObject): string {
+function formatReport(data: JsonObject): string {
   const steps = Array.isArray(data['steps']) ? data['steps'] : [];
   const lines = steps.flatMap(({ step, error, statements }) => [
     `${error === '' ? 'ok     ' : 'FAILED '} ${step}`,
-    ...(Array.isArray(statements) ? statements : []).map((statement) => indented(String(statement))),
+    ...(Array.isArray(statements) ? statements : []).map((statement) => indentStatement(String(statement))),
     ...(error === '' ? [] : [`        → ${error}`]),
   ]);
   const verdict =
@@ -41,7 +41,7 @@ function report(data: JsonObject): string {
   return `${[...lines, '', verdict].join('\n')}\n`;
 }
 
-function indented(statement: string): string {
+function indentStatement(statement: string): string {
   return statement
     .split('\n')
     .filter((line) => line.trim() !== ';' && line.trim() !== '')

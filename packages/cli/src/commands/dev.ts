@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { openApi } from '../api.ts';
 import { command } from '../command.ts';
-import { plan } from '../declarative/plan.ts';
-import { readDeclared } from '../declarative/read-file.ts';
-import { Failure, localFailure } from '../failure.ts';
-import { wholeNumber } from '../option-values.ts';
+import { buildPlan } from '../declarative/plan.ts';
+import { readClusterFile } from '../declarative/read-file.ts';
+import { CliError, localError } from '../failure.ts';
+import { parseWholeNumber } from '../option-values.ts';
 import { readSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { applySteps } from './declared.ts';
@@ -29,19 +29,19 @@ export function devCommand(terminal: Terminal): Command {
     'lockstep dev --json cluster.json',
     'lockstep dev -f cluster.yaml',
   ])
-    .option('--nodes <number>', 'the number of nodes', wholeNumber, 3)
+    .option('--nodes <number>', 'the number of nodes', parseWholeNumber, 3)
     .option('--dir <folder>', 'the data directory (default: a temporary one, deleted on exit)')
-    .option('--base-port <port>', 'the first port; other ports are chosen if it is in use', wholeNumber, 8200)
+    .option('--base-port <port>', 'the first port; other ports are chosen if it is in use', parseWholeNumber, 8200)
     .option('--plain-http', 'without TLS, on loopback only')
     .option('--no-postgresql', 'do not start PostgreSQL for the database/ mount')
     .option('-f, --file <file>', 'apply this cluster file')
     .option('--json <file>', 'write the addresses and root token to a file, for scripts')
     .action(async (options: DevOptions) => {
-      if (options.nodes < 1 || options.nodes > nodesMax) throw localFailure(`nodes must be from 1 to ${nodesMax}`);
-      if (options.basePort < 1 || options.basePort > 65_000) throw localFailure('base-port must be from 1 to 65000');
-      const declared = options.file === undefined ? [] : readDeclared(options.file, terminal.environment);
+      if (options.nodes < 1 || options.nodes > nodesMax) throw localError(`nodes must be from 1 to ${nodesMax}`);
+      if (options.basePort < 1 || options.basePort > 65_000) throw localError('base-port must be from 1 to 65000');
+      const declared = options.file === undefined ? [] : readClusterFile(options.file, terminal.environment);
       const { runDev } = await import('@lockstep/dev-cluster/dev');
-      const { startFailure } = await import('@lockstep/server/node/start-failure');
+      const { describeStartFailure } = await import('@lockstep/server/node/start-failure');
       const running = runDev({
         nodes: options.nodes,
         directory: options.dir,
@@ -53,12 +53,12 @@ export function devCommand(terminal: Terminal): Command {
           const api = openApi(
             readSettings({ address, caCert: caFile }, { ...terminal, environment: { VAULT_TOKEN: token } }),
           );
-          await applySteps({ api, terminal }, await plan(api, declared, { prunes: false }));
+          await applySteps({ api, terminal }, await buildPlan(api, declared, { prunes: false }));
         },
       });
       await running.catch((error: unknown) => {
-        if (error instanceof Failure) throw error;
-        throw localFailure(`the cluster did not start: ${startFailure(error).message}`);
+        if (error instanceof CliError) throw error;
+        throw localError(`the cluster did not start: ${describeStartFailure(error).message}`);
       });
     });
 }

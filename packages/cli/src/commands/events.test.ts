@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, until } from '@lockstep/test/support/real-node.fixture';
+import { openRealNode, type RealNode, waitUntil } from '@lockstep/test/support/real-node.fixture';
 import { run } from '../program.ts';
 
 let node: RealNode;
@@ -9,23 +9,23 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-interface Ran {
+interface RunningCommand {
   printed: string;
   errors: string;
   readonly code: Promise<number>;
 }
 
-function lockstep(...args: readonly string[]): Ran {
-  const ran = { printed: '', errors: '' };
+function lockstep(...args: readonly string[]): RunningCommand {
+  const result = { printed: '', errors: '' };
   const code = run(args, {
-    print: (text) => (ran.printed += text),
-    printError: (text) => (ran.errors += text),
+    print: (text) => (result.printed += text),
+    printError: (text) => (result.errors += text),
     readStdin: () => Promise.resolve(''),
     askHidden: undefined,
     environment: { LOCKSTEP_ADDR: node.files.http, LOCKSTEP_SKIP_VERIFY: 'true', LOCKSTEP_TOKEN: node.rootToken },
     homeDirectory: '/nowhere',
   });
-  return Object.assign(ran, { code });
+  return Object.assign(result, { code });
 }
 
 const put = async (path: string): Promise<unknown> =>
@@ -41,7 +41,7 @@ test('streams events without missing any across a node restart', async () => {
   await put('app/a');
   // `-after=0-0` starts at the first event.
   const listening = lockstep('events', 'subscribe', 'kv*', '-path=secret/data/app', '-after=0-0', '-count=3');
-  await until(() => Promise.resolve(listening.printed !== ''));
+  await waitUntil(() => Promise.resolve(listening.printed !== ''));
   await node.stop();
   await node.start();
   for (const name of ['other/x', 'app/b', 'app/c', 'app/d']) await put(name);

@@ -2,12 +2,12 @@ import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { Api } from '../api.ts';
 import { command, type Connect } from '../command.ts';
-import { exitRemote, Failure, localFailure } from '../failure.ts';
+import { exitRemoteError, CliError, localError } from '../failure.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** Delay between reconnection attempts. All attempts together outlast a node restart. */
-const againMs = 1_000;
-const triesMax = 60;
+const retryDelayMs = 1_000;
+const retriesMax = 60;
 
 interface Options {
   readonly path?: string;
@@ -38,44 +38,47 @@ async function subscribe(
   { api, terminal, types }: { readonly api: Api; readonly terminal: Terminal; readonly types: string },
   { path, after = '', count }: Options,
 ): Promise<void> {
-  let left = count === undefined ? Number.POSITIVE_INFINITY : countOf(count);
-  const enough = new AbortController();
+  let remaining = count === undefined ? Number.POSITIVE_INFINITY : parseCount(count);
+  const controller = new AbortController();
   const take = (event: string): void => {
-    if (left === 0) return;
+    if (remaining === 0) return;
     terminal.print(`${event}\n`);
-    left -= 1;
-    if (left === 0) enough.abort();
+    remaining -= 1;
+    if (remaining === 0) controller.abort();
   };
   let position = after;
-  for (let tries = 0; left > 0; ) {
+  for (let tries = 0; remaining > 0; ) {
     const query = {
       json: true,
       ...(path === undefined ? {} : { path }),
       ...(position === '' ? {} : { after: position }),
     };
-    const listening = api.listen(`sys/events/subscribe/${types}`, query, { take, signal: enough.signal });
-    const ended = await listening.catch((fault: unknown) => notYet(fault, { isLater: tries > 0 }));
-    if (left === 0) return;
+    const listening = api.listen(`sys/events/subscribe/${types}`, query, { take, signal: controller.signal });
+    const ended = await listening.catch((error: unknown) => handleReconnectError(error, { isLater: tries > 0 }));
+    if (remaining === 0) return;
     if (ended.kind === 'ended') {
       // WebSocket close code 1008 (policy violation): the token is no longer valid, or missed events are no longer
       // retained.
-      if (ended.code === 1008 || ended.code === 1003) throw new Failure(exitRemote, ended.reason);
+      if (ended.code === 1008 || ended.code === 1003) throw new CliError(exitRemoteError, ended.reason);
       position = ended.position === '' ? position : ended.position;
       tries = 0;
       terminal.printError(`disconnected from the node (${ended.reason || ended.code}); resuming after ${position}\n`);
-    } else if (position === '' || tries === triesMax) throw new Failure(exitRemote, ended.message);
+    } else if (position === '' || tries === retriesMax) throw new CliError(exitRemoteError, ended.message);
     tries += 1;
-    await setTimeout(againMs);
+    await setTimeout(retryDelayMs);
   }
 }
 
 /** Treats a 5xx on reconnection as retryable, because a restarting node is briefly sealed or has no leader. */
-function notYet(fault: unknown, { isLater }: { readonly isLater: boolean }): { kind: 'not-sent'; message: string } {
-  if (!isLater || !(fault instanceof Failure) || (fault.status ?? 0) < 500) throw fault;
-  return { kind: 'not-sent', message: fault.message };
+function handleReconnectError(
+  error: unknown,
+  { isLater }: { readonly isLater: boolean },
+): { kind: 'not-sent'; message: string } {
+  if (!isLater || !(error instanceof CliError) || (error.status ?? 0) < 500) throw error;
+  return { kind: 'not-sent', message: error.message };
 }
 
-function countOf(text: string): number {
-  if (!/^[1-9]\d{0,8}$/.test(text)) throw localFailure(`--count must be a number greater than 0, not "${text}"`);
+function parseCount(text: string): number {
+  if (!/^[1-9]\d{0,8}$/.test(text)) throw localError(`--count must be a number greater than 0, not "${text}"`);
   return Number(text);
 }

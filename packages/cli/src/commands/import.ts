@@ -1,20 +1,20 @@
 import { type Command, Option } from 'commander';
 import { readSource } from '../api.ts';
 import { command } from '../command.ts';
-import { exitRemote, Failure, localFailure } from '../failure.ts';
-import { readGiven } from '../import/given-secrets.ts';
-import { moveIdentity } from '../import/identity.ts';
-import { reportLeftBehind } from '../import/left-behind.ts';
-import { parallelDefault, parallelMax } from '../import/limits.ts';
-import { forwardMounts, moveMounts } from '../import/mounts.ts';
-import { type Move, told } from '../import/move.ts';
-import { moveObjects } from '../import/objects.ts';
-import { movePolicies } from '../import/policies.ts';
+import { exitRemoteError, CliError, localError } from '../failure.ts';
+import { readSuppliedSecrets } from '../import/given-secrets.ts';
+import { importIdentity } from '../import/identity.ts';
+import { reportSkippedSettings } from '../import/left-behind.ts';
+import { concurrencyDefault, concurrencyMax } from '../import/limits.ts';
+import { forwardMounts, importMounts } from '../import/mounts.ts';
+import { type Migration, withErrorReporting } from '../import/move.ts';
+import { importObjects } from '../import/objects.ts';
+import { importPolicies } from '../import/policies.ts';
 import { checkUsedPaths } from '../import/used-paths.ts';
-import { findOnlyHere, switchOver } from '../import/switch-over.ts';
-import { Report } from '../import/report.ts';
-import { Refusal, sideOf } from '../import/side.ts';
-import { json } from '../output.ts';
+import { reportTargetOnlyPaths, switchOverMount } from '../import/switch-over.ts';
+import { ImportReport } from '../import/report.ts';
+import { ResponseError, createClientFromSettings } from '../import/side.ts';
+import { formatJson } from '../output.ts';
 import { type GlobalOptions, readFormat, readSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -46,11 +46,11 @@ export function importCommand(terminal: Terminal, exitWith: (code: number) => vo
       'lockstep import vault --secrets passwords.yaml --json',
     ],
   )
-    .option('--from <url>', 'the source Vault\'s address (VAULT_ADDR)')
-    .option('--from-ca-cert <file>', 'the source\'s CA certificate (VAULT_CACERT)')
-    .option('--from-token-file <file>', 'a file with the source\'s token; - reads stdin (VAULT_TOKEN)')
+    .option('--from <url>', "the source Vault's address (VAULT_ADDR)")
+    .option('--from-ca-cert <file>', "the source's CA certificate (VAULT_CACERT)")
+    .option('--from-token-file <file>', "a file with the source's token; - reads stdin (VAULT_TOKEN)")
     .option('--mount <path>', 'import only this mount, such as secret or auth/approle', singleMount)
-    .option('--forward', 'forward requests for the source\'s mounts to it instead of copying data')
+    .option('--forward', "forward requests for the source's mounts to it instead of copying data")
     .option('--switch', 'with --mount: stop forwarding the mount and serve it from this cluster')
     .option('--accept-loss <names...>', 'switch without these restrictions: paths or field names from the report')
     .option('--secrets <file>', 'a YAML file of passwords and keys that Vault does not return, by path')
@@ -62,73 +62,76 @@ export function importCommand(terminal: Terminal, exitWith: (code: number) => vo
     )
     .option('--by-times', 'treat versions with the same number and timestamp as equal, without reading them')
     .option('--json', 'print the report as JSON')
-    .addOption(new Option('--parallel <number>', 'the number of concurrent requests').default(String(parallelDefault)))
+    .addOption(
+      new Option('--parallel <number>', 'the number of concurrent requests').default(String(concurrencyDefault)),
+    )
     .addHelpText('after', '\nSet the destination with LOCKSTEP_ADDR or --address, and its token with LOCKSTEP_TOKEN.')
     .action(async (_options: object, self: Command) => {
       const options: ImportOptions = self.optsWithGlobals();
-      const move = await openMove(options, terminal);
-      await carryOut(move, options, terminal).catch((fault: unknown) => {
-        throw fault instanceof Refusal ? new Failure(exitRemote, fault.message) : fault;
+      const migration = await createMigration(options, terminal);
+      await runImport(migration, options, terminal).catch((error: unknown) => {
+        throw error instanceof ResponseError ? new CliError(exitRemoteError, error.message) : error;
       });
       const isJson = options.json === true || readFormat(options, terminal) === 'json';
-      const { report, isDryRun } = move;
-      terminal.print(isJson ? json(report.asJson(isDryRun)) : report.asText(isDryRun));
-      if (!report.isWhole) exitWith(exitRemote);
+      const { report, isDryRun } = migration;
+      terminal.print(isJson ? formatJson(report.asJson(isDryRun)) : report.asText(isDryRun));
+      if (!report.isConsistent) exitWith(exitRemoteError);
     });
   return command('import', 'import data from another server', []).addCommand(vault);
 }
 
 function singleMount(path: string, previous: string | undefined): string {
-  if (previous !== undefined) throw localFailure('--mount may be given only once');
+  if (previous !== undefined) throw localError('--mount may be given only once');
   return path;
 }
 
-async function carryOut(move: Move, options: ImportOptions, terminal: Terminal): Promise<void> {
+async function runImport(migration: Migration, options: ImportOptions, terminal: Terminal): Promise<void> {
   if (options.switch === true) {
-    if (options.mount === undefined || move.isDryRun) throw localFailure('--switch needs --mount, and no --dry-run');
-    await switchOver(move, options.mount, (line) => terminal.printError(`${line}\n`));
-  } else if (options.forward === true) await forwardMounts(move, options.mount);
+    if (options.mount === undefined || migration.isDryRun) throw localError('--switch needs --mount, and no --dry-run');
+    await switchOverMount(migration, options.mount, (line) => terminal.printError(`${line}\n`));
+  } else if (options.forward === true) await forwardMounts(migration, options.mount);
   else {
-    if (options.mount === undefined) await movePolicies(move);
-    await moveMounts(move, options.mount);
+    if (options.mount === undefined) await importPolicies(migration);
+    await importMounts(migration, options.mount);
     if (options.mount === undefined) {
-      await told(move.report, 'auth/token/roles', () =>
-        moveObjects(move, 'auth/token/', { path: 'roles', is: 'many' }),
+      await withErrorReporting(migration.report, 'auth/token/roles', () =>
+        importObjects(migration, 'auth/token/', { path: 'roles', is: 'many' }),
       );
-      await moveIdentity(move);
-      await reportLeftBehind(move);
-    } else if (move.isDryRun) await findOnlyHere(move, options.mount);
+      await importIdentity(migration);
+      await reportSkippedSettings(migration);
+    } else if (migration.isDryRun) await reportTargetOnlyPaths(migration, options.mount);
   }
-  if (options.used !== undefined) await checkUsedPaths(move, options.used);
+  if (options.used !== undefined) await checkUsedPaths(migration, options.used);
 }
 
-async function openMove(options: ImportOptions, terminal: Terminal): Promise<Move> {
+async function createMigration(options: ImportOptions, terminal: Terminal): Promise<Migration> {
   const parallel = Number(options.parallel);
-  if (!Number.isInteger(parallel) || parallel < 1 || parallel > parallelMax)
-    throw localFailure(`--parallel must be from 1 to ${parallelMax}, not "${options.parallel}"`);
+  if (!Number.isInteger(parallel) || parallel < 1 || parallel > concurrencyMax)
+    throw localError(`--parallel must be from 1 to ${concurrencyMax}, not "${options.parallel}"`);
   const { VAULT_ADDR, VAULT_TOKEN, VAULT_CACERT, ...environment } = terminal.environment;
   // In this command, VAULT_ADDR, VAULT_TOKEN and VAULT_CACERT apply only to the source.
   const settings = readSettings(options, { ...terminal, environment });
   const address = options.from ?? VAULT_ADDR;
-  if (address === undefined) throw localFailure('no source Vault is specified', 'Set VAULT_ADDR or --from.');
+  if (address === undefined) throw localError('no source Vault is specified', 'Set VAULT_ADDR or --from.');
   const token =
     options.fromTokenFile === undefined
       ? VAULT_TOKEN
       : (await readSource(options.fromTokenFile, terminal.readStdin)).trim();
   const caFile = options.fromCaCert ?? VAULT_CACERT;
-  const from = sideOf({ ...settings, address, token, caFile, serverName: undefined }, 'VAULT_TOKEN');
+  const from = createClientFromSettings({ ...settings, address, token, caFile, serverName: undefined }, 'VAULT_TOKEN');
   // Write to the local mount even if its requests are being forwarded.
-  const to = sideOf(settings, 'LOCKSTEP_TOKEN', { 'X-Vault-No-Request-Forwarding': 'true' });
-  if (from.address === to.address) throw localFailure(`the source and the destination are both ${to.address}`, 'Set LOCKSTEP_ADDR or --address.');
+  const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN', { 'X-Vault-No-Request-Forwarding': 'true' });
+  if (from.address === to.address)
+    throw localError(`the source and the destination are both ${to.address}`, 'Set LOCKSTEP_ADDR or --address.');
   return {
     from,
     to,
     parallel,
-    report: new Report((line) => terminal.printError(`${line}\n`)),
+    report: new ImportReport((line) => terminal.printError(`${line}\n`)),
     isDryRun: options.dryRun === true,
     overwrites: options.overwrite === true,
     accepted: new Set(options.acceptLoss),
     goesByTimes: options.byTimes === true,
-    given: readGiven(options.secrets, environment),
+    given: readSuppliedSecrets(options.secrets, environment),
   };
 }

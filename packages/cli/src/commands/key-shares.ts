@@ -1,11 +1,11 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { command, type Connect, type Session } from '../command.ts';
-import { localFailure } from '../failure.ts';
-import { wholeNumber } from '../option-values.ts';
-import { json, printAnswer, rowsOf, table } from '../output.ts';
-import { pgpKeysIn } from './pgp-key-files.ts';
-import { shareOf } from './seal.ts';
+import { localError } from '../failure.ts';
+import { parseWholeNumber } from '../option-values.ts';
+import { formatJson, printResponse, toSortedRows, formatTable } from '../output.ts';
+import { readPgpKeys } from './pgp-key-files.ts';
+import { readKeyShare } from './seal.ts';
 
 /** Builds `rekey` and `generate-root`, which require a threshold of key shares. */
 export function keyShareCommands(connect: Connect): readonly Command[] {
@@ -44,8 +44,8 @@ function rekey(connect: Connect): Command {
   ])
     .argument(...keyArgument)
     .option('--init', 'start a rekey, and print the nonce that each share holder needs')
-    .option('--key-shares <number>', 'the number of key shares to generate', wholeNumber, 5)
-    .option('--key-threshold <number>', 'the number of shares required to unseal', wholeNumber, 3)
+    .option('--key-shares <number>', 'the number of key shares to generate', parseWholeNumber, 5)
+    .option('--key-threshold <number>', 'the number of shares required to unseal', parseWholeNumber, 3)
     .option(
       '--verify',
       'with -init: require verification of the new shares; otherwise: submit a new share to verify it',
@@ -67,22 +67,22 @@ function rekey(connect: Connect): Command {
       const { api } = session;
       if (!['barrier', 'recovery'].includes(options.target)) self.error('error: -target must be barrier or recovery');
       const at = options.target === 'recovery' ? 'sys/rekey-recovery-key' : 'sys/rekey';
-      const wanted = {
+      const request = {
         secret_shares: options.keyShares,
         secret_threshold: options.keyThreshold,
         require_verification: options.verify === true,
-        ...(options.pgpKeys === undefined ? {} : { pgp_keys: pgpKeysIn(options.pgpKeys) }),
+        ...(options.pgpKeys === undefined ? {} : { pgp_keys: readPgpKeys(options.pgpKeys) }),
         ...(options.backup === true ? { backup: true } : {}),
       };
       if (options.backupRetrieve === true)
-        return session.terminal.print(json((await api.call('read', 'sys/rekey/backup')).data ?? {}));
+        return session.terminal.print(formatJson((await api.call('read', 'sys/rekey/backup')).data ?? {}));
       if (options.backupDelete === true) return printStep(session, await api.call('delete', 'sys/rekey/backup'));
-      if (options.init === true) return printStep(session, await api.call('write', `${at}/init`, wanted));
+      if (options.init === true) return printStep(session, await api.call('write', `${at}/init`, request));
       if (options.cancel === true) return printStep(session, await api.call('delete', `${at}/init`));
       const [read, write] = options.verify === true ? [`${at}/verify`, `${at}/verify`] : [`${at}/init`, `${at}/update`];
       if (options.status === true) return printStep(session, await api.call('read', read));
-      const nonce = options.nonce ?? (await nonceUnderWay(session, read));
-      printStep(session, await api.call('write', write, { nonce, key: await shareOf(key, session.terminal) }));
+      const nonce = options.nonce ?? (await fetchCurrentNonce(session, read));
+      printStep(session, await api.call('write', write, { nonce, key: await readKeyShare(key, session.terminal) }));
     });
 }
 
@@ -110,43 +110,44 @@ function generateRoot(connect: Connect): Command {
     .action(async (key: string | undefined, options: GenerateRootOptions, self: Command) => {
       const session = connect(self);
       const { api, terminal } = session;
-      if (options.decode !== undefined) return terminal.print(`${decoded(options.decode, options.otp ?? '')}\n`);
-      const [key64] = options.pgpKey === undefined ? [] : pgpKeysIn(options.pgpKey);
-      const wanted = key64 === undefined ? {} : { pgp_key: key64 };
-      if (options.init === true) return printStep(session, await api.call('write', `${at}/attempt`, wanted));
+      if (options.decode !== undefined)
+        return terminal.print(`${decodeRootToken(options.decode, options.otp ?? '')}\n`);
+      const [key64] = options.pgpKey === undefined ? [] : readPgpKeys(options.pgpKey);
+      const request = key64 === undefined ? {} : { pgp_key: key64 };
+      if (options.init === true) return printStep(session, await api.call('write', `${at}/attempt`, request));
       if (options.cancel === true) return printStep(session, await api.call('delete', `${at}/attempt`));
       if (options.status === true) return printStep(session, await api.call('read', `${at}/attempt`));
-      const nonce = options.nonce ?? (await nonceUnderWay(session, `${at}/attempt`));
-      printStep(session, await api.call('write', `${at}/update`, { nonce, key: await shareOf(key, terminal) }));
+      const nonce = options.nonce ?? (await fetchCurrentNonce(session, `${at}/attempt`));
+      printStep(session, await api.call('write', `${at}/update`, { nonce, key: await readKeyShare(key, terminal) }));
     });
 }
 
-function decoded(encoded: string, otp: string): string {
+function decodeRootToken(encoded: string, otp: string): string {
   const bytes = Buffer.from(encoded, 'base64');
   if (bytes.length === 0 || bytes.length !== Buffer.byteLength(otp))
-    throw localFailure('-otp must be as long as the token: give what -init printed');
+    throw localError('-otp must be as long as the token: give what -init printed');
   const password = Buffer.from(otp);
   return Buffer.from(bytes.map((byte, at) => byte ^ (password[at] ?? 0))).toString();
 }
 
-async function nonceUnderWay({ api }: Session, path: string): Promise<string> {
+async function fetchCurrentNonce({ api }: Session, path: string): Promise<string> {
   const nonce = (await api.call('read', path)).data?.['nonce'];
   if (typeof nonce !== 'string' || nonce === '')
-    throw localFailure('no operation is in progress', 'Start one with -init.');
+    throw localError('no operation is in progress', 'Start one with -init.');
   return nonce;
 }
 
-function printStep({ terminal, format }: Session, answer: Awaited<ReturnType<Session['api']['call']>>): void {
-  if (answer.data === undefined)
-    return printAnswer(terminal, answer, { format, done: 'Success! Canceled the operation.' });
-  if (format === 'json') return terminal.print(json(answer.data));
-  const keys = textsIn(answer.data, 'keys_base64').map((key, at) => `Key ${at + 1}: ${key}\n`);
+function printStep({ terminal, format }: Session, response: Awaited<ReturnType<Session['api']['call']>>): void {
+  if (response.data === undefined)
+    return printResponse(terminal, response, { format, done: 'Success! Canceled the operation.' });
+  if (format === 'json') return terminal.print(formatJson(response.data));
+  const keys = getStrings(response.data, 'keys_base64').map((key, at) => `Key ${at + 1}: ${key}\n`);
   const hidden = ['keys', 'keys_base64', 'pgp_fingerprints', 'pgp_fingerprint', 'backup'];
-  const rows = rowsOf(answer.data).filter(([name, value]) => !hidden.includes(name) && value !== '');
-  terminal.print(`${keys.join('')}${keys.length === 0 ? '' : '\n'}${table(rows)}`);
+  const rows = toSortedRows(response.data).filter(([name, value]) => !hidden.includes(name) && value !== '');
+  terminal.print(`${keys.join('')}${keys.length === 0 ? '' : '\n'}${formatTable(rows)}`);
 }
 
-function textsIn(data: JsonObject, name: string): readonly string[] {
+function getStrings(data: JsonObject, name: string): readonly string[] {
   const value = data[name];
   return Array.isArray(value) ? value.map(String) : [];
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { command, type Connect } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { printAnswer } from '../output.ts';
+import { printResponse } from '../output.ts';
 
 /** Builds `rotate` and `key-status` for the encryption keyring, and `step-down`. */
 export function keyringCommands(connect: Connect): readonly Command[] {
@@ -9,16 +9,16 @@ export function keyringCommands(connect: Connect): readonly Command[] {
 }
 
 function rotate(connect: Connect): Command {
-  const made = command('rotate', 'rotate the encryption key; existing data stays readable', [
+  const cmd = command('rotate', 'rotate the encryption key; existing data stays readable', [
     'lockstep rotate',
     'lockstep rotate config',
     'lockstep rotate config interval=2160h',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
-    const answer = await api.call('write', 'sys/rotate');
-    printAnswer(terminal, answer, { format, done: 'Success! The keyring has a new key.' });
+    const response = await api.call('write', 'sys/rotate');
+    printResponse(terminal, response, { format, done: 'Success! The keyring has a new key.' });
   });
-  return made.addCommand(rotateConfig(connect));
+  return cmd.addCommand(rotateConfig(connect));
 }
 
 function rotateConfig(connect: Connect): Command {
@@ -29,11 +29,11 @@ function rotateConfig(connect: Connect): Command {
     .argument('[settings...]', 'name=value: enabled, interval (24h at least, or 0), max_operations')
     .action(async (settings: readonly string[], _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer =
+      const response =
         settings.length === 0
           ? await api.call('read', 'sys/rotate/config')
           : await api.call('write', 'sys/rotate/config', await parseKeyValues(settings, terminal.readStdin));
-      printAnswer(terminal, answer, { format, done: 'Success! Updated the key rotation settings.' });
+      printResponse(terminal, response, { format, done: 'Success! Updated the key rotation settings.' });
     });
 }
 
@@ -41,7 +41,7 @@ function keyStatus(connect: Connect): Command {
   return command('key-status', 'show the status of the active encryption key', ['lockstep key-status']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      printAnswer(terminal, await api.call('read', 'sys/key-status'), { format, done: '' });
+      printResponse(terminal, await api.call('read', 'sys/key-status'), { format, done: '' });
     },
   );
 }
@@ -50,7 +50,7 @@ function stepDown(connect: Connect): Command {
   return command('step-down', 'have the node give up leadership, if it is the leader', ['lockstep step-down']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      printAnswer(terminal, await api.call('write', 'sys/step-down'), {
+      printResponse(terminal, await api.call('write', 'sys/step-down'), {
         format,
         done: 'Success! The node is not the leader.',
       });

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { command, type Session } from '../command.ts';
-import { objectIn } from '../api.ts';
-import { Failure, localFailure } from '../failure.ts';
+import { getObject } from '../api.ts';
+import { CliError, localError } from '../failure.ts';
 
 export interface MountOption {
   readonly mount?: string;
@@ -14,7 +14,7 @@ export function kvSubcommand(name: string, summary: string, examples: readonly s
 }
 
 /** The location of a secret in a KV mount. */
-export interface KvPlace {
+export interface KvLocation {
   /** True for KV version 2. */
   readonly hasVersions: boolean;
   /** Returns the API path. KV version 2 inserts `kind`: `secret/app/db` becomes `secret/data/app/db`. */
@@ -22,53 +22,58 @@ export interface KvPlace {
 }
 
 /** Looks up the secret's mount path, which may contain slashes, and its KV version. */
-export async function kvPlace(session: Session, path: string, { mount }: MountOption): Promise<KvPlace> {
-  const whole = trimmed(path);
-  const found = await mountOf(session, mount === undefined ? whole : `${trimmed(mount)}/${whole}`);
-  const at = mount === undefined ? found.mount : trimmed(mount);
-  const rest = mount === undefined ? whole.slice(at.length) : whole;
+export async function resolveKvLocation(session: Session, path: string, { mount }: MountOption): Promise<KvLocation> {
+  const fullPath = trimSlashes(path);
+  const found = await lookupMount(session, mount === undefined ? fullPath : `${trimSlashes(mount)}/${fullPath}`);
+  const mountPath = mount === undefined ? found.mount : trimSlashes(mount);
+  const rest = mount === undefined ? fullPath.slice(mountPath.length) : fullPath;
   return {
     hasVersions: found.hasVersions,
-    path: (kind) => joined(at, found.hasVersions ? kind : '', rest),
+    path: (kind) => joinPath(mountPath, found.hasVersions ? kind : '', rest),
   };
 }
 
 /** Returns the API path of a KV version 2 operation. Throws for a version 1 mount. */
-export async function kvPath(session: Session, kind: string, path: string, option: MountOption): Promise<string> {
-  const place = await kvPlace(session, path, option);
-  requireVersions(place);
-  return place.path(kind);
+export async function resolveKvV2Path(
+  session: Session,
+  kind: string,
+  path: string,
+  option: MountOption,
+): Promise<string> {
+  const location = await resolveKvLocation(session, path, option);
+  requireKvV2(location);
+  return location.path(kind);
 }
 
-export function requireVersions(place: KvPlace): void {
-  if (!place.hasVersions)
-    throw localFailure(
+export function requireKvV2(location: KvLocation): void {
+  if (!location.hasVersions)
+    throw localError(
       'the secrets there have no versions (kv version 1)',
       'Enable versioning with lockstep kv enable-versioning <mount>.',
     );
 }
 
-async function mountOf({ api }: Session, path: string): Promise<{ mount: string; hasVersions: boolean }> {
-  const likely = { mount: path.split('/', 1)[0] ?? path, hasVersions: true };
+async function lookupMount({ api }: Session, path: string): Promise<{ mount: string; hasVersions: boolean }> {
+  const fallback = { mount: path.split('/', 1)[0] ?? path, hasVersions: true };
   try {
     const { data } = await api.call('read', `sys/internal/ui/mounts/${path}`);
     const mount = data?.['path'];
-    if (data === undefined || typeof mount !== 'string' || !`${path}/`.startsWith(mount)) return likely;
-    return { mount: trimmed(mount), hasVersions: objectIn(data, 'options')?.['version'] === '2' };
-  } catch (fault) {
+    if (data === undefined || typeof mount !== 'string' || !`${path}/`.startsWith(mount)) return fallback;
+    return { mount: trimSlashes(mount), hasVersions: getObject(data, 'options')?.['version'] === '2' };
+  } catch (error) {
     // A token may have access to a secret but not to the mount lookup. Assume that the first segment is the mount.
-    if (fault instanceof Failure && !fault.message.startsWith('cannot connect')) return likely;
-    throw fault;
+    if (error instanceof CliError && !error.message.startsWith('cannot connect')) return fallback;
+    throw error;
   }
 }
 
-function trimmed(path: string): string {
+function trimSlashes(path: string): string {
   return path.replace(/^\/+|\/+$/g, '');
 }
 
-function joined(...parts: readonly string[]): string {
+function joinPath(...parts: readonly string[]): string {
   return parts
-    .map(trimmed)
+    .map(trimSlashes)
     .filter((part) => part !== '')
     .join('/');
 }

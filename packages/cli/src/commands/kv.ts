@@ -1,13 +1,13 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { Command } from 'commander';
-import { type Answer, objectIn } from '../api.ts';
+import { type NodeResponse, getObject } from '../api.ts';
 import { command, type Connect, type Session } from '../command.ts';
-import { Failure } from '../failure.ts';
+import { CliError } from '../failure.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { json, printAnswer, printField, printKeys, rowsOf, table } from '../output.ts';
-import { versionList, wholeNumber } from '../option-values.ts';
+import { formatJson, printResponse, printField, printKeys, toSortedRows, formatTable } from '../output.ts';
+import { parseVersionList, parseWholeNumber } from '../option-values.ts';
 import { kvMetadataCommand } from './kv-metadata.ts';
-import { kvPath, kvPlace, kvSubcommand, type MountOption, requireVersions } from './kv-path.ts';
+import { resolveKvV2Path, resolveKvLocation, kvSubcommand, type MountOption, requireKvV2 } from './kv-path.ts';
 
 /** Builds `kv`, which reads and writes secrets in KV version 1 and 2 mounts. */
 export function kvCommand(connect: Connect): Command {
@@ -21,8 +21,8 @@ export function kvCommand(connect: Connect): Command {
     .addCommand(get(connect))
     .addCommand(list(connect))
     .addCommand(remove(connect))
-    .addCommand(onVersions(connect, 'undelete', 'restore deleted versions'))
-    .addCommand(onVersions(connect, 'destroy', 'permanently remove the data of versions'))
+    .addCommand(versionsCommand(connect, 'undelete', 'restore deleted versions'))
+    .addCommand(versionsCommand(connect, 'destroy', 'permanently remove the data of versions'))
     .addCommand(kvMetadataCommand(connect))
     .addCommand(enableVersioning(connect));
 }
@@ -33,7 +33,7 @@ function put(connect: Connect): Command {
     'lockstep kv put -cas=0 secret/new @value.json',
   ])
     .argument('<key=value...>', 'the secret; key=@file, key=- (stdin), @file.json')
-    .option('--cas <version>', 'write only if this is the current version (0: only if there is none)', wholeNumber)
+    .option('--cas <version>', 'write only if this is the current version (0: only if there is none)', parseWholeNumber)
     .option('--field <name>', 'print only this field of the result')
     .action(
       async (
@@ -44,13 +44,13 @@ function put(connect: Connect): Command {
       ) => {
         const session = connect(self);
         const data = await parseKeyValues(args, session.terminal.readStdin);
-        const place = await kvPlace(session, path, options);
-        if (options.cas !== undefined) requireVersions(place);
+        const location = await resolveKvLocation(session, path, options);
+        if (options.cas !== undefined) requireKvV2(location);
         const condition = options.cas === undefined ? {} : { options: { cas: options.cas } };
-        const body = place.hasVersions ? { data, ...condition } : data;
-        const answer = await session.api.call('write', place.path('data'), body);
-        const done = place.hasVersions ? '' : `Success! Data written to: ${path}`;
-        printAnswer(session.terminal, answer, { format: session.format, field: options.field, done });
+        const body = location.hasVersions ? { data, ...condition } : data;
+        const response = await session.api.call('write', location.path('data'), body);
+        const done = location.hasVersions ? '' : `Success! Data written to: ${path}`;
+        printResponse(session.terminal, response, { format: session.format, field: options.field, done });
       },
     );
 }
@@ -58,13 +58,13 @@ function put(connect: Connect): Command {
 function patch(connect: Connect): Command {
   return kvSubcommand('patch', 'merge into the newest version', ['lockstep kv patch secret/app/db password=new'])
     .argument('<key=value...>', 'fields to set')
-    .option('--cas <version>', 'only if this is the newest version', wholeNumber)
+    .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
     .action(async (path: string, args: string[], options: MountOption & { readonly cas?: number }, self: Command) => {
       const session = connect(self);
       const data = await parseKeyValues(args, session.terminal.readStdin);
       const body = options.cas === undefined ? { data } : { data, options: { cas: options.cas } };
-      const answer = await session.api.call('patch', await kvPath(session, 'data', path, options), body);
-      printAnswer(session.terminal, answer, { format: session.format, done: '' });
+      const response = await session.api.call('patch', await resolveKvV2Path(session, 'data', path, options), body);
+      printResponse(session.terminal, response, { format: session.format, done: '' });
     });
 }
 
@@ -73,7 +73,7 @@ function get(connect: Connect): Command {
     'lockstep kv get secret/app/db',
     'lockstep kv get -version=2 -field=password secret/app/db',
   ])
-    .option('--version <number>', 'the version to read (default: the latest)', wholeNumber)
+    .option('--version <number>', 'the version to read (default: the latest)', parseWholeNumber)
     .option('--field <name>', 'print only this field of the secret')
     .action(
       async (
@@ -82,29 +82,29 @@ function get(connect: Connect): Command {
         self: Command,
       ) => {
         const session = connect(self);
-        const place = await kvPlace(session, path, options);
-        if (options.version !== undefined) requireVersions(place);
+        const location = await resolveKvLocation(session, path, options);
+        if (options.version !== undefined) requireKvV2(location);
         const query = options.version === undefined ? {} : { version: options.version };
-        const answer = await session.api.call('read', place.path('data'), query);
-        if (place.hasVersions) printSecret(session, answer, options.field);
-        else printAnswer(session.terminal, answer, { format: session.format, field: options.field, done: '' });
+        const response = await session.api.call('read', location.path('data'), query);
+        if (location.hasVersions) printSecret(session, response, options.field);
+        else printResponse(session.terminal, response, { format: session.format, field: options.field, done: '' });
       },
     );
 }
 
 /** Prints the metadata and the data in separate sections, as Vault does. */
-function printSecret({ terminal, format }: Session, answer: Answer, field: string | undefined): void {
-  const secret = answer.data === undefined ? undefined : objectIn(answer.data, 'data');
-  const metadata = answer.data === undefined ? undefined : objectIn(answer.data, 'metadata');
+function printSecret({ terminal, format }: Session, response: NodeResponse, field: string | undefined): void {
+  const secret = response.data === undefined ? undefined : getObject(response.data, 'data');
+  const metadata = response.data === undefined ? undefined : getObject(response.data, 'metadata');
   if (field !== undefined) printField(terminal, secret, field);
-  else if (format === 'json') terminal.print(json(answer.body));
+  else if (format === 'json') terminal.print(formatJson(response.body));
   else if (secret === undefined)
-    throw new Failure(2, 'this version was deleted', 'Restore it with lockstep kv undelete.');
-  else terminal.print(`${section('Metadata', metadata ?? {})}\n${section('Data', secret)}`);
+    throw new CliError(2, 'this version was deleted', 'Restore it with lockstep kv undelete.');
+  else terminal.print(`${formatSection('Metadata', metadata ?? {})}\n${formatSection('Data', secret)}`);
 }
 
-function section(title: string, data: JsonObject): string {
-  return `====== ${title} ======\n${table(rowsOf(data))}`;
+function formatSection(title: string, data: JsonObject): string {
+  return `====== ${title} ======\n${formatTable(toSortedRows(data))}`;
 }
 
 function list(connect: Connect): Command {
@@ -112,9 +112,9 @@ function list(connect: Connect): Command {
     .option('-r, --recursive', 'list recursively (requires the scan capability)')
     .action(async (path: string, options: MountOption & { readonly recursive?: boolean }, self: Command) => {
       const session = connect(self);
-      const place = await kvPlace(session, path, options);
+      const location = await resolveKvLocation(session, path, options);
       const operation = options.recursive === true ? 'scan' : 'list';
-      printKeys(session.terminal, await session.api.call(operation, place.path('metadata')), session.format);
+      printKeys(session.terminal, await session.api.call(operation, location.path('metadata')), session.format);
     });
 }
 
@@ -123,29 +123,29 @@ function remove(connect: Connect): Command {
     'lockstep kv delete secret/app/db',
     'lockstep kv delete -versions=1,2 secret/app/db',
   ])
-    .option('--versions <numbers>', 'separated by commas', versionList)
+    .option('--versions <numbers>', 'separated by commas', parseVersionList)
     .action(async (path: string, options: MountOption & { readonly versions?: readonly number[] }, self: Command) => {
       const session = connect(self);
       const done = `Success! Data deleted (if it existed) at: ${path}`;
-      const answer =
+      const response =
         options.versions === undefined
-          ? await session.api.call('delete', (await kvPlace(session, path, options)).path('data'))
-          : await session.api.call('write', await kvPath(session, 'delete', path, options), {
+          ? await session.api.call('delete', (await resolveKvLocation(session, path, options)).path('data'))
+          : await session.api.call('write', await resolveKvV2Path(session, 'delete', path, options), {
               versions: options.versions,
             });
-      printAnswer(session.terminal, answer, { format: session.format, done });
+      printResponse(session.terminal, response, { format: session.format, done });
     });
 }
 
-function onVersions(connect: Connect, name: 'undelete' | 'destroy', summary: string): Command {
+function versionsCommand(connect: Connect, name: 'undelete' | 'destroy', summary: string): Command {
   return kvSubcommand(name, summary, [`lockstep kv ${name} -versions=1,2 secret/app/db`])
-    .requiredOption('--versions <numbers>', 'separated by commas', versionList)
+    .requiredOption('--versions <numbers>', 'separated by commas', parseVersionList)
     .action(async (path: string, options: MountOption & { readonly versions: readonly number[] }, self: Command) => {
       const session = connect(self);
-      const answer = await session.api.call('write', await kvPath(session, name, path, options), {
+      const response = await session.api.call('write', await resolveKvV2Path(session, name, path, options), {
         versions: options.versions,
       });
-      printAnswer(session.terminal, answer, { format: session.format, done: `Success! Data written to: ${path}` });
+      printResponse(session.terminal, response, { format: session.format, done: `Success! Data written to: ${path}` });
     });
 }
 
@@ -157,7 +157,7 @@ function enableVersioning(connect: Connect): Command {
     .action(async (mount: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const at = mount.replace(/^\/+|\/+$/g, '');
-      const answer = await api.call('write', `sys/mounts/${at}/tune`, { options: { version: '2' } });
-      printAnswer(terminal, answer, { format, done: `Success! Tuned the secrets engine at: ${at}/` });
+      const response = await api.call('write', `sys/mounts/${at}/tune`, { options: { version: '2' } });
+      printResponse(terminal, response, { format, done: `Success! Tuned the secrets engine at: ${at}/` });
     });
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { command, type Connect } from '../command.ts';
-import { localFailure } from '../failure.ts';
-import { printAnswer, printKeys } from '../output.ts';
+import { localError } from '../failure.ts';
+import { printResponse, printKeys } from '../output.ts';
 
 interface RevokeOptions {
   readonly prefix?: boolean;
@@ -29,7 +29,7 @@ function lookup(connect: Connect): Command {
     .argument('<lease-id>')
     .action(async (id: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      printAnswer(terminal, await api.call('write', 'sys/leases/lookup', { lease_id: id }), { format, done: '' });
+      printResponse(terminal, await api.call('write', 'sys/leases/lookup', { lease_id: id }), { format, done: '' });
     });
 }
 
@@ -49,13 +49,13 @@ function renew(connect: Connect): Command {
     .option('--increment <duration>', 'the requested time to live')
     .action(async (id: string, options: { readonly increment?: string }, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call('write', 'sys/leases/renew', {
+      const response = await api.call('write', 'sys/leases/renew', {
         lease_id: id,
         ...(options.increment === undefined ? {} : { increment: options.increment }),
       });
-      const { lease_id, lease_duration, renewable } = answer.body ?? {};
-      const shown = { ...answer, data: { lease_id, lease_duration, lease_renewable: renewable } };
-      printAnswer(terminal, shown, { format, done: '' });
+      const { lease_id, lease_duration, renewable } = response.body ?? {};
+      const output = { ...response, data: { lease_id, lease_duration, lease_renewable: renewable } };
+      printResponse(terminal, output, { format, done: '' });
     });
 }
 
@@ -71,16 +71,16 @@ function revoke(connect: Connect): Command {
     .option('--sync', 'wait until revocation completes')
     .action(async (id: string, options: RevokeOptions, self: Command) => {
       if (options.force === true && options.prefix !== true)
-        throw localFailure('--force requires --prefix: it deletes all leases below a path');
+        throw localError('--force requires --prefix: it deletes all leases below a path');
       const { api, format, terminal } = connect(self);
       const sync = { sync: options.sync === true };
       const kind = options.force === true ? 'force' : 'prefix';
-      const answer =
+      const response =
         options.prefix === true
           ? await api.call('write', `sys/leases/revoke-${kind}/${id}`, sync)
           : await api.call('write', 'sys/leases/revoke', { lease_id: id, ...sync });
-      const what = options.prefix === true ? `any leases with prefix: ${id}` : `lease: ${id}`;
-      printAnswer(terminal, answer, { format, done: `Success! Revoked ${what}` });
+      const target = options.prefix === true ? `any leases with prefix: ${id}` : `lease: ${id}`;
+      printResponse(terminal, response, { format, done: `Success! Revoked ${target}` });
     });
 }
 
@@ -89,7 +89,7 @@ function stuck(connect: Connect): Command {
     'lockstep lease stuck -format=json',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
-    printAnswer(terminal, await api.call('read', 'sys/leases'), { format, done: '' });
+    printResponse(terminal, await api.call('read', 'sys/leases'), { format, done: '' });
   });
 }
 
@@ -101,7 +101,7 @@ function resume(connect: Connect): Command {
     .option('--dry-run', 'only show which leases would be revoked')
     .action(async (options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const asked = options.dryRun === true ? { dry_run: true } : {};
-      printAnswer(terminal, await api.call('write', 'sys/leases/resume', asked), { format, done: '' });
+      const request = options.dryRun === true ? { dry_run: true } : {};
+      printResponse(terminal, await api.call('write', 'sys/leases/resume', request), { format, done: '' });
     });
 }

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { Answer } from '../api.ts';
+import type { NodeResponse } from '../api.ts';
 import type { Session } from '../command.ts';
-import { localFailure } from '../failure.ts';
+import { localError } from '../failure.ts';
 
 /** The input to a login method, including the command line's `key=value` fields. */
 export interface LoginInput {
@@ -10,14 +10,14 @@ export interface LoginInput {
   readonly mount: string;
   readonly fields: JsonObject;
 }
-export function textIn({ fields }: LoginInput, name: string): string | undefined {
+export function getLoginField({ fields }: LoginInput, name: string): string | undefined {
   const value = fields[name];
   if (value === undefined) return undefined;
-  if (typeof value !== 'string') throw localFailure(`${name} must be given once`);
+  if (typeof value !== 'string') throw localError(`${name} must be given once`);
   return value;
 }
 
 /** Sends a request to the auth mount without the current token, which may be stale. */
-export async function post({ session, mount }: LoginInput, path: string, data: JsonObject): Promise<Answer> {
+export async function postLogin({ session, mount }: LoginInput, path: string, data: JsonObject): Promise<NodeResponse> {
   return await session.api.withToken(undefined).call('write', `auth/${mount}/${path}`, data);
 }

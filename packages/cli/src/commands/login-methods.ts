@@ -1,35 +1,38 @@
-import { type Answer, readSource } from '../api.ts';
-import { localFailure } from '../failure.ts';
-import { type LoginInput, post, textIn } from './login-input.ts';
-import { loginByBrowser } from './login-oidc.ts';
+import { type NodeResponse, readSource } from '../api.ts';
+import { localError } from '../failure.ts';
+import { type LoginInput, postLogin, getLoginField } from './login-input.ts';
+import { loginWithOidc } from './login-oidc.ts';
 
-type LogIn = (input: LoginInput) => Promise<Answer>;
+type LoginHandler = (input: LoginInput) => Promise<NodeResponse>;
 
 /** Login handlers by `-method` name, including methods for which Vault's CLI requires `vault write`. */
-export const loginMethods: { readonly [method: string]: LogIn } = {
+export const loginMethods: { readonly [method: string]: LoginHandler } = {
   userpass: loginByPassword,
   ldap: loginByPassword,
   approle: async (input) => {
-    const roleId = textIn(input, 'role_id') ?? missing('role_id');
-    const secretId = textIn(input, 'secret_id') ?? (await ask(input, 'Secret ID'));
-    return await post(input, 'login', { role_id: roleId, secret_id: secretId });
+    const roleId = getLoginField(input, 'role_id') ?? throwMissing('role_id');
+    const secretId = getLoginField(input, 'secret_id') ?? (await promptSecret(input, 'Secret ID'));
+    return await postLogin(input, 'login', { role_id: roleId, secret_id: secretId });
   },
   kubernetes: async (input) => {
-    const jwt = textIn(input, 'jwt') ?? (await readPodToken(input));
-    return await post(input, 'login', { role: textIn(input, 'role') ?? missing('role'), jwt: jwt.trim() });
+    const jwt = getLoginField(input, 'jwt') ?? (await readPodToken(input));
+    return await postLogin(input, 'login', {
+      role: getLoginField(input, 'role') ?? throwMissing('role'),
+      jwt: jwt.trim(),
+    });
   },
   jwt: async (input) => {
-    const jwt = textIn(input, 'jwt') ?? (await ask(input, 'Token'));
-    return await post(input, 'login', { role: textIn(input, 'role') ?? '', jwt: jwt.trim() });
+    const jwt = getLoginField(input, 'jwt') ?? (await promptSecret(input, 'Token'));
+    return await postLogin(input, 'login', { role: getLoginField(input, 'role') ?? '', jwt: jwt.trim() });
   },
-  oidc: loginByBrowser,
-  cert: async (input) => await post(input, 'login', { name: textIn(input, 'name') ?? '' }),
+  oidc: loginWithOidc,
+  cert: async (input) => await postLogin(input, 'login', { name: getLoginField(input, 'name') ?? '' }),
 };
 
-async function loginByPassword(input: LoginInput): Promise<Answer> {
-  const username = textIn(input, 'username') ?? missing('username');
-  const password = textIn(input, 'password') ?? (await ask(input, 'Password'));
-  return await post(input, `login/${username}`, { password });
+async function loginByPassword(input: LoginInput): Promise<NodeResponse> {
+  const username = getLoginField(input, 'username') ?? throwMissing('username');
+  const password = getLoginField(input, 'password') ?? (await promptSecret(input, 'Password'));
+  return await postLogin(input, `login/${username}`, { password });
 }
 
 /** Reads the pod's service account token from the same location that the server uses. */
@@ -39,16 +42,16 @@ async function readPodToken({ session }: LoginInput): Promise<string> {
   return await readSource(`${folder}/token`, readStdin);
 }
 
-function missing(name: string): never {
-  throw localFailure(`${name} is missing`, `Give it as ${name}=…`);
+function throwMissing(name: string): never {
+  throw localError(`${name} is missing`, `Give it as ${name}=…`);
 }
 
 /** Reads a secret from a hidden prompt or stdin, to keep it out of the shell history. */
-async function ask({ session }: LoginInput, what: string): Promise<string> {
+async function promptSecret({ session }: LoginInput, label: string): Promise<string> {
   const { terminal } = session;
   const typed =
     terminal.askHidden === undefined
       ? await terminal.readStdin()
-      : await terminal.askHidden(`${what} (will be hidden): `);
+      : await terminal.askHidden(`${label} (will be hidden): `);
   return typed.replace(/\r?\n$/, '');
 }

@@ -3,9 +3,9 @@ import { createServer, type Server } from 'node:http';
 import { setTimeout as startTimer } from 'node:timers';
 import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
-import type { Answer } from '../api.ts';
-import { Failure, localFailure } from '../failure.ts';
-import { type LoginInput, post, textIn } from './login-input.ts';
+import type { NodeResponse } from '../api.ts';
+import { CliError, localError } from '../failure.ts';
+import { type LoginInput, postLogin, getLoginField } from './login-input.ts';
 
 /** Time allowed for logging in at the provider. Matches the server's timeout. */
 const waitMsMax = 300_000;
@@ -17,36 +17,39 @@ const callbackPath = '/oidc/callback';
  *
  * Accepts Vault's fields: role, listenaddress, port, callbackhost, callbackport and skip_browser.
  */
-export async function loginByBrowser(input: LoginInput): Promise<Answer> {
-  const mode = textIn(input, 'callbackmode') ?? 'client';
-  if (mode === 'client') return await loginByListening(input);
+export async function loginWithOidc(input: LoginInput): Promise<NodeResponse> {
+  const mode = getLoginField(input, 'callbackmode') ?? 'client';
+  if (mode === 'client') return await loginWithLocalCallback(input);
   if (mode !== 'direct' && mode !== 'device')
-    throw localFailure(`callbackmode must be client, direct or device, not "${mode}"`);
-  const here = `${input.session.api.address.replace(/\/+$/, '')}/v1/auth/${input.mount}${callbackPath}`;
+    throw localError(`callbackmode must be client, direct or device, not "${mode}"`);
+  const directCallbackUrl = `${input.session.api.address.replace(/\/+$/, '')}/v1/auth/${input.mount}${callbackPath}`;
   const nonce = newNonce();
-  const { state, poll_interval: interval } = await begin(input, { redirectUri: mode === 'direct' ? here : '', nonce });
-  if (typeof state !== 'string') throw localFailure(`the role is not for callbackmode=${mode}`);
+  const { state, poll_interval: interval } = await startAuthorization(input, {
+    redirectUri: mode === 'direct' ? directCallbackUrl : '',
+    nonce,
+  });
+  if (typeof state !== 'string') throw localError(`the role is not for callbackmode=${mode}`);
   const until = performance.now() + waitMsMax;
   while (performance.now() < until) {
     try {
-      return await post(input, 'oidc/poll', { state, client_nonce: nonce });
-    } catch (fault) {
-      if (!(fault instanceof Failure) || !fault.message.includes('authorization_pending')) throw fault;
+      return await postLogin(input, 'oidc/poll', { state, client_nonce: nonce });
+    } catch (error) {
+      if (!(error instanceof CliError) || !error.message.includes('authorization_pending')) throw error;
     }
     await setTimeout(Number(interval) * 1000);
   }
-  throw timedOut();
+  throw timeoutFailure();
 }
 
-async function loginByListening(input: LoginInput): Promise<Answer> {
+async function loginWithLocalCallback(input: LoginInput): Promise<NodeResponse> {
   const { session, mount } = input;
-  const listener = await listen(textIn(input, 'listenaddress') ?? 'localhost', portIn(input, 'port', 8250));
+  const listener = await listen(getLoginField(input, 'listenaddress') ?? 'localhost', getPort(input, 'port', 8250));
   try {
     const nonce = newNonce();
-    const callbackHost = textIn(input, 'callbackhost') ?? 'localhost';
-    const port = portIn(input, 'callbackport', listener.port);
-    await begin(input, { redirectUri: `http://${callbackHost}:${port}${callbackPath}`, nonce });
-    const returned = await listener.returned;
+    const callbackHost = getLoginField(input, 'callbackhost') ?? 'localhost';
+    const port = getPort(input, 'callbackport', listener.port);
+    await startAuthorization(input, { redirectUri: `http://${callbackHost}:${port}${callbackPath}`, nonce });
+    const returned = await listener.callback;
     return await session.api
       .withToken(undefined)
       .call('read', `auth/${mount}${callbackPath}`, { ...returned, client_nonce: nonce });
@@ -60,33 +63,34 @@ function newNonce(): string {
 }
 
 /** Requests the authorization URL from the node and shows it to the user. */
-async function begin(
+async function startAuthorization(
   input: LoginInput,
   { redirectUri, nonce }: { readonly redirectUri: string; readonly nonce: string },
 ): Promise<JsonObject> {
-  const asked = { role: textIn(input, 'role') ?? '', redirect_uri: redirectUri, client_nonce: nonce };
-  const { data = {} } = await post(input, 'oidc/auth_url', asked);
+  const request = { role: getLoginField(input, 'role') ?? '', redirect_uri: redirectUri, client_nonce: nonce };
+  const { data = {} } = await postLogin(input, 'oidc/auth_url', request);
   const { auth_url: url, user_code: code } = data;
   if (typeof url !== 'string' || url === '')
-    throw localFailure('the node returned no authorization URL', 'Is the role allowed to log in from this machine?');
-  await show(input, url, typeof code === 'string' ? code : undefined);
+    throw localError('the node returned no authorization URL', 'Is the role allowed to log in from this machine?');
+  await showAuthUrl(input, url, typeof code === 'string' ? code : undefined);
   return data;
 }
 
-function portIn(input: LoginInput, name: string, usual: number): number {
-  const given = textIn(input, name);
-  if (given === undefined) return usual;
-  if (!/^\d{1,5}$/.test(given) || Number(given) > 65_535) throw localFailure(`${name} must be a port, not "${given}"`);
-  return Number(given);
+function getPort(input: LoginInput, name: string, defaultPort: number): number {
+  const provided = getLoginField(input, name);
+  if (provided === undefined) return defaultPort;
+  if (!/^\d{1,5}$/.test(provided) || Number(provided) > 65_535)
+    throw localError(`${name} must be a port, not "${provided}"`);
+  return Number(provided);
 }
 
-async function show(input: LoginInput, url: string, code: string | undefined): Promise<void> {
+async function showAuthUrl(input: LoginInput, url: string, code: string | undefined): Promise<void> {
   const { terminal } = input.session;
-  const openUrl = textIn(input, 'skip_browser') === 'true' ? undefined : terminal.openUrl;
-  const doing = openUrl === undefined ? 'Open this address in a browser' : 'Launching browser to';
-  const typing = code === undefined ? '' : `When prompted, enter code ${code}\n\n`;
+  const openUrl = getLoginField(input, 'skip_browser') === 'true' ? undefined : terminal.openUrl;
+  const instruction = openUrl === undefined ? 'Open this address in a browser' : 'Launching browser to';
+  const codePrompt = code === undefined ? '' : `When prompted, enter code ${code}\n\n`;
   terminal.printError(
-    `Complete the login via your OIDC provider. ${doing}:\n\n    ${url}\n\n\n${typing}Waiting for OIDC authentication to complete...\n`,
+    `Complete the login via your OIDC provider. ${instruction}:\n\n    ${url}\n\n\n${codePrompt}Waiting for OIDC authentication to complete...\n`,
   );
   await openUrl?.(url);
 }
@@ -94,19 +98,19 @@ async function show(input: LoginInput, url: string, code: string | undefined): P
 interface Listener {
   readonly port: number;
   /** Resolves with the query parameters of the provider's redirect. */
-  readonly returned: Promise<{ readonly [name: string]: string }>;
+  readonly callback: Promise<{ readonly [name: string]: string }>;
   readonly close: () => void;
 }
 
 async function listen(host: string, port: number): Promise<Listener> {
   const server = createServer();
-  const returned = waitFor(server);
+  const returned = waitForCallback(server);
   // Avoid an unhandled rejection if the login fails before this promise is awaited.
   returned.catch(() => undefined);
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause: NodeJS.ErrnoException) =>
       reject(
-        localFailure(`cannot listen on ${host}:${port} (${cause.code ?? 'unusable'})`, 'Choose another with port=…'),
+        localError(`cannot listen on ${host}:${port} (${cause.code ?? 'unusable'})`, 'Choose another with port=…'),
       ),
     );
     server.listen(port, host, resolve);
@@ -114,7 +118,7 @@ async function listen(host: string, port: number): Promise<Listener> {
   const address = server.address();
   return {
     port: typeof address === 'object' && address !== null ? address.port : port,
-    returned,
+    callback: returned,
     close: () => {
       server.close();
       server.closeAllConnections();
@@ -122,13 +126,13 @@ async function listen(host: string, port: number): Promise<Listener> {
   };
 }
 
-function timedOut(): Failure {
-  return localFailure('timed out waiting for the OIDC provider');
+function timeoutFailure(): CliError {
+  return localError('timed out waiting for the OIDC provider');
 }
 
-function waitFor(server: Server): Promise<{ readonly [name: string]: string }> {
+function waitForCallback(server: Server): Promise<{ readonly [name: string]: string }> {
   return new Promise((resolve, reject) => {
-    const timer = startTimer(() => reject(timedOut()), waitMsMax);
+    const timer = startTimer(() => reject(timeoutFailure()), waitMsMax);
     server.once('close', () => clearTimeout(timer));
     server.on('request', (request, response) => {
       const url = new URL(request.url ?? '/', 'http://localhost');
@@ -139,14 +143,14 @@ function waitFor(server: Server): Promise<{ readonly [name: string]: string }> {
       response.writeHead(200, { 'Content-Type': 'text/html; charset=utf-8', Connection: 'close' });
       // Resolve only after the page is sent, because the caller then closes the connection.
       response.end(page, () =>
-        resolve(Object.fromEntries([...url.searchParams].filter(([name]) => told.includes(name)))),
+        resolve(Object.fromEntries([...url.searchParams].filter(([name]) => forwardedParameters.includes(name)))),
       );
     });
   });
 }
 
 /** Callback parameters to pass to the node. Provider-specific parameters are dropped. */
-const told: readonly string[] = ['state', 'code', 'error', 'error_description'];
+const forwardedParameters: readonly string[] = ['state', 'code', 'error', 'error_description'];
 
 const page = `<!doctype html><title>Lockstep</title>
 <p>See your terminal for the login result; you can close this window.</p>

@@ -1,12 +1,12 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import type { Answer } from '../api.ts';
+import type { NodeResponse } from '../api.ts';
 import { command, type Connect, type Session } from '../command.ts';
-import { exitRemote, Failure, localFailure } from '../failure.ts';
+import { exitRemoteError, CliError, localError } from '../failure.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { spelledDuration } from '../declarative/duration.ts';
-import { json, printAnswer, printField, table } from '../output.ts';
+import { formatDuration } from '../declarative/duration.ts';
+import { formatJson, printResponse, printField, formatTable } from '../output.ts';
 import { tokenFilePath } from '../settings.ts';
 import { loginMethods } from './login-methods.ts';
 
@@ -40,78 +40,81 @@ export function loginCommand(connect: Connect): Command {
     .action(async (input: readonly string[], options: LoginOptions, self: Command) => {
       const session = connect(self);
       const { token, show } =
-        options.method === 'token' ? await tryToken(session, input) : await logIn(session, input, options);
-      if (options.store && options.tokenOnly !== true) keepToken(session, token);
+        options.method === 'token' ? await verifyToken(session, input) : await logIn(session, input, options);
+      if (options.store && options.tokenOnly !== true) storeToken(session, token);
       if (options.print && options.tokenOnly !== true && options.field === undefined && session.format === 'table')
-        session.terminal.printError(options.store ? loggedIn : 'Success! The token below was not stored.\n\n');
+        session.terminal.printError(options.store ? successMessage : 'Success! The token below was not stored.\n\n');
       if (options.tokenOnly === true) session.terminal.print(token);
       else if (options.print) show(options);
     });
 }
 
-const loggedIn = 'Success! You are logged in; the token is kept in ~/.vault-token.\n\n';
+const successMessage = 'Success! You are logged in; the token is kept in ~/.vault-token.\n\n';
 
-interface LoggedIn {
+interface LoginResult {
   readonly token: string;
   readonly show: (options: LoginOptions) => void;
 }
 
-async function logIn(session: Session, input: readonly string[], { method, path }: LoginOptions): Promise<LoggedIn> {
-  const by = Object.hasOwn(loginMethods, method) ? loginMethods[method] : undefined;
-  if (by === undefined)
-    throw localFailure(`method must be one of token, ${Object.keys(loginMethods).join(', ')}, not "${method}"`);
+async function logIn(session: Session, input: readonly string[], { method, path }: LoginOptions): Promise<LoginResult> {
+  const handler = Object.hasOwn(loginMethods, method) ? loginMethods[method] : undefined;
+  if (handler === undefined)
+    throw localError(`method must be one of token, ${Object.keys(loginMethods).join(', ')}, not "${method}"`);
   const mount = (path ?? method).replace(/^\/*(auth\/)?|\/+$/g, '');
   const fields = await parseKeyValues(input, session.terminal.readStdin);
-  const answer = await by({ session, mount, fields });
-  const token = answer.auth?.['client_token'];
-  if (typeof token !== 'string' || token === '') throw new Failure(exitRemote, 'the login response contains no token');
-  const { terminal, format } = session;
-  return { token, show: ({ field }) => printAnswer(terminal, answer, { format, field, done: '' }) };
-}
-
-async function tryToken(session: Session, [given, ...more]: readonly string[]): Promise<LoggedIn> {
-  if (more.length > 0) throw localFailure('give one token', 'Other methods are named by --method.');
-  const presented = await tokenOf(given, session.terminal);
-  const answer = await session.api.withToken(presented).call('read', 'auth/token/lookup-self');
-  const token = answer.data?.['id'];
+  const response = await handler({ session, mount, fields });
+  const token = response.auth?.['client_token'];
   if (typeof token !== 'string' || token === '')
-    throw new Failure(exitRemote, 'the lookup response contains no token, so nothing was stored');
-  return { token, show: (options) => printLogin(session, answer, options) };
+    throw new CliError(exitRemoteError, 'the login response contains no token');
+  const { terminal, format } = session;
+  return { token, show: ({ field }) => printResponse(terminal, response, { format, field, done: '' }) };
 }
 
-async function tokenOf(given: string | undefined, terminal: Session['terminal']): Promise<string> {
-  if (given !== undefined && given !== '-') return given.trim();
+async function verifyToken(session: Session, [input, ...more]: readonly string[]): Promise<LoginResult> {
+  if (more.length > 0) throw localError('give one token', 'Other methods are named by --method.');
+  const presented = await readToken(input, session.terminal);
+  const response = await session.api.withToken(presented).call('read', 'auth/token/lookup-self');
+  const token = response.data?.['id'];
+  if (typeof token !== 'string' || token === '')
+    throw new CliError(exitRemoteError, 'the lookup response contains no token, so nothing was stored');
+  return { token, show: (options) => printLogin(session, response, options) };
+}
+
+async function readToken(input: string | undefined, terminal: Session['terminal']): Promise<string> {
+  if (input !== undefined && input !== '-') return input.trim();
   const typed =
-    given === undefined && terminal.askHidden !== undefined
+    input === undefined && terminal.askHidden !== undefined
       ? await terminal.askHidden('Token (will be hidden): ')
       : await terminal.readStdin();
   if (typed.trim() === '')
-    throw localFailure('no token was given', 'Type it when asked for, or send it: lockstep login - < token.txt');
+    throw localError('no token was given', 'Type it when asked for, or send it: lockstep login - < token.txt');
   return typed.trim();
 }
 
 /** Atomically replaces the token file with one that only its owner can read. */
-function keepToken({ terminal }: Session, token: string): void {
+function storeToken({ terminal }: Session, token: string): void {
   const file = tokenFilePath(terminal.homeDirectory);
-  const unfinished = `${file}.${process.pid}`;
+  const temporaryFile = `${file}.${process.pid}`;
   try {
-    writeFileSync(unfinished, token, { mode: 0o600, flag: 'wx' });
-    renameSync(unfinished, file);
+    writeFileSync(temporaryFile, token, { mode: 0o600, flag: 'wx' });
+    renameSync(temporaryFile, file);
   } catch (cause) {
-    rmSync(unfinished, { force: true });
+    rmSync(temporaryFile, { force: true });
     const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unwritable';
-    throw localFailure(`cannot write the file ${file} (${code})`, 'Use --no-store, or set LOCKSTEP_TOKEN.');
+    throw localError(`cannot write the file ${file} (${code})`, 'Use --no-store, or set LOCKSTEP_TOKEN.');
   }
-  const stronger = ['LOCKSTEP_TOKEN', 'VAULT_TOKEN'].find((name) => (terminal.environment[name] ?? '') !== '');
-  if (stronger !== undefined)
-    terminal.printError(`WARNING! ${stronger} is set: later commands use it instead of the stored token.\n`);
+  const overridingVariable = ['LOCKSTEP_TOKEN', 'VAULT_TOKEN'].find(
+    (name) => (terminal.environment[name] ?? '') !== '',
+  );
+  if (overridingVariable !== undefined)
+    terminal.printError(`WARNING! ${overridingVariable} is set: later commands use it instead of the stored token.\n`);
 }
 
-function printLogin({ terminal, format }: Session, answer: Answer, { field }: LoginOptions): void {
-  const fields = loginFields(answer.data ?? {});
+function printLogin({ terminal, format }: Session, response: NodeResponse, { field }: LoginOptions): void {
+  const fields = loginFields(response.data ?? {});
   if (field !== undefined) printField(terminal, fields, field);
-  else if (format === 'json') terminal.print(json(answer.body));
-  else terminal.print(table(Object.entries(fields)));
+  else if (format === 'json') terminal.print(formatJson(response.body));
+  else terminal.print(formatTable(Object.entries(fields)));
 }
 
 /** Maps a token lookup to the field names that Vault's CLI prints. */
@@ -119,7 +122,7 @@ function loginFields(data: JsonObject): JsonObject {
   return {
     token: data['id'],
     token_accessor: data['accessor'],
-    token_duration: data['ttl'] === 0 ? '∞' : spelledDuration(data['ttl']),
+    token_duration: data['ttl'] === 0 ? '∞' : formatDuration(data['ttl']),
     token_renewable: data['renewable'],
     token_policies: data['policies'],
     identity_policies: data['identity_policies'] ?? [],

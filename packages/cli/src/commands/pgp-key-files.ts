@@ -1,22 +1,22 @@
 import { readFileSync } from 'node:fs';
-import { localFailure } from '../failure.ts';
+import { localError } from '../failure.ts';
 
 /**
  * Reads PGP public keys from a comma-separated list of binary, ASCII-armored or base64 files. Returns them in base64.
  */
-export function pgpKeysIn(files: string): readonly string[] {
-  return files.split(',').map((file) => inBase64(read(file.trim())));
+export function readPgpKeys(files: string): readonly string[] {
+  return files.split(',').map((file) => toBase64(read(file.trim())));
 }
 
 function read(file: string): Buffer {
   try {
     return readFileSync(file);
   } catch {
-    throw localFailure(`the PGP key ${file} can't be read: gpg --export NAME > ${file} writes one`);
+    throw localError(`the PGP key ${file} can't be read: gpg --export NAME > ${file} writes one`);
   }
 }
 
-function inBase64(content: Buffer): string {
+function toBase64(content: Buffer): string {
   const text = content.toString('latin1');
   // ASCII armor (RFC 9580, section 6.2): headers, a blank line, base64 data and an optional checksum.
   const armoured =

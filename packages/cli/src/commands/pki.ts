@@ -2,7 +2,7 @@ import type { JsonObject, Operation } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { command, type Connect } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { printAnswer, printKeys } from '../output.ts';
+import { printResponse, printKeys } from '../output.ts';
 
 interface PkiOptions {
   readonly mount: string;
@@ -22,7 +22,7 @@ export function pkiCommand(connect: Connect): Command {
     .addCommand(issue(connect))
     .addCommand(sign(connect))
     .addCommand(
-      simple(connect, {
+      resourceCommand(connect, {
         name: 'get',
         summary: 'show a certificate',
         argument: 'serial',
@@ -30,10 +30,10 @@ export function pkiCommand(connect: Connect): Command {
         path: (serial) => `cert/${serial}`,
       }),
     )
-    .addCommand(listing(connect, { name: 'list', summary: 'list serial numbers', path: 'certs' }))
+    .addCommand(listCommand(connect, { name: 'list', summary: 'list serial numbers', path: 'certs' }))
     .addCommand(revoke(connect))
-    .addCommand(document(connect, { name: 'crl', summary: 'print the revocation list (PEM)', path: 'crl/pem' }))
-    .addCommand(document(connect, { name: 'ca', summary: 'print the CA certificate (PEM)', path: 'ca/pem' }));
+    .addCommand(pemCommand(connect, { name: 'crl', summary: 'print the revocation list (PEM)', path: 'crl/pem' }))
+    .addCommand(pemCommand(connect, { name: 'ca', summary: 'print the CA certificate (PEM)', path: 'ca/pem' }));
 }
 
 function pkiSubcommand(name: string, summary: string, examples: readonly string[] = []): Command {
@@ -51,8 +51,8 @@ function generateRoot(connect: Connect): Command {
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const fields = { common_name: name, ...(await parseKeyValues(args, terminal.readStdin)) };
-      const answer = await api.call('write', `${options.mount}/root/generate/internal`, fields);
-      printAnswer(terminal, answer, { format, field: options.field, done: '' });
+      const response = await api.call('write', `${options.mount}/root/generate/internal`, fields);
+      printResponse(terminal, response, { format, field: options.field, done: '' });
     });
 }
 
@@ -64,18 +64,22 @@ function role(connect: Connect): Command {
     .argument('[key=value...]', "the role's fields")
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call(
+      const response = await api.call(
         'write',
         `${options.mount}/roles/${name}`,
         await parseKeyValues(args, terminal.readStdin),
       );
       if (format === 'table') terminal.print(`Success! Role written: ${name}\n`);
-      printAnswer(terminal, { ...answer, ...(format === 'table' ? { data: undefined } : {}) }, { format, done: '' });
+      printResponse(
+        terminal,
+        { ...response, ...(format === 'table' ? { data: undefined } : {}) },
+        { format, done: '' },
+      );
     });
   return command('role', 'manage roles, which restrict the certificates that can be issued', [])
     .addCommand(put)
     .addCommand(
-      simple(connect, {
+      resourceCommand(connect, {
         name: 'get',
         summary: 'show a role',
         argument: 'name',
@@ -83,9 +87,9 @@ function role(connect: Connect): Command {
         path: (name) => `roles/${name}`,
       }),
     )
-    .addCommand(listing(connect, { name: 'list', summary: 'list roles', path: 'roles' }))
+    .addCommand(listCommand(connect, { name: 'list', summary: 'list roles', path: 'roles' }))
     .addCommand(
-      simple(connect, {
+      resourceCommand(connect, {
         name: 'delete',
         summary: 'delete a role',
         argument: 'name',
@@ -105,12 +109,12 @@ function issue(connect: Connect): Command {
     .option('--field <name>', 'print only this field')
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call(
+      const response = await api.call(
         'write',
         `${options.mount}/issue/${name}`,
         await parseKeyValues(args, terminal.readStdin),
       );
-      printAnswer(terminal, answer, { format, field: options.field, done: '' });
+      printResponse(terminal, response, { format, field: options.field, done: '' });
     });
 }
 
@@ -123,12 +127,12 @@ function sign(connect: Connect): Command {
     .option('--field <name>', 'print only this field')
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call(
+      const response = await api.call(
         'write',
         `${options.mount}/sign/${name}`,
         await parseKeyValues(args, terminal.readStdin),
       );
-      printAnswer(terminal, answer, { format, field: options.field, done: '' });
+      printResponse(terminal, response, { format, field: options.field, done: '' });
     });
 }
 
@@ -138,14 +142,14 @@ function revoke(connect: Connect): Command {
     .action(async (serial: string, options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const fields: JsonObject = { serial_number: serial };
-      printAnswer(terminal, await api.call('write', `${options.mount}/revoke`, fields), {
+      printResponse(terminal, await api.call('write', `${options.mount}/revoke`, fields), {
         format,
         done: 'Success! Revoked.',
       });
     });
 }
 
-interface Simple {
+interface ResourceCommandSpec {
   readonly name: string;
   readonly summary: string;
   readonly argument: string;
@@ -153,33 +157,33 @@ interface Simple {
   readonly path: (argument: string) => string;
 }
 
-function simple(connect: Connect, { name, summary, argument, operation, path }: Simple): Command {
+function resourceCommand(connect: Connect, { name, summary, argument, operation, path }: ResourceCommandSpec): Command {
   return pkiSubcommand(name, summary)
     .argument(`<${argument}>`)
     .option('--field <name>', 'print only this field')
-    .action(async (given: string, options: PkiOptions, self: Command) => {
+    .action(async (input: string, options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call(operation, `${options.mount}/${path(given)}`);
-      printAnswer(terminal, answer, { format, field: options.field, done: 'Success!' });
+      const response = await api.call(operation, `${options.mount}/${path(input)}`);
+      printResponse(terminal, response, { format, field: options.field, done: 'Success!' });
     });
 }
 
-interface Fixed {
+interface FixedPathCommandSpec {
   readonly name: string;
   readonly summary: string;
   readonly path: string;
 }
 
-function listing(connect: Connect, { name, summary, path }: Fixed): Command {
+function listCommand(connect: Connect, { name, summary, path }: FixedPathCommandSpec): Command {
   return pkiSubcommand(name, summary).action(async (options: PkiOptions, self: Command) => {
     const { api, format, terminal } = connect(self);
     printKeys(terminal, await api.call('list', `${options.mount}/${path}`), format);
   });
 }
 
-function document(connect: Connect, { name, summary, path }: Fixed): Command {
+function pemCommand(connect: Connect, { name, summary, path }: FixedPathCommandSpec): Command {
   return pkiSubcommand(name, summary).action(async (options: PkiOptions, self: Command) => {
     const { api, format, terminal } = connect(self);
-    printAnswer(terminal, await api.call('read', `${options.mount}/${path}`), { format, done: '' });
+    printResponse(terminal, await api.call('read', `${options.mount}/${path}`), { format, done: '' });
   });
 }

@@ -3,16 +3,16 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
-import { drawName } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/draw-name';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/client/client';
 import { Secret } from '@lockstep/contract/secret';
-import { type ConformanceSubject, conformanceChecks } from '@lockstep/database-plugin/conformance';
-import { openPlugin, type PluginKind } from '@lockstep/database-plugin/open-plugin';
+import { type ConformanceSubject, createConformanceChecks } from '@lockstep/database-plugin/conformance';
+import { openPlugin, type PluginDatabaseKind } from '@lockstep/database-plugin/open-plugin';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
-import { exitLocal, localFailure } from '../failure.ts';
-import { json } from '../output.ts';
+import { exitLocalError, localError } from '../failure.ts';
+import { formatJson } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** Builds `plugin`, which creates and tests database plugins without a server. */
@@ -24,14 +24,14 @@ export function pluginCommand(terminal: Terminal, exitWith: (code: number) => vo
   plugin.addCommand(
     command('new', 'create a directory with a working plugin to adapt to your system', [])
       .argument('<folder>')
-      .action((folder: string) => terminal.print(writeStart(folder))),
+      .action((folder: string) => terminal.print(scaffoldPlugin(folder))),
   );
   plugin.addCommand(
     command('check', 'run the database conformance tests on a plugin, against the system in check.json', [])
       .argument('<folder>')
       .action(async (folder: string) => {
         const passes = await check(folder, terminal);
-        if (!passes) exitWith(exitLocal);
+        if (!passes) exitWith(exitLocalError);
       }),
   );
   return plugin;
@@ -42,13 +42,13 @@ const example = createRequire(import.meta.url)
   .resolve('@lockstep/database-plugin/example/ledger')
   .replace(/\.js$/, '.ts');
 
-function writeStart(folder: string): string {
-  if (existsSync(folder)) throw localFailure(`${folder} already exists`);
+function scaffoldPlugin(folder: string): string {
+  if (existsSync(folder)) throw localError(`${folder} already exists`);
   mkdirSync(folder, { recursive: true });
   const write = (name: string, text: string): void => writeFileSync(join(folder, name), text);
   write('plugin.ts', readFileSync(example, 'utf8'));
-  write('check.json', json(exampleCheck));
-  write('tsconfig.json', json(compilerOptions()));
+  write('check.json', formatJson(exampleCheck));
+  write('tsconfig.json', formatJson(compilerOptions()));
   return `${folder}/plugin.ts    an example plugin to adapt to your system\n${folder}/check.json   the address and administrator credentials of a test system\n\nThen: lockstep plugin check ${folder}\n`;
 }
 
@@ -88,15 +88,15 @@ async function check(folder: string, terminal: Terminal): Promise<boolean> {
   const file: PluginFile = { name: basename(resolve(folder)), path, sha256 };
   const kind = openPlugin(file, 'inherit');
   try {
-    const subject = subjectOf(kind, join(folder, 'check.json'));
+    const subject = loadSubject(kind, join(folder, 'check.json'));
     let failed = 0;
-    for (const { name, run } of conformanceChecks(() => subject)) {
-      const why = await run().then(
+    for (const { name, run } of createConformanceChecks(() => subject)) {
+      const reason = await run().then(
         () => undefined,
         (error: unknown) => (error instanceof Error ? error.message : String(error)),
       );
-      terminal.print(why === undefined ? `ok    ${name}\n` : `FAIL  ${name}\n      ${why}\n`);
-      if (why !== undefined) failed += 1;
+      terminal.print(reason === undefined ? `ok    ${name}\n` : `FAIL  ${name}\n      ${reason}\n`);
+      if (reason !== undefined) failed += 1;
     }
     if (failed > 0) terminal.print(`\n${failed} failed\n`);
     else terminal.print(`\nFor each node's configuration:\n"database_plugins": [${JSON.stringify(file)}]\n`);
@@ -106,13 +106,13 @@ async function check(folder: string, terminal: Terminal): Promise<boolean> {
   }
 }
 
-function subjectOf(kind: PluginKind, path: string): ConformanceSubject {
-  const given = parsed(path);
-  const { password, ...fields } = isObject(given['connection']) ? given['connection'] : {};
+function loadSubject(kind: PluginDatabaseKind, path: string): ConformanceSubject {
+  const input = readJsonObject(path);
+  const { password, ...fields } = isObject(input['connection']) ? input['connection'] : {};
   const statements = (name: string): readonly string[] => {
-    const list = given[name];
+    const list = input[name];
     if (Array.isArray(list)) return list.map(String);
-    throw localFailure(`${path}: ${name} must be a list of statements`);
+    throw localError(`${path}: ${name} must be a list of statements`);
   };
   return {
     kind,
@@ -122,25 +122,25 @@ function subjectOf(kind: PluginKind, path: string): ConformanceSubject {
     },
     creationStatements: statements('creation_statements'),
     brokenStatements: statements('broken_statements'),
-    drawUsername: () => `v-${drawName(randomBytes, 20)}`,
+    generateUsername: () => `v-${generateAlphanumeric(randomBytes, 20)}`,
   };
 }
 
-function parsed(path: string): { readonly [name: string]: unknown } {
+function readJsonObject(path: string): { readonly [name: string]: unknown } {
   const text = read(path);
   try {
-    const given: unknown = JSON.parse(text);
-    if (isObject(given)) return given;
+    const input: unknown = JSON.parse(text);
+    if (isObject(input)) return input;
   } catch (cause) {
-    throw localFailure(`${path}: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw localError(`${path}: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
-  throw localFailure(`${path}: must be an object`);
+  throw localError(`${path}: must be an object`);
 }
 
 function read(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {
-    throw localFailure(`cannot read ${path}`);
+    throw localError(`cannot read ${path}`);
   }
 }

@@ -31,8 +31,8 @@ async function policyTest(...args: readonly string[]): Promise<{ code: number; o
 
 test('the example in docs/auth/policies.md produces the documented output', async () => {
   const { code, out } = await policyTest('web.test.hcl');
-  const shown = /policy test web\.test\.hcl\n([^]*?\d+ failed\n)/.exec(page)?.[1]?.replaceAll(/^ {4}/gm, '');
-  expect([code, out]).toEqual([0, shown]);
+  const documented = /policy test web\.test\.hcl\n([^]*?\d+ failed\n)/.exec(page)?.[1]?.replaceAll(/^ {4}/gm, '');
+  expect([code, out]).toEqual([0, documented]);
 });
 
 test('reports the location and reason of a failed expectation, and exits with 1', async () => {

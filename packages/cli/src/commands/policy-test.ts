@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
-import type { Outcome, PolicySource } from '@lockstep/policy/expectations';
+import type { PolicyTestResult, PolicySource } from '@lockstep/policy/expectations';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
-import { exitLocal, localFailure } from '../failure.ts';
-import { json } from '../output.ts';
+import { exitLocalError, localError } from '../failure.ts';
+import { formatJson } from '../output.ts';
 import { type GlobalOptions, readFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
-interface Tested extends Outcome {
+interface FileOutcome extends PolicyTestResult {
   readonly file: string;
 }
 
@@ -21,51 +21,53 @@ export function policyTestCommand(terminal: Terminal, exitWith: (code: number) =
     .argument('<file...>', 'expectations, in HCL or JSON: docs/auth/policies.md shows how they are written')
     .action(async (files: readonly string[], _options: object, self: Command) => {
       const options: GlobalOptions = self.optsWithGlobals();
-      const outcomes: Tested[] = [];
-      for (const file of files) outcomes.push(...(await test(file)));
+      const outcomes: FileOutcome[] = [];
+      for (const file of files) outcomes.push(...(await testFile(file)));
       const failed = outcomes.filter(({ holds }) => !holds).length;
       const passed = outcomes.length - failed;
       const asJson = { passed, failed, outcomes: outcomes.map((outcome) => ({ ...outcome })) };
-      terminal.print(readFormat(options, terminal) === 'json' ? json(asJson) : told(outcomes, { passed, failed }));
-      if (failed > 0) exitWith(exitLocal);
+      terminal.print(
+        readFormat(options, terminal) === 'json' ? formatJson(asJson) : formatOutcomes(outcomes, { passed, failed }),
+      );
+      if (failed > 0) exitWith(exitLocalError);
     });
 }
 
-async function test(file: string): Promise<readonly Tested[]> {
-  const { readExpectations, testPolicies } = await import('@lockstep/policy/expectations');
-  const { files, expected } = inFile(file, () => readExpectations(textIn(file)));
+async function testFile(file: string): Promise<readonly FileOutcome[]> {
+  const { parsePolicyTestFile, testPolicies } = await import('@lockstep/policy/expectations');
+  const { files, expected } = withFileContext(file, () => parsePolicyTestFile(readText(file)));
   // Policy paths are relative to the test file, not to the working directory.
   const sources = files.map((path): PolicySource & { readonly at: string } => {
     const at = join(dirname(file), path);
-    return { at, name: basename(path, extname(path)).toLowerCase(), text: textIn(at) };
+    return { at, name: basename(path, extname(path)).toLowerCase(), text: readText(at) };
   });
   // Parse each policy separately first, so that an error names its file.
-  for (const source of sources) inFile(source.at, () => testPolicies([], [source]));
-  return inFile(file, () => testPolicies(expected, sources)).map((outcome) => ({ file, ...outcome }));
+  for (const source of sources) withFileContext(source.at, () => testPolicies([], [source]));
+  return withFileContext(file, () => testPolicies(expected, sources)).map((outcome) => ({ file, ...outcome }));
 }
 
-function textIn(file: string): string {
+function readText(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (cause) {
-    throw localFailure(
+    throw localError(
       `cannot read ${file} (${cause instanceof Error && 'code' in cause ? String(cause.code) : 'unreadable'})`,
     );
   }
 }
 
-function inFile<T>(file: string, read: () => T): T {
+function withFileContext<T>(file: string, read: () => T): T {
   try {
     return read();
   } catch (cause) {
     if (cause instanceof Error && 'code' in cause)
-      throw localFailure(`${file}: ${cause.message.replace(/^policy: /, '')}`);
+      throw localError(`${file}: ${cause.message.replace(/^policy: /, '')}`);
     throw cause;
   }
 }
 
-function told(
-  outcomes: readonly Tested[],
+function formatOutcomes(
+  outcomes: readonly FileOutcome[],
   { passed, failed }: { readonly passed: number; readonly failed: number },
 ): string {
   const lines = outcomes.map(({ file, line, path, capability, expected, holds, reason }) => {

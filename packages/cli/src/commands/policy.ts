@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject, readSource } from '../api.ts';
 import { command, type Connect } from '../command.ts';
-import { grid, json, printAnswer, printKeys, spelled, table } from '../output.ts';
+import { formatGrid, formatJson, printResponse, printKeys, formatValue, formatTable } from '../output.ts';
 
 /** Builds `policy`, which manages ACL policies. */
 export function policyCommand(connect: Connect, test: Command): Command {
@@ -15,16 +15,16 @@ export function policyCommand(connect: Connect, test: Command): Command {
     .action(async (name: string, file: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const policy = await readSource(file, terminal.readStdin);
-      const answer = await api.call('write', `sys/policies/acl/${name}`, { policy });
-      printAnswer(terminal, answer, { format, done: `Success! Uploaded policy: ${name}` });
+      const response = await api.call('write', `sys/policies/acl/${name}`, { policy });
+      printResponse(terminal, response, { format, done: `Success! Uploaded policy: ${name}` });
     });
   const read = command('read', 'print a policy', ['lockstep policy read web'])
     .argument('<name>')
     .action(async (name: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call('read', `sys/policies/acl/${name}`);
-      const policy = answer.data?.['policy'];
-      if (format === 'json' || typeof policy !== 'string') terminal.print(json(answer.body));
+      const response = await api.call('read', `sys/policies/acl/${name}`);
+      const policy = response.data?.['policy'];
+      if (format === 'json' || typeof policy !== 'string') terminal.print(formatJson(response.body));
       else terminal.print(policy.endsWith('\n') ? policy : `${policy}\n`);
     });
   const list = command('list', 'list policies', []).action(async (_options: object, self: Command) => {
@@ -35,8 +35,8 @@ export function policyCommand(connect: Connect, test: Command): Command {
     .argument('<name>')
     .action(async (name: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call('delete', `sys/policies/acl/${name}`);
-      printAnswer(terminal, answer, { format, done: `Success! Deleted policy: ${name}` });
+      const response = await api.call('delete', `sys/policies/acl/${name}`);
+      printResponse(terminal, response, { format, done: `Success! Deleted policy: ${name}` });
     });
   const explain = command(
     'explain',
@@ -46,8 +46,8 @@ export function policyCommand(connect: Connect, test: Command): Command {
     .argument('<id>', 'the id from the permission error or its audit line')
     .action(async (id: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call('write', 'sys/policies/explain', { id });
-      terminal.print(format === 'json' ? json(answer.data) : explained(answer.data ?? {}));
+      const response = await api.call('write', 'sys/policies/explain', { id });
+      terminal.print(format === 'json' ? formatJson(response.data) : formatExplanation(response.data ?? {}));
     });
   return command('policy', 'manage access policies', [
     'lockstep policy write web web.hcl',
@@ -63,20 +63,20 @@ export function policyCommand(connect: Connect, test: Command): Command {
 }
 
 /** Formats a denial: the reason, the token and matching rules, and a suggested rule. */
-function explained(data: JsonObject): string {
+function formatExplanation(data: JsonObject): string {
   const rules = Array.isArray(data['matched_rules']) ? data['matched_rules'].filter(isObject) : [];
   const rows = rules.map((rule) => [
     rule['decides'] === true ? '*' : '',
-    spelled(rule['policy']),
-    spelled(rule['path']),
-    spelled(rule['capabilities']),
+    formatValue(rule['policy']),
+    formatValue(rule['path']),
+    formatValue(rule['capabilities']),
   ]);
-  const suggestion = spelled(data['suggested_rule']);
-  const needed = `${spelled(data['needed_capabilities'])} on ${spelled(data['path'])}`;
+  const suggestion = formatValue(data['suggested_rule']);
+  const needed = `${formatValue(data['needed_capabilities'])} on ${formatValue(data['path'])}`;
   return [
-    data['allowed_now'] === true ? `It would be allowed now: ${needed}\n` : `Refused: ${spelled(data['reason'])}\n`,
+    data['allowed_now'] === true ? `It would be allowed now: ${needed}\n` : `Refused: ${formatValue(data['reason'])}\n`,
     '\n',
-    table([
+    formatTable([
       ['needed', needed],
       ['policies', data['policies']],
       ['display_name', data['display_name']],
@@ -84,7 +84,9 @@ function explained(data: JsonObject): string {
       ['token_is_alive', data['token_is_alive']],
       ['refused_at', data['refused_at']],
     ]),
-    rows.length === 0 ? '' : `\nRules for this path (* decides)\n${grid(['', 'Policy', 'Path', 'Capabilities'], rows)}`,
+    rows.length === 0
+      ? ''
+      : `\nRules for this path (* decides)\n${formatGrid(['', 'Policy', 'Path', 'Capabilities'], rows)}`,
     suggestion === '' ? '' : `\nThis rule would allow it:\n\n${suggestion}\n`,
   ].join('');
 }

@@ -1,11 +1,11 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { type Answer, isObject } from '../api.ts';
+import { type NodeResponse, isObject } from '../api.ts';
 import { command, type Connect, type Session } from '../command.ts';
-import { exitRemote, Failure, localFailure } from '../failure.ts';
-import { grid, json, printAnswer, type Row, spelled, table } from '../output.ts';
-import { wholeNumber } from '../option-values.ts';
-import { pgpKeysIn } from './pgp-key-files.ts';
+import { exitRemoteError, CliError, localError } from '../failure.ts';
+import { formatGrid, formatJson, printResponse, type TableRow, formatValue, formatTable } from '../output.ts';
+import { parseWholeNumber } from '../option-values.ts';
+import { readPgpKeys } from './pgp-key-files.ts';
 
 /** Builds `status`, `init`, `unseal` and `seal`. */
 export function sealCommands(connect: Connect): readonly Command[] {
@@ -18,38 +18,38 @@ function status(connect: Connect): Command {
     'lockstep status -format=json',
   ]).action(async (_options: object, self: Command) => {
     const session = connect(self);
-    const { data = {} } = await session.api.call('read', 'sys/seal-status').catch(asError);
-    const leader = data['sealed'] === false ? await leaderOf(session) : {};
-    if (session.format === 'json') session.terminal.print(json({ ...data, ...leader }));
-    else session.terminal.print(table(statusRows(data, leader)));
-    if (data['sealed'] !== false) session.exitWith(exitRemote);
+    const { data = {} } = await session.api.call('read', 'sys/seal-status').catch(rethrowAsLocalFailure);
+    const leader = data['sealed'] === false ? await fetchLeader(session) : {};
+    if (session.format === 'json') session.terminal.print(formatJson({ ...data, ...leader }));
+    else session.terminal.print(formatTable(statusRows(data, leader)));
+    if (data['sealed'] !== false) session.exitWith(exitRemoteError);
   });
 }
 
 /** Rethrows with exit code 1, because Vault's `status` reserves 2 for a sealed node. */
-function asError(fault: unknown): never {
-  throw fault instanceof Failure ? new Failure(1, fault.message, fault.hint) : fault;
+function rethrowAsLocalFailure(error: unknown): never {
+  throw error instanceof CliError ? new CliError(1, error.message, error.hint) : error;
 }
 
 /** Reads `sys/leader`. A failure yields an empty address, so that the rest of the status is still printed. */
-async function leaderOf({ api }: Session): Promise<JsonObject> {
+async function fetchLeader({ api }: Session): Promise<JsonObject> {
   try {
     return (await api.call('read', 'sys/leader')).data ?? {};
-  } catch (fault) {
-    if (fault instanceof Failure) return { leader_address: '' };
-    throw fault;
+  } catch (error) {
+    if (error instanceof CliError) return { leader_address: '' };
+    throw error;
   }
 }
 
-function statusRows(seal: JsonObject, leader: JsonObject): readonly Row[] {
-  const rows: (Row | undefined)[] = [
+function statusRows(seal: JsonObject, leader: JsonObject): readonly TableRow[] {
+  const rows: (TableRow | undefined)[] = [
     ['Seal Type', seal['type']],
     ['Initialized', seal['initialized']],
     ['Sealed', seal['sealed']],
     ['Total Shares', seal['n']],
     ['Threshold', seal['t']],
     seal['sealed'] === true && seal['initialized'] === true
-      ? ['Unseal Progress', `${spelled(seal['progress'] ?? 0)}/${spelled(seal['t'])}`]
+      ? ['Unseal Progress', `${formatValue(seal['progress'] ?? 0)}/${formatValue(seal['t'])}`]
       : undefined,
     ['Version', seal['build_version'] ?? seal['version']],
     // The Vault API version, which clients use for feature detection.
@@ -84,15 +84,15 @@ function init(connect: Connect): Command {
     'lockstep init',
     'lockstep init -key-shares=1 -key-threshold=1 -format=json > keys.json',
   ])
-    .option('--key-shares <number>', 'the number of key shares to generate', wholeNumber, 5)
-    .option('--key-threshold <number>', 'the number of shares required to unseal', wholeNumber, 3)
+    .option('--key-shares <number>', 'the number of key shares to generate', parseWholeNumber, 5)
+    .option('--key-threshold <number>', 'the number of shares required to unseal', parseWholeNumber, 3)
     .option(
       '--recovery-shares <number>',
       'with auto-unseal: the number of recovery shares, for use if the seals are lost',
-      wholeNumber,
+      parseWholeNumber,
       5,
     )
-    .option('--recovery-threshold <number>', 'the number of recovery shares required to unseal', wholeNumber, 3)
+    .option('--recovery-threshold <number>', 'the number of recovery shares required to unseal', parseWholeNumber, 3)
     .option('--pgp-keys <files>', 'PGP public keys to encrypt the shares, one per share')
     .option('--recovery-pgp-keys <files>', 'PGP public keys to encrypt the recovery shares')
     .option('--root-token-pgp-key <file>', 'a PGP public key to encrypt the root token')
@@ -100,59 +100,60 @@ function init(connect: Connect): Command {
     .action(async (options: InitOptions, self: Command) => {
       const { api, format, terminal, exitWith } = connect(self);
       if (options.status === true) {
-        const isInitialized = (await api.call('read', 'sys/init').catch(asError)).data?.['initialized'] === true;
+        const isInitialized =
+          (await api.call('read', 'sys/init').catch(rethrowAsLocalFailure)).data?.['initialized'] === true;
         terminal.print(isInitialized ? 'The cluster is initialized\n' : 'The cluster is not initialized\n');
         if (!isInitialized) exitWith(2);
         return;
       }
-      const status = (await api.call('read', 'sys/seal-status').catch(asError)).data ?? {};
-      const opensItself = status['recovery_seal'] === true;
-      const shares = opensItself
+      const status = (await api.call('read', 'sys/seal-status').catch(rethrowAsLocalFailure)).data ?? {};
+      const isAutoUnseal = status['recovery_seal'] === true;
+      const shares = isAutoUnseal
         ? { recovery_shares: options.recoveryShares, recovery_threshold: options.recoveryThreshold }
         : { secret_shares: options.keyShares, secret_threshold: options.keyThreshold };
-      const answer = await api.call('write', 'sys/init', { ...shares, ...pgpKeysOf(options) });
-      if (format === 'json') terminal.print(json(initJson(answer, options)));
-      else terminal.print(opensItself ? recoveryText(answer, options) : initText(answer, options));
+      const response = await api.call('write', 'sys/init', { ...shares, ...buildPgpFields(options) });
+      if (format === 'json') terminal.print(formatJson(initJson(response, options)));
+      else terminal.print(isAutoUnseal ? formatRecoveryKeys(response, options) : formatUnsealKeys(response, options));
     });
 }
 
-function pgpKeysOf({ pgpKeys, recoveryPgpKeys, rootTokenPgpKey }: InitOptions): JsonObject {
+function buildPgpFields({ pgpKeys, recoveryPgpKeys, rootTokenPgpKey }: InitOptions): JsonObject {
   return {
-    ...(pgpKeys === undefined ? {} : { pgp_keys: pgpKeysIn(pgpKeys) }),
-    ...(recoveryPgpKeys === undefined ? {} : { recovery_pgp_keys: pgpKeysIn(recoveryPgpKeys) }),
-    ...(rootTokenPgpKey === undefined ? {} : { root_token_pgp_key: pgpKeysIn(rootTokenPgpKey)[0] }),
+    ...(pgpKeys === undefined ? {} : { pgp_keys: readPgpKeys(pgpKeys) }),
+    ...(recoveryPgpKeys === undefined ? {} : { recovery_pgp_keys: readPgpKeys(recoveryPgpKeys) }),
+    ...(rootTokenPgpKey === undefined ? {} : { root_token_pgp_key: readPgpKeys(rootTokenPgpKey)[0] }),
   };
 }
 
-function textsIn(answer: Answer, name: string): readonly string[] {
-  const value = answer.data?.[name];
+function getStrings(response: NodeResponse, name: string): readonly string[] {
+  const value = response.data?.[name];
   return Array.isArray(value) ? value.map(String) : [];
 }
 
 /** Builds the JSON output in the format of `vault operator init`, for existing scripts. */
-function initJson(answer: Answer, options: InitOptions): JsonObject {
+function initJson(response: NodeResponse, options: InitOptions): JsonObject {
   return {
-    unseal_keys_b64: textsIn(answer, 'keys_base64'),
-    unseal_keys_hex: textsIn(answer, 'keys'),
+    unseal_keys_b64: getStrings(response, 'keys_base64'),
+    unseal_keys_hex: getStrings(response, 'keys'),
     unseal_shares: options.keyShares,
     unseal_threshold: options.keyThreshold,
-    ...(answer.data?.['recovery_keys'] === undefined
+    ...(response.data?.['recovery_keys'] === undefined
       ? {}
       : {
-          recovery_keys_b64: textsIn(answer, 'recovery_keys_base64'),
-          recovery_keys_hex: textsIn(answer, 'recovery_keys'),
+          recovery_keys_b64: getStrings(response, 'recovery_keys_base64'),
+          recovery_keys_hex: getStrings(response, 'recovery_keys'),
           recovery_keys_shares: options.recoveryShares,
           recovery_keys_threshold: options.recoveryThreshold,
         }),
-    root_token: answer.data?.['root_token'],
+    root_token: response.data?.['root_token'],
   };
 }
 
-function recoveryText(answer: Answer, { recoveryShares, recoveryThreshold }: InitOptions): string {
-  const keys = textsIn(answer, 'recovery_keys_base64').map((key, at) => `Recovery Key ${at + 1}: ${key}`);
+function formatRecoveryKeys(response: NodeResponse, { recoveryShares, recoveryThreshold }: InitOptions): string {
+  const keys = getStrings(response, 'recovery_keys_base64').map((key, at) => `Recovery Key ${at + 1}: ${key}`);
   return `${keys.join('\n')}
 
-Initial Root Token: ${spelled(answer.data?.['root_token'])}
+Initial Root Token: ${formatValue(response.data?.['root_token'])}
 
 The cluster is initialized, and its nodes unseal themselves. ${recoveryThreshold} of the ${recoveryShares} recovery keys unseal a node by hand when
 none of its seals can, and let their holders replace the keys or make a root token. These are the only copies: give each to a different
@@ -160,11 +161,11 @@ person now.
 `;
 }
 
-function initText(answer: Answer, { keyShares, keyThreshold }: InitOptions): string {
-  const keys = textsIn(answer, 'keys_base64').map((key, at) => `Unseal Key ${at + 1}: ${key}`);
+function formatUnsealKeys(response: NodeResponse, { keyShares, keyThreshold }: InitOptions): string {
+  const keys = getStrings(response, 'keys_base64').map((key, at) => `Unseal Key ${at + 1}: ${key}`);
   return `${keys.join('\n')}
 
-Initial Root Token: ${spelled(answer.data?.['root_token'])}
+Initial Root Token: ${formatValue(response.data?.['root_token'])}
 
 The cluster is initialized with ${keyShares} key shares and a threshold of ${keyThreshold}. These are the only copies of the
 shares: give each to a different person now. Unsealing requires ${keyThreshold} of them; with fewer, the data is unrecoverable.
@@ -183,38 +184,38 @@ function unseal(connect: Connect): Command {
       'a key share in hex or base64; - reads stdin; omit it to be prompted (arguments stay in the shell history)',
     )
     .option('--reset', 'discard the shares submitted so far')
-    .action(async (given: string | undefined, options: { readonly reset?: boolean }, self: Command) => {
+    .action(async (input: string | undefined, options: { readonly reset?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer =
+      const response =
         options.reset === true
           ? await api.call('write', 'sys/unseal', { reset: true })
-          : await api.call('write', 'sys/unseal', { key: await shareOf(given, terminal) });
-      if (format === 'json') terminal.print(json(answer.body));
-      else terminal.print(table(statusRows(isObject(answer.data) ? answer.data : {}, {})));
+          : await api.call('write', 'sys/unseal', { key: await readKeyShare(input, terminal) });
+      if (format === 'json') terminal.print(formatJson(response.body));
+      else terminal.print(formatTable(statusRows(isObject(response.data) ? response.data : {}, {})));
     });
 }
 
 /** Reads a key share from the argument, a hidden prompt or stdin. */
-export async function shareOf(given: string | undefined, terminal: Session['terminal']): Promise<string> {
-  if (given !== undefined && given !== '-') return given.trim();
-  if (given === undefined && terminal.askHidden !== undefined)
+export async function readKeyShare(input: string | undefined, terminal: Session['terminal']): Promise<string> {
+  if (input !== undefined && input !== '-') return input.trim();
+  if (input === undefined && terminal.askHidden !== undefined)
     return (await terminal.askHidden('Unseal Key (will be hidden): ')).trim();
   const share = (await terminal.readStdin()).trim();
   if (share === '')
-    throw localFailure('no key was given', 'Type it when asked for, or send it: lockstep unseal - < share.txt');
+    throw localError('no key was given', 'Type it when asked for, or send it: lockstep unseal - < share.txt');
   return share;
 }
 
 function seal(connect: Connect): Command {
-  const made = command(
+  const cmd = command(
     'seal',
     "seal the node, discarding its keys from memory; subcommands manage the cluster's seals",
     ['lockstep seal', 'lockstep seal list', 'lockstep seal add awskms', 'lockstep seal remove awskms'],
   ).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
-    printAnswer(terminal, await api.call('write', 'sys/seal'), { format, done: 'Success! The node is sealed.' });
+    printResponse(terminal, await api.call('write', 'sys/seal'), { format, done: 'Success! The node is sealed.' });
   });
-  return made.addCommand(sealList(connect)).addCommand(sealAdd(connect)).addCommand(sealRemove(connect));
+  return cmd.addCommand(sealList(connect)).addCommand(sealAdd(connect)).addCommand(sealRemove(connect));
 }
 
 function sealList(connect: Connect): Command {
@@ -222,11 +223,11 @@ function sealList(connect: Connect): Command {
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const { data = {}, body } = await api.call('read', 'sys/seals');
-      if (format === 'json') return terminal.print(json(body));
+      if (format === 'json') return terminal.print(formatJson(body));
       const seals = Array.isArray(data['seals']) ? data['seals'].filter(isObject) : [];
       const names = ['name', 'type', 'shares', 'threshold', 'on_this_node'];
-      const rows = seals.map((one) => names.map((name) => spelled(one[name])));
-      terminal.print(grid(['Name', 'Type', 'Shares', 'Threshold', 'On this node'], rows));
+      const rows = seals.map((item) => names.map((name) => formatValue(item[name])));
+      terminal.print(formatGrid(['Name', 'Type', 'Shares', 'Threshold', 'On this node'], rows));
     },
   );
 }
@@ -237,15 +238,15 @@ function sealAdd(connect: Connect): Command {
     'lockstep seal add shamir -key-shares=5 -key-threshold=3',
   ])
     .argument('<name>', "the seal's name in the node's configuration; shamir for key shares")
-    .option('--key-shares <number>', 'the number of key shares to generate', wholeNumber, 5)
-    .option('--key-threshold <number>', 'the number of shares required to unseal', wholeNumber, 3)
+    .option('--key-shares <number>', 'the number of key shares to generate', parseWholeNumber, 5)
+    .option('--key-threshold <number>', 'the number of shares required to unseal', parseWholeNumber, 3)
     .action(async (name: string, options: Pick<InitOptions, 'keyShares' | 'keyThreshold'>, self: Command) => {
       const { api, format, terminal } = connect(self);
       const shares = { secret_shares: options.keyShares, secret_threshold: options.keyThreshold };
-      const answer = await api.call('write', `sys/seals/${name}`, name === 'shamir' ? shares : {});
-      const keys = textsIn(answer, 'keys_base64').map((key, at) => `Unseal Key ${at + 1}: ${key}\n`);
+      const response = await api.call('write', `sys/seals/${name}`, name === 'shamir' ? shares : {});
+      const keys = getStrings(response, 'keys_base64').map((key, at) => `Unseal Key ${at + 1}: ${key}\n`);
       if (format !== 'json' && keys.length > 0) terminal.print(keys.join(''));
-      else printAnswer(terminal, answer, { format, done: `Success! ${name} can now unseal the cluster.` });
+      else printResponse(terminal, response, { format, done: `Success! ${name} can now unseal the cluster.` });
     });
 }
 
@@ -254,7 +255,7 @@ function sealRemove(connect: Connect): Command {
     .argument('<name>', 'the name from lockstep seal list')
     .action(async (name: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const answer = await api.call('delete', `sys/seals/${name}`);
-      printAnswer(terminal, answer, { format, done: `Success! ${name} can no longer unseal the cluster.` });
+      const response = await api.call('delete', `sys/seals/${name}`);
+      printResponse(terminal, response, { format, done: `Success! ${name} can no longer unseal the cluster.` });
     });
 }

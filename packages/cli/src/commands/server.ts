@@ -2,10 +2,10 @@ import { hostname } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
 import { command } from '../command.ts';
-import { Failure, localFailure } from '../failure.ts';
-import { firstStart } from '../bootstrap/first-start.ts';
-import { nodeFromFile } from '../bootstrap/node-from-file.ts';
-import { json } from '../output.ts';
+import { CliError, localError } from '../failure.ts';
+import { applyOnFirstStart } from '../bootstrap/first-start.ts';
+import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
+import { formatJson } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface ServerOptions {
@@ -30,23 +30,24 @@ export function serverCommand(terminal: Terminal): Command {
     .addOption(new Option('--print-config', "with -f: print this node's configuration and exit").conflicts('config'))
     .option('--join-token-file <file>', 'join with this token if the data directory is empty')
     .action(async (options: ServerOptions) => {
-      if (options.printConfig === true) return terminal.print(json(sourceOf(options).content));
+      if (options.printConfig === true) return terminal.print(formatJson(loadConfigSource(options).content));
       const { config, file, joinTokenFile } = options;
-      const source = config ?? sourceOf(options);
+      const source = config ?? loadConfigSource(options);
       const { runServer } = await import('@lockstep/server/main');
-      const { startFailure } = await import('@lockstep/server/node/start-failure');
+      const { describeStartFailure } = await import('@lockstep/server/node/start-failure');
       const running = runServer(source, {
         joinTokenFile,
-        firstStart: file === undefined ? undefined : async (cluster) => await firstStart(file, cluster, terminal),
+        firstStart:
+          file === undefined ? undefined : async (cluster) => await applyOnFirstStart(file, cluster, terminal),
       });
       await running.catch((error: unknown) => {
-        const { message, exitCode } = startFailure(error);
-        throw new Failure(exitCode, `the node did not start: ${message}`);
+        const { message, exitCode } = describeStartFailure(error);
+        throw new CliError(exitCode, `the node did not start: ${message}`);
       });
     });
 }
 
-function sourceOf({ file, node }: ServerOptions): { readonly file: string; readonly content: JsonObject } {
-  if (file === undefined) throw localFailure('specify a node configuration with --config, or a cluster file with -f');
-  return { file, content: nodeFromFile(file, node, hostname()) };
+function loadConfigSource({ file, node }: ServerOptions): { readonly file: string; readonly content: JsonObject } {
+  if (file === undefined) throw localError('specify a node configuration with --config, or a cluster file with -f');
+  return { file, content: readNodeConfigFromClusterFile(file, node, hostname()) };
 }

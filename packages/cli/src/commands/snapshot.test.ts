@@ -39,11 +39,11 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-type Answer = (request: IncomingMessage, response: ServerResponse) => void;
+type Handler = (request: IncomingMessage, response: ServerResponse) => void;
 
-async function node(answer: Answer): Promise<string> {
-  const server = createServer(answer);
-  server.on('checkContinue', answer);
+async function startStubNode(handler: Handler): Promise<string> {
+  const server = createServer(handler);
+  server.on('checkContinue', handler);
   servers.push(server);
   await new Promise<void>((resolve) => {
     server.listen(0, '127.0.0.1', resolve);
@@ -55,7 +55,7 @@ async function node(answer: Answer): Promise<string> {
 
 async function lockstep(
   args: readonly string[],
-  asked: string | { readonly [name: string]: string } = 'http://127.0.0.1:1',
+  target: string | { readonly [name: string]: string } = 'http://127.0.0.1:1',
 ): Promise<{ readonly code: number; readonly out: string; readonly err: string }> {
   let out = '';
   let err = '';
@@ -64,18 +64,18 @@ async function lockstep(
     printError: (text) => (err += text),
     readStdin: async () => '',
     askHidden: undefined,
-    environment: typeof asked === 'string' ? { LOCKSTEP_ADDR: asked, LOCKSTEP_TOKEN: 'token' } : asked,
+    environment: typeof target === 'string' ? { LOCKSTEP_ADDR: target, LOCKSTEP_TOKEN: 'token' } : target,
     homeDirectory: folder,
   });
   return { code, out, err };
 }
 
-function say(response: ServerResponse, status: number, body: object): void {
+function sendJson(response: ServerResponse, status: number, body: object): void {
   response.writeHead(status, { 'Content-Type': 'application/json' });
   response.end(JSON.stringify(body));
 }
 
-const giving = (data: Uint8Array, declared = data.length): Answer => {
+const serveBytes = (data: Uint8Array, declared = data.length): Handler => {
   return (_request, response) => {
     response.writeHead(200, { 'Content-Type': 'application/octet-stream', 'Content-Length': declared });
     response.write(data, () => (data.length === declared ? response.end() : response.destroy()));
@@ -85,7 +85,10 @@ const giving = (data: Uint8Array, declared = data.length): Answer => {
 test('keep saves to a directory, prunes old snapshots and leaves other files', async () => {
   const old = ['lockstep-20250101T000000Z.snapshot', 'lockstep-20250102T000000Z.snapshot'];
   for (const name of [...old, 'mine.snapshot']) writeFileSync(join(folder, name), '');
-  const { code, out } = await lockstep(['snapshot', 'keep', '--last=2', folder], await node(giving(sample)));
+  const { code, out } = await lockstep(
+    ['snapshot', 'keep', '--last=2', folder],
+    await startStubNode(serveBytes(sample)),
+  );
   expect([code, out]).toEqual([0, expect.stringContaining(`removed ${join(folder, old[0] ?? '')}`)]);
   expect(readdirSync(folder)).toEqual([
     old[1],
@@ -100,25 +103,27 @@ test('keep preserves the new snapshot despite future-dated ones, and unrelated p
     writeFileSync(join(folder, name), '');
     utimesSync(join(folder, name), 0, 0);
   }
-  expect((await lockstep(['snapshot', 'keep', '--last=1', folder], await node(giving(sample)))).code).toBe(0);
+  expect((await lockstep(['snapshot', 'keep', '--last=1', folder], await startStubNode(serveBytes(sample)))).code).toBe(
+    0,
+  );
   expect(readdirSync(folder)).toEqual([expect.stringMatching(/^lockstep-20.*snapshot$/), ...others]);
 });
 
 /** Saves, restore-tests, lists and inspects a snapshot in a bucket. Does nothing if no S3 server is available. */
-async function keepsInBucket(settings: { readonly [name: string]: string }, config: string): Promise<void> {
+async function checkBucketBackup(settings: { readonly [name: string]: string }, config: string): Promise<void> {
   const server = await startS3(...s3Servers[0]);
   if (server === undefined) return;
   // The AWS SDK reads its credentials from the environment.
   for (const [name, value] of Object.entries(server.environment)) vi.stubEnv(name, value);
   try {
     const bucket = `s3://${server.bucket}/nightly`;
-    const kept = await lockstep(['snapshot', 'keep', '--path-style', `--prove=${config}`, bucket], settings);
-    expect(kept).toMatchObject({ code: 0, out: expect.stringMatching(/^saved s3:.*\nproven: /), err: '' });
+    const stored = await lockstep(['snapshot', 'keep', '--path-style', `--prove=${config}`, bucket], settings);
+    expect(stored).toMatchObject({ code: 0, out: expect.stringMatching(/^saved s3:.*\nproven: /), err: '' });
     const environment = { AWS_ENDPOINT_URL: server.options.endpoint };
     const listed = await lockstep(['snapshot', 'list', '-path-style', '-format=json', bucket], environment);
-    const [one] = JSON.parse(listed.out);
-    expect(one).toMatchObject({ proven: true });
-    const inspected = await lockstep(['snapshot', 'inspect', '-path-style', `${bucket}/${one.name}`], environment);
+    const [item] = JSON.parse(listed.out);
+    expect(item).toMatchObject({ proven: true });
+    const inspected = await lockstep(['snapshot', 'inspect', '-path-style', `${bucket}/${item.name}`], environment);
     expect(inspected.out).toMatch(/checksums +all hold/);
   } finally {
     vi.unstubAllEnvs();
@@ -135,7 +140,7 @@ test('prove restores a snapshot into a temporary node', async () => {
   const config = real.files.configFile;
   const proven = await lockstep(['snapshot', 'prove', `--config=${config}`, file]);
   expect(proven).toEqual({ code: 0, out: `${file} was restored, opened, and served\n`, err: '' });
-  await keepsInBucket(settings, config);
+  await checkBucketBackup(settings, config);
   // Use a seal key that differs from the snapshot's.
   const other = join(folder, 'other', 'node.json');
   mkdirSync(dirname(other));
@@ -146,7 +151,7 @@ test('prove restores a snapshot into a temporary node', async () => {
   await real.close();
 }, 120_000);
 
-test('restore --path restores only the given paths, with the caller\'s permissions', async () => {
+test("restore --path restores only the given paths, with the caller's permissions", async () => {
   const real = await openRealNode();
   const put = async (path: string, body: object): Promise<void> => {
     const { status, text } = await real.call('POST', path, { body: { ...body } });
@@ -221,35 +226,39 @@ describe('save', () => {
     expect(readFileSync(file, 'utf8')).toBe('a backup');
   });
 
-  test.each<[string, Answer, RegExp]>([
-    ['is denied', (_request, response) => say(response, 403, { errors: ['permission denied'] }), /permission denied/],
-    ['is interrupted', giving(sample.subarray(0, 1000), sample.length), /response interrupted/],
-    ['is truncated', giving(sample.subarray(0, 1000)), /truncated/],
+  test.each<[string, Handler, RegExp]>([
+    [
+      'is denied',
+      (_request, response) => sendJson(response, 403, { errors: ['permission denied'] }),
+      /permission denied/,
+    ],
+    ['is interrupted', serveBytes(sample.subarray(0, 1000), sample.length), /response interrupted/],
+    ['is truncated', serveBytes(sample.subarray(0, 1000)), /truncated/],
     [
       'is modified in transit',
-      giving(Buffer.from(sample.toString('latin1').replace('recorded', 'recordet'), 'latin1')),
+      serveBytes(Buffer.from(sample.toString('latin1').replace('recorded', 'recordet'), 'latin1')),
       /hash differs/,
     ],
-    ['is not a snapshot', giving(Buffer.from('<html>')), /not a saved snapshot/],
-    ['is a JSON response', (_request, response) => say(response, 200, { a: 1 }), /did not return a file/],
-  ])('leaves no file if the download %s', async (_what, answer, message) => {
-    const { code, err } = await lockstep(['snapshot', 'save', file], await node(answer));
+    ['is not a snapshot', serveBytes(Buffer.from('<html>')), /not a saved snapshot/],
+    ['is a JSON response', (_request, response) => sendJson(response, 200, { a: 1 }), /did not return a file/],
+  ])('leaves no file if the download %s', async (_what, handler, message) => {
+    const { code, err } = await lockstep(['snapshot', 'save', file], await startStubNode(handler));
     expect([code, err]).toEqual([2, expect.stringMatching(message)]);
     expect(readdirSync(folder)).toEqual([]);
   });
 
   test('does not touch the partial file of a concurrent save', async () => {
     writeFileSync(`${file}.part`, 'half');
-    const { code, err } = await lockstep(['snapshot', 'save', file], await node(giving(sample)));
+    const { code, err } = await lockstep(['snapshot', 'save', file], await startStubNode(serveBytes(sample)));
     expect([code, err]).toEqual([1, expect.stringContaining('EEXIST')]);
     expect(readFileSync(`${file}.part`, 'utf8')).toBe('half');
   });
 
   test('writes an owner-only file and prints its metadata', async () => {
     let token: unknown;
-    const address = await node((request, response) => {
+    const address = await startStubNode((request, response) => {
       token = request.headers['x-vault-token'];
-      giving(sample)(request, response);
+      serveBytes(sample)(request, response);
     });
     const { code, out } = await lockstep(['snapshot', 'save', file], address);
     expect([code, token]).toEqual([0, 'token']);
@@ -293,7 +302,7 @@ describe('inspect', () => {
 });
 
 describe('restore', () => {
-  const leads = (address?: string): object =>
+  const leaderResponse = (address?: string): object =>
     address === undefined ? { is_self: true, leader_address: '' } : { is_self: false, leader_address: address };
 
   test('does not upload an invalid snapshot', async () => {
@@ -305,10 +314,10 @@ describe('restore', () => {
   test('sends no data if the node rejects the request', async () => {
     writeFileSync(file, sample);
     let bytes = 0;
-    const address = await node((request, response) => {
-      if (request.url === '/v1/sys/leader') return say(response, 200, leads());
+    const address = await startStubNode((request, response) => {
+      if (request.url === '/v1/sys/leader') return sendJson(response, 200, leaderResponse());
       request.on('data', (data: Buffer) => (bytes += data.length));
-      say(response, 403, { errors: ['permission denied'] });
+      sendJson(response, 403, { errors: ['permission denied'] });
     });
     const { code, err } = await lockstep(['snapshot', 'restore', file], address);
     expect([code, bytes, err]).toEqual([2, 0, expect.stringContaining('permission denied')]);
@@ -316,21 +325,21 @@ describe('restore', () => {
 
   test('uploads to the leader, uses the force endpoint for -force, and prompts to unseal', async () => {
     writeFileSync(file, sample);
-    const got: { readonly url: string | undefined; readonly isWhole: boolean }[] = [];
-    const leader = await node((request, response) => {
+    const uploads: { readonly url: string | undefined; readonly isWhole: boolean }[] = [];
+    const leader = await startStubNode((request, response) => {
       response.writeContinue();
       void buffer(request).then((body) => {
-        got.push({ url: request.url, isWhole: body.equals(sample) });
+        uploads.push({ url: request.url, isWhole: body.equals(sample) });
         const sealed = request.url !== route;
-        say(response, 200, { request_id: 'r', data: { index: 9, snapshot_index: 4, sealed } });
+        sendJson(response, 200, { request_id: 'r', data: { index: 9, snapshot_index: 4, sealed } });
       });
     });
-    const follower = await node((_request, response) => say(response, 200, leads(leader)));
+    const follower = await startStubNode((_request, response) => sendJson(response, 200, leaderResponse(leader)));
     const plain = await lockstep(['snapshot', 'restore', file], follower);
     expect([plain.code, plain.out]).toEqual([0, expect.stringMatching(/^sealed +false$/m)]);
     const forced = await lockstep(['snapshot', 'restore', '-force', file], follower);
     expect([forced.code, forced.out]).toEqual([0, expect.stringContaining('Every node is sealed now.')]);
-    expect(got).toEqual([
+    expect(uploads).toEqual([
       { url: route, isWhole: true },
       { url: `${route}-force`, isWhole: true },
     ]);
@@ -338,8 +347,8 @@ describe('restore', () => {
 
   test('reports an unknown outcome if the response is lost', async () => {
     writeFileSync(file, sample);
-    const address = await node((request, response) => {
-      if (request.url === '/v1/sys/leader') return say(response, 200, leads());
+    const address = await startStubNode((request, response) => {
+      if (request.url === '/v1/sys/leader') return sendJson(response, 200, leaderResponse());
       response.writeContinue();
       request.resume().on('end', () => response.destroy());
     });

@@ -1,9 +1,9 @@
 import type { Json } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { command, type Connect } from '../command.ts';
-import { localFailure } from '../failure.ts';
-import { json, printAnswer } from '../output.ts';
-import { pairsOf, several, wholeNumber } from '../option-values.ts';
+import { localError } from '../failure.ts';
+import { formatJson, printResponse } from '../output.ts';
+import { parsePairs, collectRepeated, parseWholeNumber } from '../option-values.ts';
 
 interface CreateOptions {
   readonly policy?: readonly string[];
@@ -23,7 +23,7 @@ interface CreateOptions {
   readonly field?: string;
 }
 
-interface WhichOptions {
+interface TokenSelectorOptions {
   readonly accessor?: boolean;
   readonly self?: boolean;
   readonly increment?: string;
@@ -48,13 +48,13 @@ function create(connect: Connect): Command {
     'lockstep token create -policy=web -policy=metrics -ttl=8h',
     'lockstep token create -field=token -policy=web',
   ])
-    .option('--policy <name>', 'can be repeated', several)
+    .option('--policy <name>', 'can be repeated', collectRepeated)
     .option('--ttl <duration>', "the token's time to live")
     .option('--explicit-max-ttl <duration>', "a maximum lifetime that renewals can't exceed")
     .option('--period <duration>', 'create a periodic token, renewable indefinitely for this period')
     .option('--display-name <name>', 'shown in the audit trail')
-    .option('--use-limit <number>', 'the maximum number of uses', wholeNumber)
-    .option('--metadata <key=value>', 'can be repeated', several)
+    .option('--use-limit <number>', 'the maximum number of uses', parseWholeNumber)
+    .option('--metadata <key=value>', 'can be repeated', collectRepeated)
     .option('--renewable <true|false>')
     .option('--type <service|batch>')
     .option('--orphan', 'create a token with no parent, which can outlive yours')
@@ -65,10 +65,11 @@ function create(connect: Connect): Command {
     .option('--field <name>', 'print only this field (token, token_accessor, …)')
     .action(async (options: CreateOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const by = options.role === undefined ? '' : `/${options.role}`;
-      const path = options.orphan === true && by === '' ? 'auth/token/create-orphan' : `auth/token/create${by}`;
-      const answer = await api.call('write', path, createFields(options));
-      printAnswer(terminal, answer, { format, field: options.field, done: '' });
+      const roleSuffix = options.role === undefined ? '' : `/${options.role}`;
+      const path =
+        options.orphan === true && roleSuffix === '' ? 'auth/token/create-orphan' : `auth/token/create${roleSuffix}`;
+      const response = await api.call('write', path, createFields(options));
+      printResponse(terminal, response, { format, field: options.field, done: '' });
     });
 }
 
@@ -80,7 +81,7 @@ function createFields(options: CreateOptions): { [name: string]: Json } {
     period: options.period,
     display_name: options.displayName,
     num_uses: options.useLimit,
-    meta: options.metadata === undefined ? undefined : pairsOf(options.metadata),
+    meta: options.metadata === undefined ? undefined : parsePairs(options.metadata),
     renewable: options.renewable,
     type: options.type,
     no_default_policy: options.defaultPolicy ? undefined : true,
@@ -100,18 +101,18 @@ function capabilities(connect: Connect): Command {
     .argument('<token-or-path>')
     .argument('[path]')
     .option('--accessor', 'treat the argument as an accessor')
-    .action(async (first: string, second: string | undefined, options: WhichOptions, self: Command) => {
+    .action(async (first: string, second: string | undefined, options: TokenSelectorOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const path = second ?? first;
-      const answer =
+      const response =
         second === undefined
           ? await api.call('write', 'sys/capabilities-self', { path })
           : options.accessor === true
             ? await api.call('write', 'sys/capabilities-accessor', { accessor: first, path })
             : await api.call('write', 'sys/capabilities', { token: first, path });
-      const told = answer.data?.['capabilities'];
-      const names = Array.isArray(told) ? told.map(String).toSorted() : [];
-      terminal.print(format === 'json' ? json(names) : `${names.join(', ')}\n`);
+      const granted = response.data?.['capabilities'];
+      const names = Array.isArray(granted) ? granted.map(String).toSorted() : [];
+      terminal.print(format === 'json' ? formatJson(names) : `${names.join(', ')}\n`);
     });
 }
 
@@ -122,16 +123,16 @@ function lookup(connect: Connect): Command {
   ])
     .argument('[token]', 'the token or, with --accessor, its accessor; - reads it from stdin')
     .option('--accessor', 'treat the argument as an accessor')
-    .action(async (given: string | undefined, options: WhichOptions, self: Command) => {
+    .action(async (input: string | undefined, options: TokenSelectorOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const which = given === '-' ? (await terminal.readStdin()).trim() : given;
-      const answer =
-        which === undefined
+      const target = input === '-' ? (await terminal.readStdin()).trim() : input;
+      const response =
+        target === undefined
           ? await api.call('read', 'auth/token/lookup-self')
           : options.accessor === true
-            ? await api.call('write', 'auth/token/lookup-accessor', { accessor: which })
-            : await api.call('write', 'auth/token/lookup', { token: which });
-      printAnswer(terminal, answer, { format, done: '' });
+            ? await api.call('write', 'auth/token/lookup-accessor', { accessor: target })
+            : await api.call('write', 'auth/token/lookup', { token: target });
+      printResponse(terminal, response, { format, done: '' });
     });
 }
 
@@ -140,16 +141,16 @@ function renew(connect: Connect): Command {
     .argument('[token]')
     .option('--accessor', 'treat the argument as an accessor')
     .option('--increment <duration>', 'the requested time to live')
-    .action(async (given: string | undefined, options: WhichOptions, self: Command) => {
+    .action(async (input: string | undefined, options: TokenSelectorOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const increment = options.increment === undefined ? {} : { increment: options.increment };
-      const answer =
-        given === undefined
+      const response =
+        input === undefined
           ? await api.call('write', 'auth/token/renew-self', increment)
           : options.accessor === true
-            ? await api.call('write', 'auth/token/renew-accessor', { accessor: given, ...increment })
-            : await api.call('write', 'auth/token/renew', { token: given, ...increment });
-      printAnswer(terminal, answer, { format, done: '' });
+            ? await api.call('write', 'auth/token/renew-accessor', { accessor: input, ...increment })
+            : await api.call('write', 'auth/token/renew', { token: input, ...increment });
+      printResponse(terminal, response, { format, done: '' });
     });
 }
 
@@ -162,16 +163,16 @@ function revoke(connect: Connect): Command {
     .argument('[token]', 'the token or, with --accessor, its accessor; - reads it from stdin')
     .option('--accessor', 'treat the argument as an accessor')
     .option('--self', 'revoke your own token')
-    .action(async (given: string | undefined, options: WhichOptions, self: Command) => {
+    .action(async (input: string | undefined, options: TokenSelectorOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      if ((given === undefined) !== (options.self === true)) throw localFailure('give a token, or --self for your own');
-      const which = given === '-' ? (await terminal.readStdin()).trim() : given;
-      const answer =
-        which === undefined
+      if ((input === undefined) !== (options.self === true)) throw localError('give a token, or --self for your own');
+      const target = input === '-' ? (await terminal.readStdin()).trim() : input;
+      const response =
+        target === undefined
           ? await api.call('write', 'auth/token/revoke-self')
           : options.accessor === true
-            ? await api.call('write', 'auth/token/revoke-accessor', { accessor: which })
-            : await api.call('write', 'auth/token/revoke', { token: which });
-      printAnswer(terminal, answer, { format, done: 'Success! Revoked token (if it existed)' });
+            ? await api.call('write', 'auth/token/revoke-accessor', { accessor: target })
+            : await api.call('write', 'auth/token/revoke', { token: target });
+      printResponse(terminal, response, { format, done: 'Success! Revoked token (if it existed)' });
     });
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import type { Answer, Api } from '../api.ts';
+import type { NodeResponse, Api } from '../api.ts';
 import { command, type Connect } from '../command.ts';
-import { printAnswer } from '../output.ts';
+import { printResponse } from '../output.ts';
 
 /** Builds `unwrap`, which retrieves the response stored under a wrapping token. */
 export function unwrapCommand(connect: Connect): Command {
@@ -11,16 +11,16 @@ export function unwrapCommand(connect: Connect): Command {
   ])
     .argument('[token]', 'the wrapping token, or - for stdin (default: your token)')
     .option('--field <name>', 'print only this field')
-    .action(async (given: string | undefined, options: { readonly field?: string }, self: Command) => {
+    .action(async (input: string | undefined, options: { readonly field?: string }, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const token = given === '-' ? (await terminal.readStdin()).trim() : given;
-      const answer = token === undefined ? await api.call('write', 'sys/wrapping/unwrap') : await unwrap(api, token);
-      printAnswer(terminal, answer, { format, field: options.field, done: 'The wrapped response is empty' });
+      const token = input === '-' ? (await terminal.readStdin()).trim() : input;
+      const response = token === undefined ? await api.call('write', 'sys/wrapping/unwrap') : await unwrap(api, token);
+      printResponse(terminal, response, { format, field: options.field, done: 'The wrapped response is empty' });
     });
 }
 
 /** Unwraps a response. Authenticates with the wrapping token if the client has no token. */
-async function unwrap(api: Api, token: string): Promise<Answer> {
+async function unwrap(api: Api, token: string): Promise<NodeResponse> {
   return api.hasToken
     ? await api.call('write', 'sys/wrapping/unwrap', { token })
     : await api.withToken(token).call('write', 'sys/wrapping/unwrap');

@@ -2,17 +2,17 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { isObject } from '../api.ts';
 import { command, type Connect } from '../command.ts';
-import { grid, json, spelled } from '../output.ts';
+import { formatGrid, formatJson, formatValue } from '../output.ts';
 
 const path = 'sys/cluster/upgrade';
 
 /** Builds `upgrade`, which checks or finishes a rolling upgrade. */
 export function upgradeCommand(connect: Connect): Command {
-  const made = command('upgrade', 'check or finish a rolling upgrade', [
+  const cmd = command('upgrade', 'check or finish a rolling upgrade', [
     'lockstep upgrade status',
     'lockstep upgrade finish',
   ]);
-  return made.addCommand(status(connect)).addCommand(finish(connect));
+  return cmd.addCommand(status(connect)).addCommand(finish(connect));
 }
 
 function status(connect: Connect): Command {
@@ -22,7 +22,7 @@ function status(connect: Connect): Command {
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
     const { data = {}, body } = await api.call('read', path);
-    terminal.print(format === 'json' ? json(body) : statusText(data));
+    terminal.print(format === 'json' ? formatJson(body) : formatStatus(data));
   });
 }
 
@@ -35,26 +35,26 @@ function finish(connect: Connect): Command {
     .action(async (options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
       const { data = {}, body } = await api.call('write', path, { dry_run: options.dryRun === true });
-      terminal.print(format === 'json' ? json(body) : statusText(data));
+      terminal.print(format === 'json' ? formatJson(body) : formatStatus(data));
     });
 }
 
-function statusText(data: JsonObject): string {
+function formatStatus(data: JsonObject): string {
   const members = Array.isArray(data['members']) ? data['members'].filter(isObject) : [];
-  const rows = members.map(({ id, name, program, fact_version: speaks }) => [
-    spelled(id),
-    spelled(name),
-    program === '' ? 'silent' : spelled(program),
-    program === '' ? '' : spelled(speaks),
+  const rows = members.map(({ id, name, program, fact_version: supportedVersion }) => [
+    formatValue(id),
+    formatValue(name),
+    program === '' ? 'silent' : formatValue(program),
+    program === '' ? '' : formatValue(supportedVersion),
   ]);
-  return `${grid(['Id', 'Name', 'Version', 'Fact version'], rows)}\n${outlook(data)}\n`;
+  return `${formatGrid(['Id', 'Name', 'Version', 'Fact version'], rows)}\n${describeNextStep(data)}\n`;
 }
 
-function outlook(data: JsonObject): string {
-  const [inForce, next] = [spelled(data['fact_version']), spelled(data['next_fact_version'])];
-  if (inForce === next) return `The cluster uses fact version ${inForce}. No upgrade is pending.`;
+function describeNextStep(data: JsonObject): string {
+  const [active, next] = [formatValue(data['fact_version']), formatValue(data['next_fact_version'])];
+  if (active === next) return `The cluster uses fact version ${active}. No upgrade is pending.`;
   const isReady = data['can_finish'] === true;
-  return `The cluster uses fact version ${inForce} and can move to ${next}${
-    isReady ? ': lockstep upgrade finish. Until then you can downgrade.' : `, but ${spelled(data['hindrance'])}.`
+  return `The cluster uses fact version ${active} and can move to ${next}${
+    isReady ? ': lockstep upgrade finish. Until then you can downgrade.' : `, but ${formatValue(data['hindrance'])}.`
   }`;
 }

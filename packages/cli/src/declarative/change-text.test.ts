@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { changeText } from './change-text.ts';
+import { formatFieldChange } from './change-text.ts';
 
 test.each([
   [7200, '1h', ['x: 7200 → 1h']],
   [null, 'a\nb\n', ['x:', '+ a', '+ b']],
   ['a\nb\nc\nd\nold\ne\n', 'a\nb\nc\nd\nnew\ne\n', ['x:', '…', 'c', 'd', '- old', '+ new', 'e']],
-])('formats a change from %j to %j', (now, wanted, lines) => {
-  expect(changeText('x', { now, wanted }).trim().split(/\n */)).toEqual(lines);
+])('formats a change from %j to %j', (now, desired, lines) => {
+  expect(formatFieldChange('x', { now, wanted: desired }).trim().split(/\n */)).toEqual(lines);
 });

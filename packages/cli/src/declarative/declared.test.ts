@@ -58,10 +58,10 @@ test('plans and applies the documented example, leaving no drift', async () => {
 test('creates a CA hierarchy that issues certificates', async () => {
   const issued = await node.call('POST', 'pki/issue/web', { body: { common_name: 'a.example.com' } });
   const { certificate, ca_chain: chain } = issued.body['data'] as { certificate: string; ca_chain: readonly string[] };
-  const [own, above] = [certificate, ...chain].map((pem) => new X509Certificate(pem));
-  expect(above?.subject).toBe('CN=Example Services');
-  expect(own?.checkIssued(above as X509Certificate)).toBe(true);
-  expect(above?.issuer).toBe('CN=Example Root');
+  const [own, issuer] = [certificate, ...chain].map((pem) => new X509Certificate(pem));
+  expect(issuer?.subject).toBe('CN=Example Services');
+  expect(own?.checkIssued(issuer as X509Certificate)).toBe(true);
+  expect(issuer?.issuer).toBe('CN=Example Root');
 });
 
 test('an exported file shows no drift', async () => {
@@ -102,9 +102,9 @@ test('--prune deletes undeclared resources, except secrets and built-ins', async
   await node.call('POST', 'sys/mounts/old', { body: { type: 'transit' } });
   await node.call('POST', 'apps/data/web/other', { body: { data: { a: 'b' } } });
   expect((await lockstep('plan', example)).out).toBe('Nothing differs.\n');
-  const gone = ['auth/userpass/users/mallory', 'sys/policies/acl/forgotten', 'sys/mounts/old'];
+  const pruned = ['auth/userpass/users/mallory', 'sys/policies/acl/forgotten', 'sys/mounts/old'];
   const planned = await lockstep('plan', example, ['--prune']);
-  for (const path of gone) expect(planned.out).toContain(`- ${path}\n`);
+  for (const path of pruned) expect(planned.out).toContain(`- ${path}\n`);
   expect(planned.out).not.toMatch(/apps|policies\/acl\/(root|default)|cubbyhole|auth\/token/);
   expect(await lockstep('apply', example, ['--prune'])).toMatchObject({ code: 0 });
   expect((await lockstep('plan', example, ['--prune'])).out).toBe('Nothing differs.\n');
@@ -132,7 +132,10 @@ test.each([
   ['a: b: c', 'cluster.yaml:1: invalid YAML at column 4'],
   ['', 'cluster.yaml must have sections'],
   ['pki:\n  a: {}', 'cluster.yaml:2: a must have a common_name'],
-  ['pki:\n  a: { common_name: a, issuer: b }\n  b: { common_name: b, issuer: a }', 'cluster.yaml:2: a has a circular issuer chain'],
+  [
+    'pki:\n  a: { common_name: a, issuer: b }\n  b: { common_name: b, issuer: a }',
+    'cluster.yaml:2: a has a circular issuer chain',
+  ],
   ['identity:\n  ops: {}', 'cluster.yaml:2: ops must be entities/NAME or groups/NAME'],
   ['objects:\n  apps/config: { max_versions: many }', 'cluster.yaml:2: apps/config: PUT'],
   ['mounts:\n  apps: { type: transit }', "apps has another type, which can't be changed"],

@@ -1,7 +1,7 @@
 import type { Json } from '@lockstep/client/client';
 
 /** Formats seconds as Vault's CLI does: `768h`, `1h30m`, `59s`. */
-export function spelledDuration(value: Json | undefined): string {
+export function formatDuration(value: Json | undefined): string {
   if (typeof value !== 'number' || !Number.isFinite(value)) return 'n/a';
   const whole = Math.floor(value);
   const parts = [
@@ -9,6 +9,6 @@ export function spelledDuration(value: Json | undefined): string {
     [Math.floor(whole / 60) % 60, 'm'],
     [whole % 60, 's'],
   ] as const;
-  const told = parts.flatMap(([count, unit]) => (count === 0 ? [] : [`${count}${unit}`]));
-  return told.length === 0 ? '0s' : told.join('');
+  const segments = parts.flatMap(([count, unit]) => (count === 0 ? [] : [`${count}${unit}`]));
+  return segments.length === 0 ? '0s' : segments.join('');
 }

@@ -1,78 +1,79 @@
 import type { Api } from '../api.ts';
-import { Failure } from '../failure.ts';
-import { type Difference, differences, exactDifferences } from './compare.ts';
-import { authorities } from './kinds/authorities.ts';
-import { identity } from './kinds/identity.ts';
-import type { Kind } from './kinds/kind.ts';
-import { auditDevices, mounts } from './kinds/mounts.ts';
-import { objects, secrets } from './kinds/objects.ts';
-import type { Declared } from './read-file.ts';
-import { undeclared } from './undeclared.ts';
+import { CliError } from '../failure.ts';
+import { type FieldDifference, diffFields, diffFieldsExactly } from './compare.ts';
+import { caHandler } from './kinds/authorities.ts';
+import { identityHandler } from './kinds/identity.ts';
+import type { ResourceHandler } from './kinds/kind.ts';
+import { auditDeviceHandler, mountHandler } from './kinds/mounts.ts';
+import { objectHandler, secretHandler } from './kinds/objects.ts';
+import type { DeclaredResource } from './read-file.ts';
+import { findUndeclaredPaths } from './undeclared.ts';
 
 /** A planned change to one resource. */
-export interface Step {
+export interface PlanStep {
   readonly path: string;
   readonly kind: 'create' | 'change' | 'delete';
-  readonly differences: readonly Difference[];
-  readonly declared?: Declared;
+  readonly differences: readonly FieldDifference[];
+  readonly declared?: DeclaredResource;
 }
 
-const kinds: { readonly [K in Declared['kind']]: Kind } = {
-  mount: mounts,
-  audit: auditDevices,
-  policy: objects,
-  object: objects,
-  authority: authorities,
-  identity,
-  secret: secrets,
+const handlers: { readonly [K in DeclaredResource['kind']]: ResourceHandler } = {
+  mount: mountHandler,
+  audit: auditDeviceHandler,
+  policy: objectHandler,
+  object: objectHandler,
+  authority: caHandler,
+  identity: identityHandler,
+  secret: secretHandler,
 };
 
 /**
  * Compares the declared resources with the cluster, without changing it. With `prunes`, appends deletions of undeclared
  * resources.
  */
-export async function plan(
+export async function buildPlan(
   api: Api,
-  declared: readonly Declared[],
+  declared: readonly DeclaredResource[],
   options: { readonly prunes: boolean },
-): Promise<readonly Step[]> {
-  const steps: Step[] = [];
+): Promise<readonly PlanStep[]> {
+  const steps: PlanStep[] = [];
   const planned: string[] = [];
-  for (const one of declared) {
+  for (const resource of declared) {
     // A resource cannot exist yet if its mount is still to be created.
-    const isNew = planned.some((mount) => `${one.path}/`.startsWith(mount));
-    const step = await stepFor(api, one, isNew);
+    const isNew = planned.some((mount) => `${resource.path}/`.startsWith(mount));
+    const step = await planResource(api, resource, isNew);
     if (step !== undefined) steps.push(step);
-    if (step?.kind === 'create' && one.kind === 'mount') planned.push(`${one.path.replace(/^sys\/(mounts\/)?/, '')}/`);
+    if (step?.kind === 'create' && resource.kind === 'mount')
+      planned.push(`${resource.path.replace(/^sys\/(mounts\/)?/, '')}/`);
   }
   if (!options.prunes) return steps;
-  const gone = await undeclared(api, declared);
-  return [...steps, ...gone.map((path): Step => ({ path, kind: 'delete', differences: [] }))];
+  const undeclaredPaths = await findUndeclaredPaths(api, declared);
+  return [...steps, ...undeclaredPaths.map((path): PlanStep => ({ path, kind: 'delete', differences: [] }))];
 }
 
-async function stepFor(api: Api, declared: Declared, isNew: boolean): Promise<Step | undefined> {
+async function planResource(api: Api, declared: DeclaredResource, isNew: boolean): Promise<PlanStep | undefined> {
   const { path, data } = declared;
-  const { read, compared } = kinds[declared.kind];
-  const now = isNew ? undefined : await located(declared, async () => await read(api, declared));
-  if (now === undefined) return { path, kind: 'create', differences: differences({}, data), declared };
-  const compare = declared.kind === 'secret' ? exactDifferences : differences;
-  const differing = compare(now, compared === undefined ? data : compared(declared, now));
+  const { read, comparableFields: compared } = handlers[declared.kind];
+  const current = isNew ? undefined : await withSourceLocation(declared, async () => await read(api, declared));
+  if (current === undefined) return { path, kind: 'create', differences: diffFields({}, data), declared };
+  const compare = declared.kind === 'secret' ? diffFieldsExactly : diffFields;
+  const differing = compare(current, compared === undefined ? data : compared(declared, current));
   return differing.length === 0 ? undefined : { path, kind: 'change', differences: differing, declared };
 }
 
 /** Creates, updates or deletes the step's resource. */
-export async function carryOut(api: Api, { path, declared }: Step): Promise<void> {
+export async function applyPlanStep(api: Api, { path, declared }: PlanStep): Promise<void> {
   if (declared === undefined) return void (await api.call('delete', path));
-  const { read, make } = kinds[declared.kind];
-  await located(declared, async () => await make(api, declared, await read(api, declared)));
+  const { read, write: make } = handlers[declared.kind];
+  await withSourceLocation(declared, async () => await make(api, declared, await read(api, declared)));
 }
 
 /** Runs `work` and prefixes any failure with the resource's file, line and path. */
-async function located<T>({ place, path }: Declared, work: () => Promise<T>): Promise<T> {
+async function withSourceLocation<T>({ place, path }: DeclaredResource, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
-  } catch (fault) {
-    if (!(fault instanceof Failure)) throw fault;
-    throw new Failure(fault.exitCode, `${place}: ${path}: ${fault.message}`, fault.hint);
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    throw new CliError(error.exitCode, `${place}: ${path}: ${error.message}`, error.hint);
   }
 }

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { type Api, isObject } from '../api.ts';
-import { Failure } from '../failure.ts';
-import { spelled } from '../output.ts';
+import { CliError } from '../failure.ts';
+import { formatValue } from '../output.ts';
 
 /** Types of the built-in mounts, which cannot be removed. */
 const builtInTypes = new Set(['system', 'identity', 'cubbyhole', 'token', 'ns_system', 'ns_identity', 'ns_cubbyhole']);
@@ -11,27 +11,27 @@ export const builtInPolicies: ReadonlySet<string> = new Set(['root', 'default'])
  * Returns the entries of `sys/mounts`, `sys/auth` or `sys/audit` except built-ins, keyed by path without the trailing
  * slash.
  */
-export async function mountedAt(api: Api, table: string): Promise<{ readonly [path: string]: JsonObject }> {
+export async function listUserMounts(api: Api, table: string): Promise<{ readonly [path: string]: JsonObject }> {
   const { data = {} } = await api.call('read', table);
   return Object.fromEntries(
     Object.entries(data).flatMap(([path, mount]) =>
-      isObject(mount) && !builtInTypes.has(spelled(mount['type'])) ? [[path.replace(/\/$/, ''), mount]] : [],
+      isObject(mount) && !builtInTypes.has(formatValue(mount['type'])) ? [[path.replace(/\/$/, ''), mount]] : [],
     ),
   );
 }
 
 /** Lists the names under a path, excluding subfolders. */
-export async function listed(api: Api, folder: string): Promise<readonly string[]> {
-  return (await entriesIn(api, folder)).filter((name) => !name.endsWith('/'));
+export async function listLeafNames(api: Api, folder: string): Promise<readonly string[]> {
+  return (await listEntries(api, folder)).filter((name) => !name.endsWith('/'));
 }
 
 /** Lists the names and subfolders under a path. Returns an empty list if the path is missing or cannot be listed. */
-export async function entriesIn(api: Api, folder: string): Promise<readonly string[]> {
+export async function listEntries(api: Api, folder: string): Promise<readonly string[]> {
   try {
     const keys = (await api.call('list', folder)).data?.['keys'];
-    return Array.isArray(keys) ? keys.map(spelled) : [];
-  } catch (fault) {
-    if (fault instanceof Failure && (fault.status === 404 || fault.status === 405)) return [];
-    throw fault;
+    return Array.isArray(keys) ? keys.map(formatValue) : [];
+  } catch (error) {
+    if (error instanceof CliError && (error.status === 404 || error.status === 405)) return [];
+    throw error;
   }
 }

@@ -1,7 +1,7 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { type Api, isObject } from '../api.ts';
-import { spelled } from '../output.ts';
-import { objectAt, type WritablePath, writablePaths } from './writable-paths.ts';
+import { formatValue } from '../output.ts';
+import { getNestedObject, type WritablePath, listWritablePaths } from './writable-paths.ts';
 
 const text = { type: 'string' };
 const texts = { type: 'array', items: text };
@@ -16,16 +16,26 @@ const reference = {
 };
 
 /** Builds a JSON Schema (draft 7) for cluster files from the cluster's OpenAPI document. */
-export async function fileSchema(api: Api): Promise<JsonObject> {
-  const paths = await writablePaths(api);
-  const mounted = (properties: JsonObject): JsonObject => ({
+export async function buildClusterFileSchema(api: Api): Promise<JsonObject> {
+  const paths = await listWritablePaths(api);
+  const mountSchema = (properties: JsonObject): JsonObject => ({
     type: 'object',
     additionalProperties: { type: 'object', required: ['type'], properties },
   });
   const { data = {} } = await api.call('read', 'sys/internal/specs/openapi');
-  const written = (path: string): JsonObject =>
-    loosened(
-      objectAt(data, 'paths', path, 'post', 'requestBody', 'content', 'application/json', 'schema', 'properties'),
+  const requestFields = (path: string): JsonObject =>
+    widenFieldTypes(
+      getNestedObject(
+        data,
+        'paths',
+        path,
+        'post',
+        'requestBody',
+        'content',
+        'application/json',
+        'schema',
+        'properties',
+      ),
     );
   return {
     $schema: 'http://json-schema.org/draft-07/schema#',
@@ -34,8 +44,8 @@ export async function fileSchema(api: Api): Promise<JsonObject> {
     additionalProperties: false,
     definitions: { reference },
     properties: {
-      mounts: mounted(written('/sys/mounts/{path}')),
-      auth: mounted(written('/sys/auth/{path}')),
+      mounts: mountSchema(requestFields('/sys/mounts/{path}')),
+      auth: mountSchema(requestFields('/sys/auth/{path}')),
       policies: { type: 'object', additionalProperties: text },
       pki: {
         type: 'object',
@@ -57,7 +67,7 @@ export async function fileSchema(api: Api): Promise<JsonObject> {
           },
         },
       },
-      audit: mounted({ type: text, description: text, options: { type: 'object' } }),
+      audit: mountSchema({ type: text, description: text, options: { type: 'object' } }),
       secrets: { type: 'object', additionalProperties: { type: 'object' } },
     },
   };
@@ -65,31 +75,34 @@ export async function fileSchema(api: Api): Promise<JsonObject> {
 
 function objectSchema({ folder, isFolder, fields }: WritablePath): readonly [string, JsonObject] {
   const plain = folder.replaceAll(/[.+*?^$()[\]{}|\\]/g, String.raw`\$&`);
-  return [`^${plain}${isFolder ? '/[^/]+' : ''}$`, { type: 'object', properties: loosened(fields) }];
+  return [`^${plain}${isFolder ? '/[^/]+' : ''}$`, { type: 'object', properties: widenFieldTypes(fields) }];
 }
 
 /**
  * Widens field schemas to the forms that the API also accepts: numeric strings, comma-separated lists and durations in
  * seconds.
  */
-function loosened(fields: JsonObject): JsonObject {
+function widenFieldTypes(fields: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.entries(fields).map(([name, field]) => [
       name,
       isObject(field)
-        ? { description: field['description'] ?? '', anyOf: [typeOf(field), { $ref: '#/definitions/reference' }] }
+        ? {
+            description: field['description'] ?? '',
+            anyOf: [getAcceptedTypes(field), { $ref: '#/definitions/reference' }],
+          }
         : true,
     ]),
   );
 }
 
-function typeOf({ type, format, items }: JsonObject): JsonObject {
+function getAcceptedTypes({ type, format, items }: JsonObject): JsonObject {
   const types: { readonly [type: string]: Json } = {
     array: ['array', 'string'],
     boolean: ['boolean', 'string'],
     integer: ['integer', 'string'],
     object: 'object',
   };
-  const taken = format === 'duration' ? ['string', 'number'] : (types[spelled(type)] ?? ['string', 'number']);
-  return { type: taken, ...(items === undefined ? {} : { items }) };
+  const accepted = format === 'duration' ? ['string', 'number'] : (types[formatValue(type)] ?? ['string', 'number']);
+  return { type: accepted, ...(items === undefined ? {} : { items }) };
 }

@@ -1,5 +1,5 @@
 import { type Document, isNode, isScalar, LineCounter, parseDocument, type Scalar, visit } from 'yaml';
-import { localFailure } from '../failure.ts';
+import { localError } from '../failure.ts';
 
 export interface StrictYaml {
   readonly document: Document;
@@ -11,42 +11,42 @@ export interface StrictYaml {
  * Parses YAML and rejects values that it would silently alter. Errors give the line but never quote the file, which may
  * contain secrets.
  */
-export function strictYaml(file: string, text: string): StrictYaml {
+export function parseStrictYaml(file: string, text: string): StrictYaml {
   const lines = new LineCounter();
   const document = parseDocument(text, { lineCounter: lines, merge: true });
-  const [broken] = [...document.errors, ...document.warnings];
-  if (broken !== undefined) {
-    const { line, col } = lines.linePos(broken.pos[0]);
-    throw localFailure(
-      `${file}:${line}: invalid YAML at column ${col}: ${broken.code.toLowerCase().replaceAll('_', ' ')}`,
+  const [firstError] = [...document.errors, ...document.warnings];
+  if (firstError !== undefined) {
+    const { line, col } = lines.linePos(firstError.pos[0]);
+    throw localError(
+      `${file}:${line}: invalid YAML at column ${col}: ${firstError.code.toLowerCase().replaceAll('_', ' ')}`,
     );
   }
   const placeOf = (node: unknown): string => `${file}:${lines.linePos((isNode(node) && node.range?.[0]) || 0).line}`;
   visit(document, {
     Pair: (_, { key }) => {
-      if (!isScalar(key)) throw localFailure(`${placeOf(key)}: a key must be text`);
+      if (!isScalar(key)) throw localError(`${placeOf(key)}: a key must be text`);
     },
     Alias: (_, alias, parents) => {
       const target = alias.resolve(document);
       if (target === undefined || parents.includes(target))
-        throw localFailure(
+        throw localError(
           `${placeOf(alias)}: an alias needs an earlier anchor outside itself; quote text that starts with *`,
         );
     },
     Scalar: (_, scalar) => {
-      if (isAltered(scalar))
-        throw localFailure(`${placeOf(scalar)}: YAML would not keep this number as it is written: quote it`);
+      if (isLossyNumber(scalar))
+        throw localError(`${placeOf(scalar)}: YAML would not keep this number as it is written: quote it`);
     },
   });
   try {
     document.toJS();
   } catch {
-    throw localFailure(`${file}: aliases expand too far, or a merge key refers to a value that is not a map`);
+    throw localError(`${file}: aliases expand too far, or a merge key refers to a value that is not a map`);
   }
   return { document, placeOf };
 }
 
 /** Returns whether parsing changes a number's text, as for `0123`, `1e3`, `.inf`, `1.10` or too many digits. */
-function isAltered({ value, source }: Scalar): boolean {
+function isLossyNumber({ value, source }: Scalar): boolean {
   return typeof value === 'number' && String(value) !== source;
 }

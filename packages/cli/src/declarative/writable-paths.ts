@@ -11,7 +11,7 @@ export interface WritablePath {
 }
 
 /** Paths that have their own cluster file section, are created by other requests, or contain secrets. */
-const elsewhere = [
+const excludedPaths = [
   /^sys\/(?!policies\/password\/|quotas\/)/,
   /^identity\/(?!oidc\/)/,
   /^auth\/token\/(?!roles\/)/,
@@ -21,21 +21,21 @@ const elsewhere = [
 ];
 /** Matches singleton configurations, such as `auth/kubernetes/config` or `pki/config/urls`. */
 const configuration = /\/config(\/[\w-]+)?$/;
-const oneOfMany = /^(?<folder>[^{}]+)\/\{\w+\}$/;
+const collectionItem = /^(?<folder>[^{}]+)\/\{\w+\}$/;
 
-export async function writablePaths(api: Api): Promise<readonly WritablePath[]> {
+export async function listWritablePaths(api: Api): Promise<readonly WritablePath[]> {
   const { data = {} } = await api.call('read', 'sys/internal/specs/openapi');
-  return Object.entries(objectAt(data, 'paths')).flatMap(([template, path]) => {
+  return Object.entries(getNestedObject(data, 'paths')).flatMap(([template, path]) => {
     const at = template.slice(1);
-    if (!isObject(path) || !('get' in path) || elsewhere.some((pattern) => pattern.test(at))) return [];
-    const fields = objectAt(path, 'post', 'requestBody', 'content', 'application/json', 'schema', 'properties');
-    const folder = oneOfMany.exec(at)?.groups?.['folder'];
+    if (!isObject(path) || !('get' in path) || excludedPaths.some((pattern) => pattern.test(at))) return [];
+    const fields = getNestedObject(path, 'post', 'requestBody', 'content', 'application/json', 'schema', 'properties');
+    const folder = collectionItem.exec(at)?.groups?.['folder'];
     if (Object.keys(fields).length === 0 || (folder === undefined && !configuration.test(at))) return [];
     return [{ folder: folder ?? at, isFolder: folder !== undefined, fields }];
   });
 }
 
 /** Returns the object at a sequence of keys, or an empty object if there is none. */
-export function objectAt(from: JsonObject, ...names: readonly string[]): JsonObject {
+export function getNestedObject(from: JsonObject, ...names: readonly string[]): JsonObject {
   return names.reduce<JsonObject>((at, name) => (isObject(at[name]) ? at[name] : {}), from);
 }

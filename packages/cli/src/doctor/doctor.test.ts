@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { openRealNode } from '@lockstep/test/support/real-node.fixture';
 import { expect, test } from 'vitest';
 import { run } from '../program.ts';
-import { clusterFindings, type ClusterState } from './cluster.ts';
-import { machineFindings } from './machine.ts';
-import { nodeFindings, type NodeState } from './node.ts';
+import { diagnoseCluster, type ClusterState } from './cluster.ts';
+import { diagnoseLocalFiles } from './machine.ts';
+import { diagnoseNode, type NodeState } from './node.ts';
 
 const now = new Date('2026-01-01T00:00:00Z');
 const healthy: NodeState = {
@@ -30,14 +30,14 @@ test.each([
   [{ health: { disk: 'full' } }, 'problem', /disk is full/, /df -h/],
   [{ clockOffSeconds: -31 }, 'problem', /clock is -31 s off/, /set-ntp/],
   [{ certificateEnds: new Date('2026-01-10T00:00:00Z') }, 'warning', /expires 2026-01-10/, /tls_cert_file/],
-])('a node with %j: %s', (changed, level, what, mend) => {
-  const found = nodeFindings({ ...healthy, ...changed }, now);
+])('a node with %j: %s', (changed, level, message, fix) => {
+  const found = diagnoseNode({ ...healthy, ...changed }, now);
   expect(found).toHaveLength(1);
-  expect(found[0]).toMatchObject({ level, what: expect.stringMatching(what) });
-  if (mend !== undefined) expect(found[0]?.mend).toMatch(mend);
+  expect(found[0]).toMatchObject({ level, what: expect.stringMatching(message) });
+  if (fix !== undefined) expect(found[0]?.mend).toMatch(fix);
 });
 
-const sound: ClusterState = {
+const healthyCluster: ClusterState = {
   members: { quorum: { voters: ['1', '2', '3'], failures_tolerated: 1, failures_left: 1 } },
   upgrade: { can_finish: false, hindrance: '' },
   seals: { seals: [{ name: 'aws', on_this_node: true }] },
@@ -55,9 +55,9 @@ test.each([
   [{ leases: { lease_count: 3 } }, ['warning']],
   [{ audit: { 'file/': { type: 'file' } } }, ['warning']],
 ])('a cluster with %j: %j', (changed, levels) => {
-  const found = clusterFindings({ ...sound, ...changed }).filter(({ level }) => level !== 'ok');
+  const found = diagnoseCluster({ ...healthyCluster, ...changed }).filter(({ level }) => level !== 'ok');
   expect(found.map(({ level }) => level)).toEqual(levels);
-  for (const { mend } of found) expect(mend).toMatch(/^(lockstep |add )/);
+  for (const { mend: fix } of found) expect(fix).toMatch(/^(lockstep |add )/);
 });
 
 test('reports a key file that others can read, and suggests chmod', () => {
@@ -69,7 +69,7 @@ test('reports a key file that others can read, and suggests chmod', () => {
     JSON.stringify({ data_dir: '.', http: { tls_key_file: 'tls.key' }, audit: [{ path: 'gone/audit.log' }] }),
   );
   chmodSync(join(home, 'tls.key'), 0o640);
-  expect(machineFindings(config)).toEqual([
+  expect(diagnoseLocalFiles(config)).toEqual([
     {
       level: 'warning',
       what: `${home}/tls.key is accessible to other users on this machine`,
@@ -78,7 +78,7 @@ test('reports a key file that others can read, and suggests chmod', () => {
     { level: 'problem', what: `the audit directory ${home}/gone can't be read`, mend: `ls -ld ${home}/gone` },
   ]);
   writeFileSync(config, JSON.stringify({ seal: [{ key_file: 'tls.key' }] }));
-  expect(machineFindings(config)).toMatchObject([{ mend: `chmod go= ${home}/tls.key` }]);
+  expect(diagnoseLocalFiles(config)).toMatchObject([{ mend: `chmod go= ${home}/tls.key` }]);
   rmSync(home, { recursive: true });
 });
 

@@ -6,14 +6,14 @@ export interface Finding {
   readonly mend?: string;
 }
 
-export function ok(what: string): Finding {
-  return { level: 'ok', what };
+export function okFinding(message: string): Finding {
+  return { level: 'ok', what: message };
 }
 
-export function warning(what: string, mend: string): Finding {
-  return { level: 'warning', what, mend };
+export function warningFinding(message: string, fix: string): Finding {
+  return { level: 'warning', what: message, mend: fix };
 }
 
-export function problem(what: string, mend: string): Finding {
-  return { level: 'problem', what, mend };
+export function problemFinding(message: string, fix: string): Finding {
+  return { level: 'problem', what: message, mend: fix };
 }

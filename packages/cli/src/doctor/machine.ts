@@ -2,21 +2,23 @@ import { readFileSync, statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
-import { localFailure, configFailure } from '../failure.ts';
-import { type Finding, ok, problem, warning } from './finding.ts';
+import { localError, configError } from '../failure.ts';
+import { type Finding, okFinding, problemFinding, warningFinding } from './finding.ts';
 
 const auditBytesMin = 1024 ** 3;
 
 /** Checks the permissions of the files in a node's configuration, and the free space for its audit logs. */
-export function machineFindings(configFile: string): readonly Finding[] {
+export function diagnoseLocalFiles(configFile: string): readonly Finding[] {
   const config = readConfig(configFile);
-  const at = (path: string): string => resolve(dirname(configFile), path);
+  const resolvePath = (path: string): string => resolve(dirname(configFile), path);
   const audits = (Array.isArray(config['audit']) ? config['audit'] : []).filter(isObject);
   const found = [
-    ...secretFiles(config).flatMap((path) => modeFinding(at(path))),
-    ...audits.flatMap(({ path }) => (typeof path === 'string' ? spaceFinding(dirname(at(path))) : [])),
+    ...secretFiles(config).flatMap((path) => modeFinding(resolvePath(path))),
+    ...audits.flatMap(({ path }) => (typeof path === 'string' ? spaceFinding(dirname(resolvePath(path))) : [])),
   ];
-  return found.length > 0 ? found : [ok("this node's files are private, and the audit log has enough disk space")];
+  return found.length > 0
+    ? found
+    : [okFinding("this node's files are private, and the audit log has enough disk space")];
 }
 
 function readConfig(file: string): JsonObject {
@@ -24,9 +26,9 @@ function readConfig(file: string): JsonObject {
     const config: unknown = JSON.parse(readFileSync(file, 'utf8'));
     if (isObject(config)) return config;
   } catch (cause) {
-    throw configFailure(file, cause);
+    throw configError(file, cause);
   }
-  throw localFailure(`${file} is not a valid configuration: it must be a JSON object`);
+  throw localError(`${file} is not a valid configuration: it must be a JSON object`);
 }
 
 /** Returns the data directory and all key files in the configuration. */
@@ -42,10 +44,10 @@ function secretFiles(config: JsonObject): readonly string[] {
 
 function modeFinding(path: string): readonly Finding[] {
   const mode = statSync(path, { throwIfNoEntry: false })?.mode;
-  if (mode === undefined) return [problem(`${path} does not exist`, `ls -l ${dirname(path)}`)];
+  if (mode === undefined) return [problemFinding(`${path} does not exist`, `ls -l ${dirname(path)}`)];
   return (mode & 0o077) === 0
     ? []
-    : [warning(`${path} is accessible to other users on this machine`, `chmod go= ${path}`)];
+    : [warningFinding(`${path} is accessible to other users on this machine`, `chmod go= ${path}`)];
 }
 
 function spaceFinding(folder: string): readonly Finding[] {
@@ -54,12 +56,12 @@ function spaceFinding(folder: string): readonly Finding[] {
     const free = bavail * bsize;
     if (free >= auditBytesMin) return [];
     return [
-      warning(
+      warningFinding(
         `the audit directory ${folder} has ${Math.floor(free / 1024 ** 2)} MiB free`,
         `df -h ${folder}   (docs/operations/audit.md, rotation)`,
       ),
     ];
   } catch {
-    return [problem(`the audit directory ${folder} can't be read`, `ls -ld ${folder}`)];
+    return [problemFinding(`the audit directory ${folder} can't be read`, `ls -ld ${folder}`)];
   }
 }

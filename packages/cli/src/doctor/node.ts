@@ -1,9 +1,9 @@
 import { connect } from 'node:tls';
 import type { JsonObject } from '@lockstep/client/client';
 import type { Api } from '../api.ts';
-import { Failure } from '../failure.ts';
-import { spelled } from '../output.ts';
-import { type Finding, ok, problem, warning } from './finding.ts';
+import { CliError } from '../failure.ts';
+import { formatValue } from '../output.ts';
+import { type Finding, okFinding, problemFinding, warningFinding } from './finding.ts';
 
 /** A node's state as observed from this machine. */
 export interface NodeState {
@@ -17,19 +17,22 @@ export interface NodeState {
   readonly version: string;
 }
 
-const clockOffMax = 5;
+const clockSkewSecondsMax = 5;
 const dayMs = 24 * 3_600_000;
-const certificateLeftMs = 14 * dayMs;
+const expiryWarningMs = 14 * dayMs;
 
-export function nodeFindings(node: NodeState, now: Date): readonly Finding[] {
-  const { name, address, health, clockOffSeconds: off, certificateEnds: ends } = node;
+export function diagnoseNode(node: NodeState, now: Date): readonly Finding[] {
+  const { name, address, health, clockOffSeconds: skew, certificateEnds: expiry } = node;
   if (health === undefined)
     return [
-      problem(`${name} does not answer at ${address}`, `on ${name}: systemctl status lockstep; journalctl -u lockstep`),
+      problemFinding(
+        `${name} does not answer at ${address}`,
+        `on ${name}: systemctl status lockstep; journalctl -u lockstep`,
+      ),
     ];
   if (health['initialized'] === false)
     return [
-      problem(
+      problemFinding(
         `${name} is not initialized`,
         'lockstep init   (for a new cluster; to join one, see docs/operations/membership.md)',
       ),
@@ -37,49 +40,49 @@ export function nodeFindings(node: NodeState, now: Date): readonly Finding[] {
   const found: Finding[] = [];
   if (health['removed_from_cluster'] === true)
     found.push(
-      problem(
+      problemFinding(
         `${name} is no longer a member`,
         'stop it, and join again with an empty directory   (docs/operations/membership.md)',
       ),
     );
-  if (health['sealed'] === true) found.push(problem(`${name} is sealed`, `lockstep unseal -address=${address}`));
+  if (health['sealed'] === true) found.push(problemFinding(`${name} is sealed`, `lockstep unseal -address=${address}`));
   if (health['quarantined'] === true)
     found.push(
-      problem(
+      problemFinding(
         `${name} is quarantined: its disk was rolled back`,
         'see "A rolled-back disk" in docs/operations/disk.md',
       ),
     );
   if (health['state'] === 'damaged')
-    found.push(problem(`${name} has a damaged state`, `on ${name}: systemctl restart lockstep`));
+    found.push(problemFinding(`${name} has a damaged state`, `on ${name}: systemctl restart lockstep`));
   if (typeof health['disk'] === 'string' && health['disk'] !== 'ok')
     found.push(
-      (health['disk'] === 'low' ? warning : problem)(
+      (health['disk'] === 'low' ? warningFinding : problemFinding)(
         `${name}: its disk is ${health['disk']}`,
         `on ${name}: df -h; docs/operations/disk.md`,
       ),
     );
-  if (Math.abs(off) > clockOffMax)
+  if (Math.abs(skew) > clockSkewSecondsMax)
     found.push(
-      problem(
-        `${name}: its clock is ${Math.round(off)} s off from this machine's`,
+      problemFinding(
+        `${name}: its clock is ${Math.round(skew)} s off from this machine's`,
         `on ${name}: timedatectl set-ntp true`,
       ),
     );
-  if (ends !== undefined && ends.getTime() - now.getTime() < certificateLeftMs)
+  if (expiry !== undefined && expiry.getTime() - now.getTime() < expiryWarningMs)
     found.push(
-      warning(
-        `${name}: its TLS certificate expires ${ends.toISOString()}`,
+      warningFinding(
+        `${name}: its TLS certificate expires ${expiry.toISOString()}`,
         `on ${name}: replace tls_cert_file and tls_key_file, then systemctl restart lockstep`,
       ),
     );
-  return found.length > 0 ? found : [ok(`${name} serves requests (build ${node.version})`)];
+  return found.length > 0 ? found : [okFinding(`${name} serves requests (build ${node.version})`)];
 }
 
 /** Fetches a node's health, clock skew and certificate expiry. Does not throw if the node is unreachable. */
-export async function lookAt(api: Api, { name, address }: Pick<NodeState, 'name' | 'address'>): Promise<NodeState> {
+export async function probeNode(api: Api, { name, address }: Pick<NodeState, 'name' | 'address'>): Promise<NodeState> {
   const from = Date.now();
-  const [health, certificateEnds] = await Promise.all([healthOf(api.at(address)), endOfCertificate(address)]);
+  const [health, certificateEnds] = await Promise.all([fetchHealth(api.at(address)), fetchCertificateExpiry(address)]);
   const middle = (from + Date.now()) / 2_000;
   const at = Number(health?.['server_time_utc'] ?? middle);
   return {
@@ -88,30 +91,30 @@ export async function lookAt(api: Api, { name, address }: Pick<NodeState, 'name'
     health,
     clockOffSeconds: at - middle,
     certificateEnds,
-    version: spelled(health?.['build_version']),
+    version: formatValue(health?.['build_version']),
   };
 }
 
-async function healthOf(api: Api): Promise<JsonObject | undefined> {
+async function fetchHealth(api: Api): Promise<JsonObject | undefined> {
   try {
     return (await api.call('read', 'sys/health')).body;
-  } catch (fault) {
-    if (fault instanceof Failure) return undefined;
-    throw fault;
+  } catch (error) {
+    if (error instanceof CliError) return undefined;
+    throw error;
   }
 }
 
 const handshakeMs = 5_000;
 
 /** Reads the TLS certificate's expiry without verifying it. The `sys/health` request does the verification. */
-async function endOfCertificate(address: string): Promise<Date | undefined> {
+async function fetchCertificateExpiry(address: string): Promise<Date | undefined> {
   const url = URL.parse(address);
   if (url?.protocol !== 'https:') return undefined;
   return await new Promise((resolve) => {
     const host = url.hostname.replace(/^\[|\]$/g, '');
     const socket = connect({ host, port: Number(url.port || 443), rejectUnauthorized: false }, () => {
-      const ends = new Date(socket.getPeerCertificate().valid_to);
-      resolve(Number.isNaN(ends.getTime()) ? undefined : ends);
+      const expiry = new Date(socket.getPeerCertificate().valid_to);
+      resolve(Number.isNaN(expiry.getTime()) ? undefined : expiry);
       socket.destroy();
     });
     socket.setTimeout(handshakeMs, () => socket.destroy());

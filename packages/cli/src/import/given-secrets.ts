@@ -1,33 +1,33 @@
 import { readFileSync } from 'node:fs';
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { strictYaml } from '../declarative/strict-yaml.ts';
-import { localFailure } from '../failure.ts';
+import { parseStrictYaml } from '../declarative/strict-yaml.ts';
+import { localError } from '../failure.ts';
 
 /**
  * Reads the `--secrets` file: fields that Vault does not return, keyed by API path. Values may be `env` or `file`
  * references.
  */
-export function readGiven(
+export function readSuppliedSecrets(
   file: string | undefined,
   environment: { readonly [name: string]: string | undefined },
 ): ReadonlyMap<string, JsonObject> {
   if (file === undefined) return new Map();
-  const given: unknown = strictYaml(file, textOf(file)).document.toJS();
-  if (!isObject(given)) throw localFailure(`${file} must map API paths to fields`);
+  const input: unknown = parseStrictYaml(file, readText(file)).document.toJS();
+  if (!isObject(input)) throw localError(`${file} must map API paths to fields`);
   return new Map(
-    Object.entries(given).map(([path, fields]) => {
-      if (!isObject(fields)) throw localFailure(`${file}: ${path} must have fields`);
-      const values = Object.entries(fields).map(([name, value]) => [name, valueOf(`${path}.${name}`, value)]);
+    Object.entries(input).map(([path, fields]) => {
+      if (!isObject(fields)) throw localError(`${file}: ${path} must have fields`);
+      const values = Object.entries(fields).map(([name, value]) => [name, resolveValue(`${path}.${name}`, value)]);
       return [path, Object.fromEntries(values) as JsonObject];
     }),
   );
 
-  function valueOf(name: string, value: Json | undefined): Json {
+  function resolveValue(name: string, value: Json | undefined): Json {
     if (!isObject(value)) return value ?? null;
     const { env, file: source } = value;
-    if (typeof source === 'string') return textOf(source).replace(/\n$/, '');
+    if (typeof source === 'string') return readText(source).replace(/\n$/, '');
     const found = typeof env === 'string' ? environment[env] : undefined;
-    if (found === undefined) throw localFailure(`${file}: ${name} requires an environment variable that is not set`);
+    if (found === undefined) throw localError(`${file}: ${name} requires an environment variable that is not set`);
     return found;
   }
 }
@@ -36,10 +36,10 @@ function isObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function textOf(file: string): string {
+function readText(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (cause) {
-    throw localFailure(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw localError(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
 }

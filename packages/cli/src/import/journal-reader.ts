@@ -1,22 +1,22 @@
 import { setTimeout } from 'node:timers/promises';
-import { exitRemote, Failure } from '../failure.ts';
+import { exitRemoteError, CliError } from '../failure.ts';
 import { journalPollMs } from './limits.ts';
-import { type Side, textIn } from './side.ts';
+import { type MigrationClient, getString } from './side.ts';
 
 /**
  * Collects the paths that clients write to a forwarded mount. Every path up to `cursor` is pending or was returned by
  * `take`.
  */
 export class JournalReader {
-  readonly #side: Side;
+  readonly #server: MigrationClient;
   readonly #path: string;
   readonly #pending = new Set<string>();
   #cursor = '';
-  #lost: Failure | undefined;
+  #journalError: CliError | undefined;
 
   /** @param mount - The mount path, with a trailing slash. */
-  constructor(side: Side, mount: string) {
-    this.#side = side;
+  constructor(server: MigrationClient, mount: string) {
+    this.#server = server;
     this.#path = `sys/forwarding/journal/${mount.slice(0, -1)}`;
   }
 
@@ -28,22 +28,22 @@ export class JournalReader {
    * A target client that throws once the journal is lost. Another switch may then have completed, so copying could
    * overwrite live data.
    */
-  get guardedSide(): Side {
+  get guardedServer(): MigrationClient {
     return {
-      address: this.#side.address,
-      ask: async (...request) => {
-        if (this.#lost !== undefined) throw this.#lost;
-        return await this.#side.ask(...request);
+      address: this.#server.address,
+      request: async (...request) => {
+        if (this.#journalError !== undefined) throw this.#journalError;
+        return await this.#server.request(...request);
       },
     };
   }
 
   async start(): Promise<void> {
-    this.#cursor = textIn(await this.#side.ask('POST', this.#path, {}), 'cursor');
+    this.#cursor = getString(await this.#server.request('POST', this.#path, {}), 'cursor');
   }
 
   async end(): Promise<void> {
-    await this.#side.ask('DELETE', this.#path);
+    await this.#server.request('DELETE', this.#path);
   }
 
   /** Returns the paths written since the last call. */
@@ -58,21 +58,21 @@ export class JournalReader {
    * Polls the journal while `work` runs, so that the server's ring buffer does not overflow. Settles only after `work`
    * does.
    */
-  async during(work: Promise<void>): Promise<void> {
+  async pollDuring(work: Promise<void>): Promise<void> {
     const ended = Promise.allSettled([work]).then(() => true);
     try {
       while (!(await Promise.race([ended, setTimeout(journalPollMs, false)]))) await this.#poll();
-    } catch (fault) {
-      this.#lost = new Failure(exitRemote, fault instanceof Error ? fault.message : String(fault));
+    } catch (error) {
+      this.#journalError = new CliError(exitRemoteError, error instanceof Error ? error.message : String(error));
     }
     await work;
-    if (this.#lost !== undefined) throw this.#lost;
+    if (this.#journalError !== undefined) throw this.#journalError;
   }
 
   async #poll(): Promise<void> {
-    const read = await this.#side.ask('GET', this.#path, undefined, { cursor: this.#cursor });
+    const read = await this.#server.request('GET', this.#path, undefined, { cursor: this.#cursor });
     const paths = read?.['paths'];
     for (const path of Array.isArray(paths) ? paths : []) this.#pending.add(String(path));
-    this.#cursor = textIn(read, 'cursor');
+    this.#cursor = getString(read, 'cursor');
   }
 }

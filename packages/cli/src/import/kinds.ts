@@ -6,75 +6,90 @@ export interface ObjectKind {
   readonly path: string;
   readonly is: 'one' | 'many';
   /** Converts a read response to a write request, if their formats differ. */
-  readonly written?: (read: JsonObject) => JsonObject;
+  readonly toRequest?: (read: JsonObject) => JsonObject;
   /** Returns the name of a field that the object uses but Vault does not return, if any. */
-  readonly hidden?: (read: JsonObject) => string | undefined;
+  readonly writeOnlyField?: (read: JsonObject) => string | undefined;
   /** If true, the object is imported only if its write-only field is supplied. */
-  readonly needsHidden?: boolean;
+  readonly requiresWriteOnlyField?: boolean;
   /** The reason why this kind cannot be imported. */
-  readonly stays?: string;
+  readonly unsupportedReason?: string;
   /** A child path that is copied with the object, such as `role-id`. */
-  readonly below?: string;
+  readonly subresource?: string;
   /** A child list of credentials that only the source can verify, and the message to report. */
-  readonly kept?: { readonly path: string; readonly why: string };
+  readonly sourceOnlyList?: { readonly path: string; readonly why: string };
 }
 
-const has = (field: string, hidden: string) => (read: JsonObject) => ((read[field] ?? '') === '' ? undefined : hidden);
+const requiredIfSet = (field: string, hidden: string) => (read: JsonObject) =>
+  (read[field] ?? '') === '' ? undefined : hidden;
 
 /** Importable objects by auth method type. */
-export const loginKinds: { readonly [type: string]: readonly ObjectKind[] } = {
+export const authObjectKinds: { readonly [type: string]: readonly ObjectKind[] } = {
   approle: [
     {
       path: 'role',
       is: 'many',
-      below: 'role-id',
-      kept: {
+      subresource: 'role-id',
+      sourceOnlyList: {
         path: 'secret-id',
         why: 'secret ids exist only in the old Vault: leave the mount forwarded until they are replaced',
       },
     },
   ],
-  userpass: [{ path: 'users', is: 'many', hidden: () => 'password', needsHidden: true }],
+  userpass: [{ path: 'users', is: 'many', writeOnlyField: () => 'password', requiresWriteOnlyField: true }],
   kubernetes: [
-    { path: 'config', is: 'one', hidden: has('token_reviewer_jwt_set', 'token_reviewer_jwt') },
+    { path: 'config', is: 'one', writeOnlyField: requiredIfSet('token_reviewer_jwt_set', 'token_reviewer_jwt') },
     { path: 'role', is: 'many' },
   ],
   jwt: [
-    { path: 'config', is: 'one', hidden: has('oidc_client_id', 'oidc_client_secret') },
+    { path: 'config', is: 'one', writeOnlyField: requiredIfSet('oidc_client_id', 'oidc_client_secret') },
     { path: 'role', is: 'many' },
   ],
   cert: [
     { path: 'certs', is: 'many' },
-    { path: 'crls', is: 'many', stays: 'Vault does not return a CRL, and the certificates on it could log in here' },
+    {
+      path: 'crls',
+      is: 'many',
+      unsupportedReason: 'Vault does not return a CRL, and the certificates on it could log in here',
+    },
   ],
   ldap: [
-    { path: 'config', is: 'one', hidden: has('binddn', 'bindpass') },
+    { path: 'config', is: 'one', writeOnlyField: requiredIfSet('binddn', 'bindpass') },
     { path: 'groups', is: 'many' },
     { path: 'users', is: 'many' },
   ],
 };
 
 /** Importable objects by secrets engine type. KV secrets, transit keys and PKI issuers have their own importers. */
-export const secretKinds: { readonly [type: string]: readonly ObjectKind[] } = {
+export const engineObjectKinds: { readonly [type: string]: readonly ObjectKind[] } = {
   pki: [
     { path: 'config/urls', is: 'one' },
     { path: 'config/cluster', is: 'one' },
     { path: 'roles', is: 'many' },
   ],
   database: [
-    { path: 'config', is: 'many', written: connection, hidden: has('username', 'password'), needsHidden: true },
+    {
+      path: 'config',
+      is: 'many',
+      toRequest: toConnectionRequest,
+      writeOnlyField: requiredIfSet('username', 'password'),
+      requiresWriteOnlyField: true,
+    },
     { path: 'roles', is: 'many' },
     {
       path: 'static-roles',
       is: 'many',
-      stays: 'creating it here rotates its password: create it when you switch the mount',
+      unsupportedReason: 'creating it here rotates its password: create it when you switch the mount',
     },
   ],
   ssh: [{ path: 'roles', is: 'many' }],
 };
 
 /** Converts a database connection's read response to a write request. */
-function connection({ connection_details, root_credentials_rotate_statements, ...read }: JsonObject): JsonObject {
+function toConnectionRequest({
+  connection_details,
+  root_credentials_rotate_statements,
+  ...read
+}: JsonObject): JsonObject {
   return {
     ...read,
     ...(connection_details as JsonObject | undefined),

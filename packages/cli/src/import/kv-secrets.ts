@@ -1,19 +1,21 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { batchBytesMax } from './limits.ts';
-import { type ListedSecret, versionedSecrets } from './listed-secrets.ts';
-import { each, type Move, namesAt, removeHere, reportLoss } from './move.ts';
-import { moveObject } from './objects.ts';
-import { Refusal, type Side, textIn } from './side.ts';
+import { type ListedSecret, walkVersionedSecrets } from './listed-secrets.ts';
+import { forEachConcurrently, type Migration, listNames, deleteFromTarget, reportLostRestriction } from './move.ts';
+import { importObject } from './objects.ts';
+import { ResponseError, type MigrationClient, getString } from './side.ts';
 
 /** Imports all secrets of a KV version 1 or 2 mount. `mount` must end with a slash. */
-export async function moveSecrets(move: Move, mount: string, isVersioned: boolean): Promise<void> {
-  if (isVersioned) await moveMountSettings(move, mount);
-  const secrets = isVersioned ? versionedSecrets(move, mount) : plainSecrets(move.from, mount, '');
-  await each<ListedSecret>(move, secrets, {
+export async function importKvSecrets(migration: Migration, mount: string, isVersioned: boolean): Promise<void> {
+  if (isVersioned) await importKvSettings(migration, mount);
+  const secrets = isVersioned ? walkVersionedSecrets(migration, mount) : walkSecrets(migration.from, mount, '');
+  await forEachConcurrently<ListedSecret>(migration, secrets, {
     pathOf: ({ path }) => `${mount}${path}`,
     move: async (secret) =>
-      isVersioned ? await moveVersions(move, mount, secret) : await moveOnlyVersion(move, mount, secret.path),
+      isVersioned
+        ? await importKvV2Secret(migration, mount, secret)
+        : await importKvV1Secret(migration, mount, secret.path),
   });
 }
 
@@ -21,33 +23,41 @@ export async function moveSecrets(move: Move, mount: string, isVersioned: boolea
  * Imports a KV mount's configuration, so that `max_versions` applies before the first write. Default settings are
  * replaced even without `--overwrite`.
  */
-export async function moveMountSettings(move: Move, mount: string): Promise<void> {
+export async function importKvSettings(migration: Migration, mount: string): Promise<void> {
   const path = `${mount}config`;
-  const isDefault = isSame(settingsOf((await move.to.ask('GET', path)) ?? {}), settingsOf({}));
-  await moveObject({ ...move, overwrites: move.overwrites || isDefault }, path, { path: 'config', is: 'one' });
+  const isDefault = isJsonEqual(getSettings((await migration.to.request('GET', path)) ?? {}), getSettings({}));
+  await importObject({ ...migration, overwrites: migration.overwrites || isDefault }, path, {
+    path: 'config',
+    is: 'one',
+  });
 }
 
 /** Yields secrets depth-first, holding only the listings of the current folder and its ancestors in memory. */
-export async function* plainSecrets(side: Side, root: string, folder: string): AsyncGenerator<ListedSecret> {
-  for (const name of await namesAt(side, `${root}${folder}`.replace(/\/$/, ''))) {
-    if (name.endsWith('/')) yield* plainSecrets(side, root, `${folder}${name}`);
+export async function* walkSecrets(
+  server: MigrationClient,
+  root: string,
+  folder: string,
+): AsyncGenerator<ListedSecret> {
+  for (const name of await listNames(server, `${root}${folder}`.replace(/\/$/, ''))) {
+    if (name.endsWith('/')) yield* walkSecrets(server, root, `${folder}${name}`);
     else yield { path: `${folder}${name}` };
   }
 }
 
-export async function moveOnlyVersion(move: Move, mount: string, path: string): Promise<void> {
-  const { from, to, report } = move;
+export async function importKvV1Secret(migration: Migration, mount: string, path: string): Promise<void> {
+  const { from, to, report } = migration;
   const at = `${mount}${path}`;
-  const theirs = await from.ask('GET', at);
-  move.onRead?.(at, theirs);
-  if (theirs === undefined) return await removeHere(move, at);
-  const ours = await to.ask('GET', at);
-  if (isSame(ours, theirs)) return report.count(mount, 'same');
-  if (ours !== undefined && !move.overwrites)
-    return report.find(at, 'differs', 'its content differs here; --overwrite replaces it');
-  if (!move.isDryRun) {
-    await to.ask('POST', at, theirs);
-    if (!isSame(await to.ask('GET', at), theirs)) return report.find(at, 'failed', 'the value read back differs from the one written');
+  const source = await from.request('GET', at);
+  migration.onRead?.(at, source);
+  if (source === undefined) return await deleteFromTarget(migration, at);
+  const target = await to.request('GET', at);
+  if (isJsonEqual(target, source)) return report.count(mount, 'same');
+  if (target !== undefined && !migration.overwrites)
+    return report.addFinding(at, 'differs', 'its content differs here; --overwrite replaces it');
+  if (!migration.isDryRun) {
+    await to.request('POST', at, source);
+    if (!isJsonEqual(await to.request('GET', at), source))
+      return report.addFinding(at, 'failed', 'the value read back differs from the one written');
   }
   report.count(mount, 'moved');
 }
@@ -63,59 +73,61 @@ interface Version {
  * Imports a secret's settings and versions, preserving numbers and timestamps. Existing versions are compared with the
  * source.
  */
-export async function moveVersions(move: Move, mount: string, listed: ListedSecret): Promise<void> {
-  const { from, to, report } = move;
+export async function importKvV2Secret(migration: Migration, mount: string, listed: ListedSecret): Promise<void> {
+  const { from, to, report } = migration;
   const { path } = listed;
   const at = `${mount}metadata/${path}`;
-  const theirs = listed.theirs ?? (await from.ask('GET', at));
+  const source = listed.source ?? (await from.request('GET', at));
   const name = `${mount}${path}`;
-  const versions = versionsOf(theirs ?? {});
-  move.onRead?.(name, theirs && [versions, settingsOf(theirs)]);
-  if (theirs === undefined) return await removeHere(move, at);
-  if (theirs['metadata_cas_required'] === true)
-    reportLoss(move, name, 'Lockstep does not support metadata_cas_required', ['metadata_cas_required']);
-  const ours = listed.ours === 'absent' ? undefined : (listed.ours ?? (await to.ask('GET', at)));
-  const newest = Number(ours?.['current_version'] ?? 0);
+  const versions = parseVersions(source ?? {});
+  migration.onRead?.(name, source && [versions, getSettings(source)]);
+  if (source === undefined) return await deleteFromTarget(migration, at);
+  if (source['metadata_cas_required'] === true)
+    reportLostRestriction(migration, name, 'Lockstep does not support metadata_cas_required', [
+      'metadata_cas_required',
+    ]);
+  const target = listed.target === 'absent' ? undefined : (listed.target ?? (await to.request('GET', at)));
+  const newest = Number(target?.['current_version'] ?? 0);
   const missing = versions.filter(({ number }) => number > newest);
-  const differing = await differingVersion(move, { mount, path }, versions, ours);
+  const differing = await findVersionConflict(migration, { mount, path }, versions, target);
   if (differing !== undefined) {
-    if (move.replaces !== true) return report.find(name, 'differs', differing);
-    await to.ask('DELETE', at);
-    return await moveVersions(move, mount, { path, theirs, ours: 'absent' });
+    if (migration.replaces !== true) return report.addFinding(name, 'differs', differing);
+    await to.request('DELETE', at);
+    return await importKvV2Secret(migration, mount, { path, source, target: 'absent' });
   }
-  for (const [change, numbers] of deletionsToFollow(versions, ours)) {
-    if (!move.overwrites)
-      return report.find(
+  for (const [change, numbers] of findDeletionChanges(versions, target)) {
+    if (!migration.overwrites)
+      return report.addFinding(
         name,
         'differs',
         `--overwrite would ${change} version ${numbers.join(', ')}, as in the old Vault`,
       );
-    if (!move.isDryRun) await to.ask('POST', `${mount}${change}/${path}`, { versions: numbers });
+    if (!migration.isDryRun) await to.request('POST', `${mount}${change}/${path}`, { versions: numbers });
   }
-  const isNew = ours === undefined;
-  const settings = settingsOf(theirs);
-  const hasOtherSettings = !isSame(settingsOf(ours ?? {}), settings);
+  const isNew = target === undefined;
+  const settings = getSettings(source);
+  const hasOtherSettings = !isJsonEqual(getSettings(target ?? {}), settings);
   if (!isNew && missing.length === 0 && !hasOtherSettings) return report.count(mount, 'same');
-  if (!move.isDryRun) {
-    if (hasOtherSettings) await to.ask('POST', at, settings);
-    await importVersions(move, { mount, path }, theirs, missing);
+  if (!migration.isDryRun) {
+    if (hasOtherSettings) await to.request('POST', at, settings);
+    await importVersions(migration, { mount, path }, source, missing);
   }
   report.count(mount, 'moved');
 }
 
-interface SecretPlace {
+interface SecretLocation {
   readonly mount: string;
   readonly path: string;
 }
 
 /** Writes the missing versions in size-limited batches and verifies them by reading them back. */
 async function importVersions(
-  move: Move,
-  { mount, path }: SecretPlace,
+  migration: Migration,
+  { mount, path }: SecretLocation,
   metadata: JsonObject,
   missing: readonly Version[],
 ): Promise<void> {
-  const { to, report } = move;
+  const { to, report } = migration;
   const times = {
     created_time: metadata['created_time'],
     updated_time: metadata['updated_time'],
@@ -124,19 +136,19 @@ async function importVersions(
   let batch: { [number: string]: Json } = {};
   let bytes = 0;
   const send = async (): Promise<void> => {
-    await to.ask('POST', `${mount}import/${path}`, { ...times, versions: batch });
+    await to.request('POST', `${mount}import/${path}`, { ...times, versions: batch });
     for (const [number, sent] of Object.entries(batch)) {
       const { data } = sent as JsonObject;
-      if (data !== undefined && !isSame(await contentOf(to, { mount, path }, Number(number)), data))
-        throw new Refusal(0, `version ${number} differs when read back`);
+      if (data !== undefined && !isJsonEqual(await readVersion(to, { mount, path }, Number(number)), data))
+        throw new ResponseError(0, `version ${number} differs when read back`);
     }
     [batch, bytes] = [{}, 0];
   };
   for (const version of missing) {
     const { number, created, deletion, isDestroyed } = version;
-    const data = isDestroyed ? undefined : await contentOf(move.from, { mount, path }, number);
-    if (!isDestroyed && data === undefined && (await hasVersion(move.from, { mount, path }, number)))
-      report.find(
+    const data = isDestroyed ? undefined : await readVersion(migration.from, { mount, path }, number);
+    if (!isDestroyed && data === undefined && (await hasVersion(migration.from, { mount, path }, number)))
+      report.addFinding(
         `${mount}${path}`,
         'incomplete',
         `version ${number} is deleted, and can't be read: it is here as destroyed; undelete it there first to keep it`,
@@ -155,40 +167,47 @@ async function importVersions(
 }
 
 /** Returns a description of the first conflict between the two version histories, if any. */
-async function differingVersion(
-  move: Move,
-  place: SecretPlace,
-  theirs: readonly Version[],
-  ours: JsonObject | undefined,
+async function findVersionConflict(
+  migration: Migration,
+  location: SecretLocation,
+  source: readonly Version[],
+  target: JsonObject | undefined,
 ): Promise<string | undefined> {
-  const here = new Map(versionsOf(ours ?? {}).map((version) => [version.number, version]));
-  const newestThere = theirs.at(-1)?.number ?? 0;
-  if (Number(ours?.['current_version'] ?? 0) > newestThere)
+  const targetVersions = new Map(parseVersions(target ?? {}).map((version) => [version.number, version]));
+  const newestThere = source.at(-1)?.number ?? 0;
+  if (Number(target?.['current_version'] ?? 0) > newestThere)
     return `it has newer versions here than version ${newestThere} in the old Vault`;
   // The target has only outdated versions that the source has already dropped.
-  if (move.replaces === true && here.size > 0 && !theirs.some(({ number }) => here.has(number)))
+  if (
+    migration.replaces === true &&
+    targetVersions.size > 0 &&
+    !source.some(({ number }) => targetVersions.has(number))
+  )
     return 'it has no version in common with the old Vault';
-  for (const version of theirs) {
-    const known = here.get(version.number);
+  for (const version of source) {
+    const known = targetVersions.get(version.number);
     if (known === undefined) continue;
     if (Date.parse(known.created) !== Date.parse(version.created))
       return `version ${version.number} was written here too, at another time`;
     if (known.isDestroyed && !version.isDestroyed && !isDeleted(version))
       return `version ${version.number} is destroyed here, but readable in the old Vault`;
-    if (move.goesByTimes || isDeleted(known) || known.isDestroyed || version.isDestroyed) continue;
-    const held = await contentOf(move.from, place, version.number);
-    if (held !== undefined && !isSame(await contentOf(move.to, place, version.number), held))
+    if (migration.goesByTimes || isDeleted(known) || known.isDestroyed || version.isDestroyed) continue;
+    const sourceData = await readVersion(migration.from, location, version.number);
+    if (sourceData !== undefined && !isJsonEqual(await readVersion(migration.to, location, version.number), sourceData))
       return `version ${version.number} has different content here`;
   }
   return undefined;
 }
 
 /** Returns the versions that were deleted, undeleted or destroyed on the source since they were imported. */
-function deletionsToFollow(theirs: readonly Version[], ours: JsonObject | undefined): readonly [string, number[]][] {
-  const here = new Map(versionsOf(ours ?? {}).map((version) => [version.number, version]));
+function findDeletionChanges(
+  source: readonly Version[],
+  target: JsonObject | undefined,
+): readonly [string, number[]][] {
+  const targetVersions = new Map(parseVersions(target ?? {}).map((version) => [version.number, version]));
   const changes: { readonly [change: string]: number[] } = { destroy: [], delete: [], undelete: [] };
-  for (const { number, isDestroyed, deletion } of theirs) {
-    const known = here.get(number);
+  for (const { number, isDestroyed, deletion } of source) {
+    const known = targetVersions.get(number);
     if (known === undefined || known.isDestroyed) continue;
     if (isDestroyed) changes['destroy']?.push(number);
     else if (deletion === '' && known.deletion !== '') changes['undelete']?.push(number);
@@ -207,26 +226,32 @@ function isDeleted({ deletion }: Version): boolean {
 /**
  * Returns whether a version still exists. It may have been removed or displaced by newer versions since it was listed.
  */
-async function hasVersion(side: Side, { mount, path }: SecretPlace, version: number): Promise<boolean> {
-  return versionsOf((await side.ask('GET', `${mount}metadata/${path}`)) ?? {}).some(({ number }) => number === version);
+async function hasVersion(server: MigrationClient, { mount, path }: SecretLocation, version: number): Promise<boolean> {
+  return parseVersions((await server.request('GET', `${mount}metadata/${path}`)) ?? {}).some(
+    ({ number }) => number === version,
+  );
 }
 
-async function contentOf(side: Side, { mount, path }: SecretPlace, version: number): Promise<JsonObject | undefined> {
-  const answer = await side.ask('GET', `${mount}data/${path}`, undefined, { version });
-  return (answer?.['data'] as JsonObject | null | undefined) ?? undefined;
+async function readVersion(
+  server: MigrationClient,
+  { mount, path }: SecretLocation,
+  version: number,
+): Promise<JsonObject | undefined> {
+  const response = await server.request('GET', `${mount}data/${path}`, undefined, { version });
+  return (response?.['data'] as JsonObject | null | undefined) ?? undefined;
 }
 
-function versionsOf(metadata: JsonObject): readonly Version[] {
+function parseVersions(metadata: JsonObject): readonly Version[] {
   return Object.entries((metadata['versions'] ?? {}) as JsonObject)
-    .map(([number, given]) => {
-      const version = given as JsonObject;
-      const times = { created: textIn(version, 'created_time'), deletion: textIn(version, 'deletion_time') };
+    .map(([number, input]) => {
+      const version = input as JsonObject;
+      const times = { created: getString(version, 'created_time'), deletion: getString(version, 'deletion_time') };
       return { number: Number(number), ...times, isDestroyed: version['destroyed'] === true };
     })
     .sort((a, b) => a.number - b.number);
 }
 
-function settingsOf({
+function getSettings({
   custom_metadata = null,
   max_versions = 0,
   cas_required = false,
@@ -236,10 +261,10 @@ function settingsOf({
 }
 
 /** Compares JSON values, ignoring key order and number representation. Returns false if either is undefined. */
-export function isSame(a: Json | undefined, b: Json | undefined): boolean {
-  return a !== undefined && b !== undefined && isDeepStrictEqual(plain(a), plain(b));
+export function isJsonEqual(a: Json | undefined, b: Json | undefined): boolean {
+  return a !== undefined && b !== undefined && isDeepStrictEqual(normalizeJson(a), normalizeJson(b));
 }
 
-function plain(value: Json): unknown {
+function normalizeJson(value: Json): unknown {
   return JSON.parse(JSON.stringify(value));
 }

@@ -1,59 +1,63 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { moveIssuers, moveTransitKeys } from './keys.ts';
-import { loginKinds, secretKinds } from './kinds.ts';
-import { moveSecrets } from './kv-secrets.ts';
-import { type Move, told } from './move.ts';
-import { moveObjects } from './objects.ts';
-import { textIn } from './side.ts';
+import { importIssuers, importTransitKeys } from './keys.ts';
+import { authObjectKinds, engineObjectKinds } from './kinds.ts';
+import { importKvSecrets } from './kv-secrets.ts';
+import { type Migration, withErrorReporting } from './move.ts';
+import { importObjects } from './objects.ts';
+import { getString } from './side.ts';
 
 export interface Mount {
   /** The mount path, with a trailing slash. Auth methods have the `auth/` prefix. */
   readonly path: string;
   readonly type: string;
-  readonly about: JsonObject;
+  readonly info: JsonObject;
 }
 
 /** Mount types that are built into every server. */
 const builtIn: ReadonlySet<string> = new Set(['system', 'identity', 'cubbyhole', 'token', 'ns_system', 'ns_identity']);
 
 /** Configures the target to forward requests for the source's mounts. `only` restricts this to one mount. */
-export async function forwardMounts(move: Move, only: string | undefined): Promise<void> {
-  for (const { path } of await mountsThere(move, only)) {
-    if (!move.isDryRun) await move.to.ask('POST', `sys/forwarding/mounts/${path.slice(0, -1)}`, {});
-    move.report.count('forwarded mounts', 'moved');
+export async function forwardMounts(migration: Migration, only: string | undefined): Promise<void> {
+  for (const { path } of await listSourceMounts(migration, only)) {
+    if (!migration.isDryRun) await migration.to.request('POST', `sys/forwarding/mounts/${path.slice(0, -1)}`, {});
+    migration.report.count('forwarded mounts', 'moved');
   }
 }
 
-export async function mountsThere({ from, report }: Move, only: string | undefined): Promise<readonly Mount[]> {
-  const wanted = only === undefined ? undefined : `${only.replace(/^\/+|\/+$/g, '')}/`;
-  const there = [
-    ...mountsIn(await from.ask('GET', 'sys/auth'), 'auth/'),
-    ...mountsIn(await from.ask('GET', 'sys/mounts'), ''),
-  ].filter(({ path, type }) => !builtIn.has(type) && (wanted === undefined || path === wanted));
-  if (wanted !== undefined && there.length === 0) report.find(wanted, 'failed', 'the old Vault has no mount there');
-  return there;
+export async function listSourceMounts(
+  { from, report }: Migration,
+  only: string | undefined,
+): Promise<readonly Mount[]> {
+  const desired = only === undefined ? undefined : `${only.replace(/^\/+|\/+$/g, '')}/`;
+  const source = [
+    ...parseMounts(await from.request('GET', 'sys/auth'), 'auth/'),
+    ...parseMounts(await from.request('GET', 'sys/mounts'), ''),
+  ].filter(({ path, type }) => !builtIn.has(type) && (desired === undefined || path === desired));
+  if (desired !== undefined && source.length === 0)
+    report.addFinding(desired, 'failed', 'the old Vault has no mount there');
+  return source;
 }
 
 /** Imports secrets engines and auth methods with their contents. `only` restricts this to one mount. */
-export async function moveMounts(move: Move, only: string | undefined): Promise<void> {
-  const there = await mountsThere(move, only);
-  const here = new Map(
+export async function importMounts(migration: Migration, only: string | undefined): Promise<void> {
+  const source = await listSourceMounts(migration, only);
+  const target = new Map(
     [
-      ...mountsIn(await move.to.ask('GET', 'sys/auth'), 'auth/'),
-      ...mountsIn(await move.to.ask('GET', 'sys/mounts'), ''),
+      ...parseMounts(await migration.to.request('GET', 'sys/auth'), 'auth/'),
+      ...parseMounts(await migration.to.request('GET', 'sys/mounts'), ''),
     ].map((mount) => [mount.path, mount]),
   );
-  for (const mount of there)
-    await told(move.report, mount.path, async () => {
-      if (await prepareMount(move, mount, here.get(mount.path))) await moveContent(move, mount);
+  for (const mount of source)
+    await withErrorReporting(migration.report, mount.path, async () => {
+      if (await prepareMount(migration, mount, target.get(mount.path))) await importMountContent(migration, mount);
     });
 }
 
-export function mountsIn(listed: JsonObject | undefined, prefix: string): readonly Mount[] {
-  return Object.entries(listed ?? {}).flatMap(([path, about]) => {
-    if (!path.endsWith('/') || typeof about !== 'object' || about === null) return [];
-    const type = textIn(about as JsonObject, 'type');
-    return [{ path: `${prefix}${path}`, type: type === 'generic' ? 'kv' : type, about: about as JsonObject }];
+export function parseMounts(listed: JsonObject | undefined, prefix: string): readonly Mount[] {
+  return Object.entries(listed ?? {}).flatMap(([path, info]) => {
+    if (!path.endsWith('/') || typeof info !== 'object' || info === null) return [];
+    const type = getString(info as JsonObject, 'type');
+    return [{ path: `${prefix}${path}`, type: type === 'generic' ? 'kv' : type, about: info as JsonObject }];
   });
 }
 
@@ -62,59 +66,60 @@ export function mountsIn(listed: JsonObject | undefined, prefix: string): readon
  * mount.
  */
 export async function prepareMount(
-  { to, report, isDryRun }: Move,
+  { to, report, isDryRun }: Migration,
   mount: Mount,
-  here: Mount | undefined,
+  target: Mount | undefined,
 ): Promise<boolean> {
-  const { path, type, about } = mount;
+  const { path, type, info } = mount;
   const isLogin = path.startsWith('auth/');
   const isKnown = isLogin
-    ? kindOfLogin(type) in loginKinds
-    : ['kv', 'transit', 'totp'].includes(type) || type in secretKinds;
+    ? normalizeAuthType(type) in authObjectKinds
+    : ['kv', 'transit', 'totp'].includes(type) || type in engineObjectKinds;
   if (!isKnown) {
-    report.find(path, 'cannot-move', `Lockstep has no engine "${type}": leave the mount forwarded`);
+    report.addFinding(path, 'cannot-move', `Lockstep has no engine "${type}": leave the mount forwarded`);
     return false;
   }
-  if (here !== undefined) {
-    if (here.type === type && versionOf(here) === versionOf(mount)) return true;
-    report.find(path, 'differs', `there is another mount here, of type ${here.type}`);
+  if (target !== undefined) {
+    if (target.type === type && getKvVersion(target) === getKvVersion(mount)) return true;
+    report.addFinding(path, 'differs', `there is another mount here, of type ${target.type}`);
     return false;
   }
   if (isDryRun) return true;
-  const { default_lease_ttl, max_lease_ttl } = (about['config'] ?? {}) as JsonObject;
-  await to.ask('POST', isLogin ? `sys/${path.slice(0, -1)}` : `sys/mounts/${path.slice(0, -1)}`, {
+  const { default_lease_ttl, max_lease_ttl } = (info['config'] ?? {}) as JsonObject;
+  await to.request('POST', isLogin ? `sys/${path.slice(0, -1)}` : `sys/mounts/${path.slice(0, -1)}`, {
     type,
-    description: about['description'] ?? '',
+    description: info['description'] ?? '',
     config: { default_lease_ttl: default_lease_ttl ?? 0, max_lease_ttl: max_lease_ttl ?? 0 },
-    ...(type === 'kv' ? { options: { version: versionOf(mount) } } : {}),
+    ...(type === 'kv' ? { options: { version: getKvVersion(mount) } } : {}),
   });
   return true;
 }
 
-export function versionOf({ type, about }: Mount): string {
-  return type === 'kv' ? textIn(about['options'] as JsonObject | null, 'version') || '1' : '';
+export function getKvVersion({ type, info }: Mount): string {
+  return type === 'kv' ? getString(info['options'] as JsonObject | null, 'version') || '1' : '';
 }
 
-export function kindOfLogin(type: string): string {
+export function normalizeAuthType(type: string): string {
   return type === 'oidc' ? 'jwt' : type;
 }
 
-async function moveContent(move: Move, mount: Mount): Promise<void> {
+async function importMountContent(migration: Migration, mount: Mount): Promise<void> {
   const { path, type } = mount;
   if (path.startsWith('auth/')) {
-    for (const kind of loginKinds[kindOfLogin(type)] ?? [])
-      await told(move.report, `${path}${kind.path}`, () => moveObjects(move, path, kind));
+    for (const kind of authObjectKinds[normalizeAuthType(type)] ?? [])
+      await withErrorReporting(migration.report, `${path}${kind.path}`, () => importObjects(migration, path, kind));
     return;
   }
-  if (type === 'kv') return await moveSecrets(move, path, versionOf(mount) === '2');
-  if (type === 'transit') return await moveTransitKeys(move, path);
+  if (type === 'kv') return await importKvSecrets(migration, path, getKvVersion(mount) === '2');
+  if (type === 'transit') return await importTransitKeys(migration, path);
   if (type === 'totp' || type === 'ssh')
-    move.report.find(
+    migration.report.addFinding(
       path,
       'cannot-move',
-      'its keys can\'t be exported: create new ones here, or leave it forwarded',
+      "its keys can't be exported: create new ones here, or leave it forwarded",
     );
-  if (type === 'pki') await told(move.report, `${path}issuers`, () => moveIssuers(move, path));
-  for (const kind of secretKinds[type] ?? [])
-    await told(move.report, `${path}${kind.path}`, () => moveObjects(move, path, kind));
+  if (type === 'pki')
+    await withErrorReporting(migration.report, `${path}issuers`, () => importIssuers(migration, path));
+  for (const kind of engineObjectKinds[type] ?? [])
+    await withErrorReporting(migration.report, `${path}${kind.path}`, () => importObjects(migration, path, kind));
 }

@@ -1,12 +1,12 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { Report } from './report.ts';
-import { Refusal, type Side } from './side.ts';
+import type { ImportReport } from './report.ts';
+import { ResponseError, type MigrationClient } from './side.ts';
 
 /** The source, target, options and report shared by all steps of an import. */
-export interface Move {
-  readonly from: Side;
-  readonly to: Side;
-  readonly report: Report;
+export interface Migration {
+  readonly from: MigrationClient;
+  readonly to: MigrationClient;
+  readonly report: ImportReport;
   readonly isDryRun: boolean;
   /** Whether to overwrite differing target values with the source's. */
   readonly overwrites: boolean;
@@ -26,27 +26,27 @@ export interface Move {
 }
 
 /** Processes resources with bounded concurrency. A rejected request is reported and does not stop the others. */
-export async function each<T>(
-  { report, parallel }: Pick<Move, 'report' | 'parallel'>,
-  things: AsyncIterable<T> | Iterable<T>,
-  act: { readonly pathOf: (thing: T) => string; readonly move: (thing: T) => Promise<void> },
+export async function forEachConcurrently<T>(
+  { report, parallel }: Pick<Migration, 'report' | 'parallel'>,
+  resources: AsyncIterable<T> | Iterable<T>,
+  action: { readonly pathOf: (resource: T) => string; readonly move: (resource: T) => Promise<void> },
 ): Promise<void> {
-  const iterator = Symbol.asyncIterator in things ? things[Symbol.asyncIterator]() : things[Symbol.iterator]();
+  const iterator = Symbol.asyncIterator in resources ? resources[Symbol.asyncIterator]() : resources[Symbol.iterator]();
   // Workers take turns pulling from the iterator, so listing never runs ahead of processing.
   let turn: Promise<unknown> = Promise.resolve();
   const next = async (): Promise<IteratorResult<T>> => {
-    const asked = turn.then(async () => await iterator.next());
-    turn = asked.catch(() => undefined);
-    return await asked;
+    const pending = turn.then(async () => await iterator.next());
+    turn = pending.catch(() => undefined);
+    return await pending;
   };
-  let isBrokenOff = false;
+  let isAborted = false;
   const work = async (): Promise<void> => {
-    for (let one = await next(); one.done !== true && !isBrokenOff; one = await next()) {
-      const { value } = one;
-      await told(report, act.pathOf(value), () => act.move(value)).catch((fault: unknown) => {
+    for (let item = await next(); item.done !== true && !isAborted; item = await next()) {
+      const { value } = item;
+      await withErrorReporting(report, action.pathOf(value), () => action.move(value)).catch((error: unknown) => {
         // Stop all workers on a fatal error, such as an unreachable server.
-        isBrokenOff = true;
-        throw fault;
+        isAborted = true;
+        throw error;
       });
     }
   };
@@ -54,33 +54,37 @@ export async function each<T>(
 }
 
 /** Runs `action` and records an error response as a `failed` finding for `path`. */
-export async function told(report: Report, path: string, act: () => Promise<void>): Promise<void> {
+export async function withErrorReporting(
+  report: ImportReport,
+  path: string,
+  action: () => Promise<void>,
+): Promise<void> {
   try {
-    await act();
-  } catch (fault) {
-    if (!(fault instanceof Refusal)) throw fault;
-    report.find(path, 'failed', fault.message);
+    await action();
+  } catch (error) {
+    if (!(error instanceof ResponseError)) throw error;
+    report.addFinding(path, 'failed', error.message);
   }
 }
 
 /** Reports a restriction that this cluster would not enforce. It blocks a switch unless its path or all its fields are accepted. */
-export function reportLoss(
-  { report, accepted = new Set() }: Move,
+export function reportLostRestriction(
+  { report, accepted = new Set() }: Migration,
   path: string,
-  why: string,
+  reason: string,
   fields: readonly string[] = [],
 ): void {
   const isAccepted = accepted.has(path) || (fields.length > 0 && fields.every((field) => accepted.has(field)));
-  report.find(path, isAccepted ? 'incomplete' : 'cannot-move', why);
+  report.addFinding(path, isAccepted ? 'incomplete' : 'cannot-move', reason);
 }
 
 /** Deletes a resource that the source lacks. Has no effect except during a switchover. */
-export async function removeHere({ to, replaces }: Move, path: string): Promise<void> {
-  if (replaces === true && (await to.ask('GET', path)) !== undefined) await to.ask('DELETE', path);
+export async function deleteFromTarget({ to, replaces }: Migration, path: string): Promise<void> {
+  if (replaces === true && (await to.request('GET', path)) !== undefined) await to.request('DELETE', path);
 }
 
 /** Lists the keys at a path. Returns an empty list if the path does not exist. */
-export async function namesAt(side: Side, path: string): Promise<readonly string[]> {
-  const { keys = [] } = (await side.ask('LIST', path)) ?? {};
+export async function listNames(server: MigrationClient, path: string): Promise<readonly string[]> {
+  const { keys = [] } = (await server.request('LIST', path)) ?? {};
   return Array.isArray(keys) ? keys.map(String) : [];
 }

@@ -1,48 +1,48 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { differences, withOlderNames } from '../declarative/compare.ts';
-import { spelled } from '../output.ts';
+import { diffFields, withLegacyFieldNames } from '../declarative/compare.ts';
+import { formatValue } from '../output.ts';
 import type { ObjectKind } from './kinds.ts';
-import { each, type Move, namesAt, removeHere, reportLoss } from './move.ts';
+import { forEachConcurrently, type Migration, listNames, deleteFromTarget, reportLostRestriction } from './move.ts';
 
 /** Imports all objects of one kind in a mount. `mount` must end with a slash. */
-export async function moveObjects(move: Move, mount: string, kind: ObjectKind): Promise<void> {
+export async function importObjects(migration: Migration, mount: string, kind: ObjectKind): Promise<void> {
   const at = `${mount}${kind.path}`;
-  if (kind.is === 'one') return await moveObject(move, at, kind);
-  await each(move, await namesAt(move.from, at), {
+  if (kind.is === 'one') return await importObject(migration, at, kind);
+  await forEachConcurrently(migration, await listNames(migration.from, at), {
     pathOf: (name) => `${at}/${name}`,
-    move: async (name) => await moveObject(move, `${at}/${name}`, kind),
+    move: async (name) => await importObject(migration, `${at}/${name}`, kind),
   });
 }
 
-export async function moveObject(move: Move, path: string, kind: ObjectKind): Promise<void> {
-  const { report } = move;
-  if (kind.stays !== undefined) return report.find(path, 'cannot-move', kind.stays);
-  const read = await move.from.ask('GET', path);
-  move.onRead?.(path, read);
-  if (read === undefined) return kind.is === 'many' ? await removeHere(move, path) : undefined;
-  const wanted = kind.written?.(read) ?? read;
-  const given = move.given.get(path);
-  const hidden = kind.hidden?.(wanted);
-  const isLacking = hidden !== undefined && given?.[hidden] === undefined;
-  const isThere = (await move.to.ask('GET', path)) !== undefined;
-  if (isLacking && !isThere) {
-    const how = `Vault does not return its ${hidden}: set it under "${path}" in the --secrets file, or write it here`;
-    report.find(path, kind.needsHidden === true ? 'cannot-move' : 'incomplete', how);
-    if (kind.needsHidden === true) return;
+export async function importObject(migration: Migration, path: string, kind: ObjectKind): Promise<void> {
+  const { report } = migration;
+  if (kind.unsupportedReason !== undefined) return report.addFinding(path, 'cannot-move', kind.unsupportedReason);
+  const read = await migration.from.request('GET', path);
+  migration.onRead?.(path, read);
+  if (read === undefined) return kind.is === 'many' ? await deleteFromTarget(migration, path) : undefined;
+  const desired = kind.toRequest?.(read) ?? read;
+  const input = migration.given.get(path);
+  const hidden = kind.writeOnlyField?.(desired);
+  const isFieldMissing = hidden !== undefined && input?.[hidden] === undefined;
+  const exists = (await migration.to.request('GET', path)) !== undefined;
+  if (isFieldMissing && !exists) {
+    const message = `Vault does not return its ${hidden}: set it under "${path}" in the --secrets file, or write it here`;
+    report.addFinding(path, kind.requiresWriteOnlyField === true ? 'cannot-move' : 'incomplete', message);
+    if (kind.requiresWriteOnlyField === true) return;
   }
-  await putObject(move, { path, wanted, given, asRead: kind.written });
-  const { kept } = kind;
-  if (kept !== undefined) {
-    const { length } = await namesAt(move.from, `${path}/${kept.path}`);
-    if (length > 0) report.find(`${path}/${kept.path}`, 'cannot-move', `${length} ${kept.why}`);
+  await putObject(migration, { path, wanted: desired, given: input, asRead: kind.toRequest });
+  const { sourceOnlyList: stored } = kind;
+  if (stored !== undefined) {
+    const { length } = await listNames(migration.from, `${path}/${stored.path}`);
+    if (length > 0) report.addFinding(`${path}/${stored.path}`, 'cannot-move', `${length} ${stored.why}`);
   }
-  if (kind.below !== undefined) {
-    const below = await move.from.ask('GET', `${path}/${kind.below}`);
-    if (below !== undefined) await putObject(move, { path: `${path}/${kind.below}`, wanted: below });
+  if (kind.subresource !== undefined) {
+    const below = await migration.from.request('GET', `${path}/${kind.subresource}`);
+    if (below !== undefined) await putObject(migration, { path: `${path}/${kind.subresource}`, wanted: below });
   }
 }
 
-export interface Put {
+export interface PutObjectOptions {
   readonly path: string;
   readonly wanted: JsonObject;
   /** Write-only fields supplied by the operator. */
@@ -54,62 +54,66 @@ export interface Put {
 /**
  * Writes an object to the target and verifies it. An existing object that differs is replaced only with `--overwrite`.
  */
-export async function putObject(move: Move, { path, wanted, given, asRead = (read) => read }: Put): Promise<void> {
-  const { to, report } = move;
-  const group = groupOf(path);
-  const before = await to.ask('GET', path);
-  const now = before === undefined ? undefined : asRead(before);
-  const differing = now === undefined ? [] : changed(now, wanted);
-  if (now !== undefined && differing.length === 0) {
-    reportUnknownFields(move, path, now, wanted);
+export async function putObject(
+  migration: Migration,
+  { path, wanted: desired, given: input, asRead = (read) => read }: PutObjectOptions,
+): Promise<void> {
+  const { to, report } = migration;
+  const group = getReportGroup(path);
+  const before = await to.request('GET', path);
+  const current = before === undefined ? undefined : asRead(before);
+  const differing = current === undefined ? [] : findChangedFields(current, desired);
+  if (current !== undefined && differing.length === 0) {
+    reportUnknownFields(migration, path, current, desired);
     return report.count(group, 'same');
   }
-  if (move.comparesOnly === true)
-    return report.find(
+  if (migration.comparesOnly === true)
+    return report.addFinding(
       path,
       'differs',
-      now === undefined ? 'it has not been imported' : `it differs here in ${differing.join(', ')}`,
+      current === undefined ? 'it has not been imported' : `it differs here in ${differing.join(', ')}`,
     );
   // The target generates a role id when it creates the role. Always replace it with the source's.
-  const isDrawn = path.endsWith('/role-id');
-  if (now !== undefined && !move.overwrites && !isDrawn)
-    return report.find(path, 'differs', `${differing.join(', ')}; --overwrite uses the old Vault's values`);
-  if (!move.isDryRun) {
-    await to.ask('POST', path, { ...wanted, ...given });
-    const after = await to.ask('GET', path);
-    const kept = after === undefined ? {} : asRead(after);
-    if (after !== undefined) reportUnknownFields(move, path, kept, wanted);
-    const others = changed(kept, wanted);
+  const isGenerated = path.endsWith('/role-id');
+  if (current !== undefined && !migration.overwrites && !isGenerated)
+    return report.addFinding(path, 'differs', `${differing.join(', ')}; --overwrite uses the old Vault's values`);
+  if (!migration.isDryRun) {
+    await to.request('POST', path, { ...desired, ...input });
+    const after = await to.request('GET', path);
+    const stored = after === undefined ? {} : asRead(after);
+    if (after !== undefined) reportUnknownFields(migration, path, stored, desired);
+    const others = findChangedFields(stored, desired);
     if (after === undefined || others.length > 0)
-      return report.find(path, 'failed', `these fields differ when read back: ${others.join(', ')}`);
+      return report.addFinding(path, 'failed', `these fields differ when read back: ${others.join(', ')}`);
   }
   report.count(group, 'moved');
 }
 
 /** Reports unsupported fields that may be restrictions: any that is set, and any `allow_…` field that is false. */
-function reportUnknownFields(move: Move, path: string, stored: JsonObject, wanted: JsonObject): void {
-  const known = withOlderNames(stored);
-  const unknown = Object.entries(wanted)
+function reportUnknownFields(migration: Migration, path: string, stored: JsonObject, desired: JsonObject): void {
+  const known = withLegacyFieldNames(stored);
+  const unknown = Object.entries(desired)
     .filter(([field, value]) => !isEmpty(value) || (value === false && field.startsWith('allow_')))
     .map(([field]) => field)
     .filter((field) => !Object.hasOwn(known, field));
-  if (unknown.length > 0) reportLoss(move, path, `Lockstep doesn't know ${unknown.join(', ')}`, unknown);
+  if (unknown.length > 0)
+    reportLostRestriction(migration, path, `Lockstep doesn't know ${unknown.join(', ')}`, unknown);
 }
 
 /** Returns the differing fields among those that both servers support. */
-function changed(now: JsonObject, wanted: JsonObject): readonly string[] {
-  const known = Object.fromEntries(Object.entries(wanted).filter(([field]) => Object.hasOwn(now, field)));
-  return differences(now, known)
-    .filter(({ now: here, wanted: there }) => !(isEmpty(here) && isEmpty(there)))
+function findChangedFields(current: JsonObject, desired: JsonObject): readonly string[] {
+  const known = Object.fromEntries(Object.entries(desired).filter(([field]) => Object.hasOwn(current, field)));
+  return diffFields(current, known)
+    .filter(({ now: target, wanted: source }) => !(isEmpty(target) && isEmpty(source)))
     .map(({ field }) => field);
 }
 
 /** Returns whether a value is null, empty, zero or false. Vault uses these interchangeably for unset fields. */
 export function isEmpty(value: unknown): boolean {
-  return ['', '[]', '{}', 'n/a', '0', 'false'].includes(spelled((value ?? null) as JsonObject | null));
+  return ['', '[]', '{}', 'n/a', '0', 'false'].includes(formatValue((value ?? null) as JsonObject | null));
 }
 
 /** Returns the collection under which a path is counted: `auth/approle/role` for `auth/approle/role/web`. */
-function groupOf(path: string): string {
+function getReportGroup(path: string): string {
   return path.replace(/\/[^/]+(?:\/role-id)?$/, '');
 }

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type CompiledPolicy, compilePolicy } from '@lockstep/policy/compile';
-import { type Mount, mountsIn, prepareMount } from './mounts.ts';
-import { each, type Move, namesAt, reportLoss } from './move.ts';
+import { type Mount, parseMounts, prepareMount } from './mounts.ts';
+import { forEachConcurrently, type Migration, listNames, reportLostRestriction } from './move.ts';
 import { putObject } from './objects.ts';
-import { type Side, textIn } from './side.ts';
+import { type MigrationClient, getString } from './side.ts';
 
 const acls = 'sys/policies/acl';
 const passwords = 'sys/policies/password';
@@ -17,58 +17,62 @@ const idTemplate =
   /\{\{\s*identity\.(?:groups\.ids\.|(?:entity|entity\.aliases\.[^.]+|groups\.names\.[^}]+)\.id\s*\}\})/;
 
 /** Imports ACL policies and password policies. */
-export async function movePolicies(move: Move): Promise<void> {
-  const logins = await loginsOf(move.from);
+export async function importPolicies(migration: Migration): Promise<void> {
+  const logins = await listAuthMounts(migration.from);
   const accessors = new Map<Mount, Promise<string>>();
-  await eachPolicy(move, acls, async (path) => {
-    const stored = await move.from.ask('GET', path);
-    let policy = textIn(stored, 'policy');
+  await eachPolicy(migration, acls, async (path) => {
+    const stored = await migration.from.request('GET', path);
+    let policy = getString(stored, 'policy');
     if (policy === '') return;
-    if (textIn(stored, 'expiration') !== '')
-      return reportLoss(move, path, 'it is not copied: it has an expiration, and would be permanent here');
+    if (getString(stored, 'expiration') !== '')
+      return reportLostRestriction(
+        migration,
+        path,
+        'it is not copied: it has an expiration, and would be permanent here',
+      );
     if (stored?.['cas_required'] === true)
-      reportLoss(move, path, 'Lockstep does not support cas_required for policies', ['cas_required']);
+      reportLostRestriction(migration, path, 'Lockstep does not support cas_required for policies', ['cas_required']);
     for (const login of logins) {
-      if (!policy.includes(aliasesOf(login))) continue;
-      const ours = accessors.get(login) ?? aliasesHere(move, login);
-      accessors.set(login, ours);
-      policy = policy.replaceAll(aliasesOf(login), await ours);
+      if (!policy.includes(aliasPrefix(login))) continue;
+      const target = accessors.get(login) ?? resolveTargetAliasPrefix(migration, login);
+      accessors.set(login, target);
+      policy = policy.replaceAll(aliasPrefix(login), await target);
     }
-    const compiled = compile(move, path, policy);
+    const compiled = compile(migration, path, policy);
     if (compiled === undefined) return;
-    nameTemplates(move, path, compiled);
+    reportTemplateRisks(migration, path, compiled);
     if (path === `${acls}/default`) {
-      const edited = editedPaths(compiled, compilePolicy(await textAt(move.to, path)));
+      const edited = editedPaths(compiled, compilePolicy(await readPolicyText(migration.to, path)));
       if (edited.length === 0) return;
-      if (!move.overwrites)
-        return move.report.find(
+      if (!migration.overwrites)
+        return migration.report.addFinding(
           path,
           'differs',
           `the rules for ${edited.join(', ')}; --overwrite takes the old policy`,
         );
     }
-    await putObject(move, { path, wanted: { policy } });
+    await putObject(migration, { path, wanted: { policy } });
   });
-  await eachPolicy(move, passwords, async (path) => {
-    await movePolicy(move, path);
+  await eachPolicy(migration, passwords, async (path) => {
+    await importPolicy(migration, path);
   });
 }
 
 /** Copies a policy unchanged. Returns whether the source has it. */
-export async function movePolicy(move: Move, path: string): Promise<boolean> {
-  const policy = (await move.from.ask('GET', path))?.['policy'];
+export async function importPolicy(migration: Migration, path: string): Promise<boolean> {
+  const policy = (await migration.from.request('GET', path))?.['policy'];
   if (typeof policy !== 'string') return false;
-  if (!path.startsWith(`${acls}/`) || compile(move, path, policy) !== undefined)
-    await putObject(move, { path, wanted: { policy } });
+  if (!path.startsWith(`${acls}/`) || compile(migration, path, policy) !== undefined)
+    await putObject(migration, { path, wanted: { policy } });
   return true;
 }
 
 /** Reports the imported `deny` rules that would stop matching when the clients of this auth method log in here. */
-export async function findLostDenies(move: Move, login: Mount): Promise<void> {
-  await eachPolicy(move, acls, async (path) => {
-    for (const { text, isDeny } of compile(move, path, await textAt(move.to, path))?.templates ?? [])
-      if (isDeny && (idTemplate.test(text) || text.includes(aliasesOf(login))))
-        move.report.find(
+export async function reportLostDenyRules(migration: Migration, login: Mount): Promise<void> {
+  await eachPolicy(migration, acls, async (path) => {
+    for (const { text, isDeny } of compile(migration, path, await readPolicyText(migration.to, path))?.templates ?? [])
+      if (isDeny && (idTemplate.test(text) || text.includes(aliasPrefix(login))))
+        migration.report.addFinding(
           path,
           'cannot-move',
           `the deny on ${text} needs an id or accessor of the old Vault: rewrite it here`,
@@ -76,32 +80,34 @@ export async function findLostDenies(move: Move, login: Mount): Promise<void> {
   });
 }
 
-async function eachPolicy(move: Move, list: string, act: (path: string) => Promise<void>): Promise<void> {
-  const paths = (await namesAt(move.from, list)).filter((name) => !builtIn.has(name)).map((name) => `${list}/${name}`);
-  await each(move, paths, { pathOf: (path) => path, move: act });
+async function eachPolicy(migration: Migration, list: string, act: (path: string) => Promise<void>): Promise<void> {
+  const paths = (await listNames(migration.from, list))
+    .filter((name) => !builtIn.has(name))
+    .map((name) => `${list}/${name}`);
+  await forEachConcurrently(migration, paths, { pathOf: (path) => path, move: act });
 }
 
-async function textAt(side: Side, path: string): Promise<string> {
-  return textIn(await side.ask('GET', path), 'policy');
+async function readPolicyText(server: MigrationClient, path: string): Promise<string> {
+  return getString(await server.request('GET', path), 'policy');
 }
 
-async function loginsOf(side: Side): Promise<readonly Mount[]> {
-  return mountsIn(await side.ask('GET', 'sys/auth'), 'auth/');
+async function listAuthMounts(server: MigrationClient): Promise<readonly Mount[]> {
+  return parseMounts(await server.request('GET', 'sys/auth'), 'auth/');
 }
 
-function aliasesOf({ about }: Mount): string {
-  return `identity.entity.aliases.${textIn(about, 'accessor')}.`;
+function aliasPrefix({ info }: Mount): string {
+  return `identity.entity.aliases.${getString(info, 'accessor')}.`;
 }
 
 /** Enables the auth method on the target to learn its accessor. Keeps the source's accessor if it cannot be enabled. */
-async function aliasesHere(move: Move, login: Mount): Promise<string> {
-  const find = async () => (await loginsOf(move.to)).find(({ path }) => path === login.path);
-  if ((await find()) === undefined) await prepareMount(move, login, undefined);
-  const ours = await find();
-  return aliasesOf(ours?.type === login.type ? ours : login);
+async function resolveTargetAliasPrefix(migration: Migration, login: Mount): Promise<string> {
+  const find = async () => (await listAuthMounts(migration.to)).find(({ path }) => path === login.path);
+  if ((await find()) === undefined) await prepareMount(migration, login, undefined);
+  const target = await find();
+  return aliasPrefix(target?.type === login.type ? target : login);
 }
 
-function nameTemplates({ report }: Move, path: string, { templates }: CompiledPolicy): void {
+function reportTemplateRisks({ report }: Migration, path: string, { templates }: CompiledPolicy): void {
   for (const { text, isDeny } of templates) {
     // The identity API itself uses the new ids.
     if (!isDeny && text.startsWith('identity/')) continue;
@@ -110,31 +116,31 @@ function nameTemplates({ report }: Move, path: string, { templates }: CompiledPo
       ...(text.includes('identity.groups.') ? ['the groups of an old token are unknown here'] : []),
       ...(isDeny ? ['an old token without this value is denied every path that the rule could match'] : []),
     ];
-    if (reasons.length > 0) report.find(path, 'incomplete', `${text}: ${reasons.join('; ')}`);
+    if (reasons.length > 0) report.addFinding(path, 'incomplete', `${text}: ${reasons.join('; ')}`);
   }
 }
 
 /** Returns the paths whose rules differ. The policy texts are not compared, because their comments differ. */
-function editedPaths(theirs: CompiledPolicy, ours: CompiledPolicy): readonly string[] {
-  const [there, here] = [theirs, ours].map(({ rules, templates }) =>
+function editedPaths(source: CompiledPolicy, target: CompiledPolicy): readonly string[] {
+  const [sourceRules, targetRules] = [source, target].map(({ rules, templates }) =>
     Map.groupBy(
       [...rules.map((rule) => ({ ...rule, text: rule.pattern.text })), ...templates]
-        .map(({ text, isDeny, capabilities, demands }) => ({ text, isDeny, capabilities, demands }))
+        .map(({ text, isDeny, capabilities, constraints: demands }) => ({ text, isDeny, capabilities, demands }))
         .filter(({ text, isDeny }) => isDeny || !stockPaths.includes(text)),
       ({ text }) => text,
     ),
   );
-  const paths = new Set([...(there?.keys() ?? []), ...(here?.keys() ?? [])]);
-  return [...paths].filter((path) => !isDeepStrictEqual(there?.get(path), here?.get(path)));
+  const paths = new Set([...(sourceRules?.keys() ?? []), ...(targetRules?.keys() ?? [])]);
+  return [...paths].filter((path) => !isDeepStrictEqual(sourceRules?.get(path), targetRules?.get(path)));
 }
 
 /** Compiles a policy and reports any error as a finding, even in a dry run. */
-function compile({ report }: Move, path: string, policy: string): CompiledPolicy | undefined {
+function compile({ report }: Migration, path: string, policy: string): CompiledPolicy | undefined {
   try {
     return compilePolicy(policy);
-  } catch (fault) {
-    if (!(fault instanceof LockstepError)) throw fault;
-    report.find(path, 'failed', fault.message);
+  } catch (error) {
+    if (!(error instanceof LockstepError)) throw error;
+    report.addFinding(path, 'failed', error.message);
     return undefined;
   }
 }

@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { grid } from '../output.ts';
-import { findingsMax, progressEveryMs } from './limits.ts';
+import { formatGrid } from '../output.ts';
+import { findingsMax, progressIntervalMs } from './limits.ts';
 
 /**
  * The category of an import finding.
@@ -11,15 +11,15 @@ import { findingsMax, progressEveryMs } from './limits.ts';
  * - `failed`: a server rejected a request.
  * - `lacking`: clients use a path that Lockstep does not support.
  */
-export type FindingKind = 'lacking' | 'cannot-move' | 'incomplete' | 'differs' | 'failed';
+export type ImportFindingKind = 'lacking' | 'cannot-move' | 'incomplete' | 'differs' | 'failed';
 
-export interface Finding {
+export interface ImportFinding {
   readonly path: string;
-  readonly kind: FindingKind;
+  readonly kind: ImportFindingKind;
   readonly why: string;
 }
 
-export interface Tally {
+export interface ImportCounts {
   /** Number of resources written and verified, or that a dry run would write. */
   moved: number;
   /** Number of resources that were already identical on the target. */
@@ -27,10 +27,10 @@ export interface Tally {
 }
 
 /** Accumulates the counts and findings of an import. */
-export class Report {
-  readonly #tallies = new Map<string, Tally>();
-  readonly #findings: Finding[] = [];
-  readonly #counts: { [kind in FindingKind]: number } = {
+export class ImportReport {
+  readonly #tallies = new Map<string, ImportCounts>();
+  readonly #findings: ImportFinding[] = [];
+  readonly #counts: { [kind in ImportFindingKind]: number } = {
     lacking: 0,
     'cannot-move': 0,
     incomplete: 0,
@@ -38,29 +38,29 @@ export class Report {
     failed: 0,
   };
   readonly #progress: (line: string) => void;
-  #toldMs = performance.now();
+  #lastProgressMs = performance.now();
 
   constructor(progress: (line: string) => void) {
     this.#progress = progress;
   }
 
-  count(group: string, what: keyof Tally): void {
+  count(group: string, outcome: keyof ImportCounts): void {
     const tally = this.#tallies.get(group) ?? { moved: 0, same: 0 };
     this.#tallies.set(group, tally);
-    tally[what] += 1;
-    if (performance.now() - this.#toldMs < progressEveryMs) return;
-    this.#toldMs = performance.now();
+    tally[outcome] += 1;
+    if (performance.now() - this.#lastProgressMs < progressIntervalMs) return;
+    this.#lastProgressMs = performance.now();
     this.#progress(`${group}: ${tally.moved} moved, ${tally.same} the same`);
   }
 
-  find(path: string, kind: FindingKind, why: string): void {
+  addFinding(path: string, kind: ImportFindingKind, reason: string): void {
     this.#counts[kind] += 1;
-    if (this.#findings.length < findingsMax) this.#findings.push({ path, kind, why });
+    if (this.#findings.length < findingsMax) this.#findings.push({ path, kind, why: reason });
   }
 
   /** Drops the failures and differences of a path that is copied again. */
-  forget(path: string): void {
-    for (const found of this.#findings.filter((one) => one.path === path)) {
+  clearFailures(path: string): void {
+    for (const found of this.#findings.filter((item) => item.path === path)) {
       if (found.kind !== 'differs' && found.kind !== 'failed') continue;
       this.#counts[found.kind] -= 1;
       this.#findings.splice(this.#findings.indexOf(found), 1);
@@ -68,7 +68,7 @@ export class Report {
   }
 
   /** The first `findingsMax` findings. */
-  get findings(): readonly Finding[] {
+  get findings(): readonly ImportFinding[] {
     return this.#findings;
   }
 
@@ -78,7 +78,7 @@ export class Report {
   }
 
   /** True if there are no failures or differences. */
-  get isWhole(): boolean {
+  get isConsistent(): boolean {
     return this.#counts.failed + this.#counts.differs === 0;
   }
 
@@ -91,13 +91,13 @@ export class Report {
     };
   }
 
-  asText(isDryRun: boolean, words: readonly [toDo: string, done: string] = ['To move', 'Moved']): string {
+  asText(isDryRun: boolean, headings: readonly [toDo: string, done: string] = ['To move', 'Moved']): string {
     const rows = [...this.#tallies].map(([group, { moved, same }]) => [group, String(moved), String(same)]);
-    const told = this.#findings.map(({ kind, path, why }) => [kind, path, why]);
+    const findingRows = this.#findings.map(({ kind, path, why: reason }) => [kind, path, reason]);
     const left = Object.values(this.#counts).reduce((sum, count) => sum + count, 0) - this.#findings.length;
     return [
-      grid(['What', words[isDryRun ? 0 : 1], 'Same'], rows),
-      told.length === 0 ? '' : `\n${grid(['Finding', 'Path', 'Why'], told)}`,
+      formatGrid(['What', headings[isDryRun ? 0 : 1], 'Same'], rows),
+      findingRows.length === 0 ? '' : `\n${formatGrid(['Finding', 'Path', 'Why'], findingRows)}`,
       left === 0 ? '' : `and ${left} more\n`,
     ].join('');
   }

@@ -1,14 +1,14 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { differences } from '../declarative/compare.ts';
+import { diffFields } from '../declarative/compare.ts';
 import { compareIdentity } from './compare-identity.ts';
-import { objectsIn, textsIn } from './identity.ts';
+import { getObjects, getStrings } from './identity.ts';
 import { findingsMax } from './limits.ts';
-import { kindOfLogin, type Mount } from './mounts.ts';
-import { type Move, namesAt, reportLoss } from './move.ts';
-import { isEmpty, moveObjects } from './objects.ts';
-import { findLostDenies, movePolicies } from './policies.ts';
-import { Report } from './report.ts';
-import { Refusal, type Side, textIn } from './side.ts';
+import { normalizeAuthType, type Mount } from './mounts.ts';
+import { type Migration, listNames, reportLostRestriction } from './move.ts';
+import { isEmpty, importObjects } from './objects.ts';
+import { reportLostDenyRules, importPolicies } from './policies.ts';
+import { ImportReport } from './report.ts';
+import { ResponseError, type MigrationClient, getString } from './side.ts';
 
 /** Fields that are not compared: they restrict no client, or the copy verifies them. Every other field must be equal. */
 // biome-ignore format: one row for each kind of object
@@ -24,30 +24,33 @@ const exemptFields = {
  * Reports each restriction that the old Vault applies to a mount and that this cluster would not apply after a switch.
  * A restriction that cannot be read counts as lost. Changes nothing.
  */
-export async function checkRestrictions(move: Move, mount: Mount): Promise<void> {
-  await checkUnsupported(move, mount);
-  await checkQuotas(move, mount);
-  await compareAt(move, `sys/mounts/${mount.path}tune`, exemptFields.tuning);
-  if (mount.about['seal_wrap'] === true) reportLoss(move, mount.path, 'seal_wrap is not imported', ['seal_wrap']);
-  await checkEngineSettings(move, mount);
-  await checkImported(move, 'sys/policies', movePolicies);
+export async function checkRestrictions(migration: Migration, mount: Mount): Promise<void> {
+  await checkUnsupported(migration, mount);
+  await checkQuotas(migration, mount);
+  await compareAt(migration, `sys/mounts/${mount.path}tune`, exemptFields.tuning);
+  if (mount.info['seal_wrap'] === true)
+    reportLostRestriction(migration, mount.path, 'seal_wrap is not imported', ['seal_wrap']);
+  await checkEngineSettings(migration, mount);
+  await checkImported(migration, 'sys/policies', importPolicies);
   if (!mount.path.startsWith('auth/')) return;
-  await findLostDenies(move, mount);
-  await checkImported(move, 'auth/token/roles', (dry) =>
-    moveObjects(dry, 'auth/token/', { path: 'roles', is: 'many' }),
+  await reportLostDenyRules(migration, mount);
+  await checkImported(migration, 'auth/token/roles', (dry) =>
+    importObjects(dry, 'auth/token/', { path: 'roles', is: 'many' }),
   );
-  await checkLockedUsers(move, mount);
-  await failClosed(move, 'identity', () => compareIdentity(move, mount));
+  await checkLockedUsers(migration, mount);
+  await failClosed(migration, 'identity', () => compareIdentity(migration, mount));
 }
 
 /** Reports login MFA and Sentinel policies, which Lockstep does not have. With `mount`, omits the MFA of other mounts. */
-export async function checkUnsupported(move: Move, mount?: Mount): Promise<void> {
+export async function checkUnsupported(migration: Migration, mount?: Mount): Promise<void> {
   for (const list of ['sys/policies/egp', 'sys/policies/rgp'])
-    await eachObject(move, list, (path) => reportLoss(move, path, 'Lockstep has no Sentinel policies'));
+    await eachObject(migration, list, (path) =>
+      reportLostRestriction(migration, path, 'Lockstep has no Sentinel policies'),
+    );
   if (mount?.path.startsWith('auth/') === false) return;
-  await eachObject(move, 'identity/mfa/login-enforcement', (path, enforcement) => {
+  await eachObject(migration, 'identity/mfa/login-enforcement', (path, enforcement) => {
     if (mount === undefined || mayApply(enforcement, mount))
-      reportLoss(move, path, 'Lockstep has no login MFA: leave the auth method forwarded');
+      reportLostRestriction(migration, path, 'Lockstep has no login MFA: leave the auth method forwarded');
   });
 }
 
@@ -55,120 +58,129 @@ export async function checkUnsupported(move: Move, mount?: Mount): Promise<void>
  * Returns whether an MFA enforcement may apply to a mount. One that names an entity or group applies to every auth
  * method.
  */
-function mayApply(enforcement: JsonObject, { type, about }: Mount): boolean {
+function mayApply(enforcement: JsonObject, { type, info }: Mount): boolean {
   return (
-    textsIn(enforcement, 'auth_method_accessors').includes(textIn(about, 'accessor')) ||
-    textsIn(enforcement, 'auth_method_types').map(kindOfLogin).includes(kindOfLogin(type)) ||
+    getStrings(enforcement, 'auth_method_accessors').includes(getString(info, 'accessor')) ||
+    getStrings(enforcement, 'auth_method_types').map(normalizeAuthType).includes(normalizeAuthType(type)) ||
     !isEmpty(enforcement['identity_entity_ids']) ||
     !isEmpty(enforcement['identity_group_ids'])
   );
 }
 
-async function checkQuotas(move: Move, mount: Mount): Promise<void> {
+async function checkQuotas(migration: Migration, mount: Mount): Promise<void> {
   for (const list of ['sys/quotas/rate-limit', 'sys/quotas/lease-count'])
-    await eachObject(move, list, async (path, quota) => {
-      const scope = textIn(quota, 'path');
-      if (mount.path.startsWith(scope) || scope.startsWith(mount.path)) await compareAt(move, path, exemptFields.quota);
+    await eachObject(migration, list, async (path, quota) => {
+      const scope = getString(quota, 'path');
+      if (mount.path.startsWith(scope) || scope.startsWith(mount.path))
+        await compareAt(migration, path, exemptFields.quota);
     });
 }
 
-async function checkLockedUsers(move: Move, { about }: Mount): Promise<void> {
+async function checkLockedUsers(migration: Migration, { info }: Mount): Promise<void> {
   const path = 'sys/locked-users';
-  await failClosed(move, path, async () => {
-    const isLocked = objectsIn(await move.from.ask('GET', path), 'by_namespace')
-      .flatMap((namespace) => objectsIn(namespace, 'mount_accessors'))
-      .some((entry) => entry['mount_accessor'] === about['accessor'] && !isEmpty(entry['alias_identifiers']));
-    if (isLocked) reportLoss(move, path, 'locked users could log in here: wait, or unlock them in the old Vault');
+  await failClosed(migration, path, async () => {
+    const isLocked = getObjects(await migration.from.request('GET', path), 'by_namespace')
+      .flatMap((namespace) => getObjects(namespace, 'mount_accessors'))
+      .some((entry) => entry['mount_accessor'] === info['accessor'] && !isEmpty(entry['alias_identifiers']));
+    if (isLocked)
+      reportLostRestriction(migration, path, 'locked users could log in here: wait, or unlock them in the old Vault');
   });
 }
 
 /** Compares the settings inside a mount that an import does not copy or update. */
-export async function checkEngineSettings(move: Move, { path, type }: Mount): Promise<void> {
-  await failClosed(move, path, async () => {
-    if (type === 'cert') await compareAt(move, `${path}config`, exemptFields.certConfig);
+export async function checkEngineSettings(migration: Migration, { path, type }: Mount): Promise<void> {
+  await failClosed(migration, path, async () => {
+    if (type === 'cert') await compareAt(migration, `${path}config`, exemptFields.certConfig);
     if (type === 'transit') {
-      await compareAt(move, `${path}config/keys`);
-      for (const name of await namesAt(move.to, `${path}keys`)) {
+      await compareAt(migration, `${path}config/keys`);
+      for (const name of await listNames(migration.to, `${path}keys`)) {
         const key = `${path}keys/${name}`;
-        const [old, local] = await readBoth(move, key);
-        compare(move, key, { old, local }, exemptFields.transitKey);
+        const [old, local] = await readBoth(migration, key);
+        compare(migration, key, { old, local }, exemptFields.transitKey);
       }
     }
     if (type !== 'pki') return;
     const acme = `${path}config/acme`;
-    if ((await move.to.ask('GET', acme))?.['enabled'] === true) await compareAt(move, acme);
-    const issuers = await readIssuers(move.from, path);
-    for (const [certificate, local] of await readIssuers(move.to, path)) {
-      const name = textIn(local, 'issuer_name') || textIn(local, 'issuer_id');
-      compare(move, `${path}issuer/${name}`, { old: issuers.get(certificate), local }, exemptFields.issuer);
+    if ((await migration.to.request('GET', acme))?.['enabled'] === true) await compareAt(migration, acme);
+    const issuers = await readIssuers(migration.from, path);
+    for (const [certificate, local] of await readIssuers(migration.to, path)) {
+      const name = getString(local, 'issuer_name') || getString(local, 'issuer_id');
+      compare(migration, `${path}issuer/${name}`, { old: issuers.get(certificate), local }, exemptFields.issuer);
     }
   });
 }
 
 /** Returns issuers by certificate, because their ids differ between the servers. */
-async function readIssuers(side: Side, mount: string): Promise<ReadonlyMap<string, JsonObject>> {
+async function readIssuers(server: MigrationClient, mount: string): Promise<ReadonlyMap<string, JsonObject>> {
   const issuers = new Map<string, JsonObject>();
-  for (const id of await namesAt(side, `${mount}issuers`)) {
-    const issuer = await side.ask('GET', `${mount}issuer/${id}`);
-    issuers.set(textIn(issuer, 'certificate').trim(), { ...issuer, usage: textIn(issuer, 'usage').split(',') });
+  for (const id of await listNames(server, `${mount}issuers`)) {
+    const issuer = await server.request('GET', `${mount}issuer/${id}`);
+    issuers.set(getString(issuer, 'certificate').trim(), { ...issuer, usage: getString(issuer, 'usage').split(',') });
   }
   return issuers;
 }
 
 /** Runs a part of the full import without writing, and reports every object that is missing or different here. */
-async function checkImported(move: Move, list: string, run: (dry: Move) => Promise<void>): Promise<void> {
-  const report = new Report(() => {});
+async function checkImported(
+  migration: Migration,
+  list: string,
+  run: (dry: Migration) => Promise<void>,
+): Promise<void> {
+  const report = new ImportReport(() => {});
   const dry = { isDryRun: true, comparesOnly: true, overwrites: false, replaces: false, onRead: () => {} };
-  await failClosed(move, list, () => run({ ...move, ...dry, report }));
-  for (const { path, kind, why } of report.findings) if (kind !== 'incomplete') reportLoss(move, path, why);
-  if (report.findings.length === findingsMax) reportLoss(move, list, 'there are too many findings to check');
+  await failClosed(migration, list, () => run({ ...migration, ...dry, report }));
+  for (const { path, kind, why: reason } of report.findings)
+    if (kind !== 'incomplete') reportLostRestriction(migration, path, reason);
+  if (report.findings.length === findingsMax)
+    reportLostRestriction(migration, list, 'there are too many findings to check');
 }
 
-async function compareAt(move: Move, path: string, exempt: readonly string[] = []): Promise<void> {
-  await failClosed(move, path, async () => {
-    const [old, local] = await readBoth(move, path);
-    if (old !== undefined) compare(move, path, { old, local }, exempt);
+async function compareAt(migration: Migration, path: string, exempt: readonly string[] = []): Promise<void> {
+  await failClosed(migration, path, async () => {
+    const [old, local] = await readBoth(migration, path);
+    if (old !== undefined) compare(migration, path, { old, local }, exempt);
   });
 }
 
-async function readBoth({ from, to }: Move, path: string): Promise<readonly (JsonObject | undefined)[]> {
-  return await Promise.all([from.ask('GET', path), to.ask('GET', path)]);
+async function readBoth({ from, to }: Migration, path: string): Promise<readonly (JsonObject | undefined)[]> {
+  return await Promise.all([from.request('GET', path), to.request('GET', path)]);
 }
 
 function compare(
-  move: Move,
+  migration: Migration,
   path: string,
   { old, local = {} }: { readonly old: JsonObject | undefined; readonly local: JsonObject | undefined },
   exempt: readonly string[],
 ): void {
-  if (old === undefined) return reportLoss(move, path, 'the old Vault does not have it: delete it here');
-  const lost = differences(local, old).filter(
-    ({ field, now, wanted }) => !exempt.includes(field) && !(isEmpty(now) && isEmpty(wanted)),
+  if (old === undefined)
+    return reportLostRestriction(migration, path, 'the old Vault does not have it: delete it here');
+  const lost = diffFields(local, old).filter(
+    ({ field, now, wanted: desired }) => !exempt.includes(field) && !(isEmpty(now) && isEmpty(desired)),
   );
   if (lost.length === 0) return;
-  const settings = lost.map(({ field, wanted }) => `${field}=${JSON.stringify(wanted)}`);
+  const settings = lost.map(({ field, wanted: desired }) => `${field}=${JSON.stringify(desired)}`);
   const fields = lost.map(({ field }) => field);
-  reportLoss(move, path, `set these here as in the old Vault: ${settings.join(' ')}`, fields);
+  reportLostRestriction(migration, path, `set these here as in the old Vault: ${settings.join(' ')}`, fields);
 }
 
 async function eachObject(
-  move: Move,
+  migration: Migration,
   list: string,
   check: (path: string, object: JsonObject) => void | Promise<void>,
 ): Promise<void> {
-  await failClosed(move, list, async () => {
-    for (const name of await namesAt(move.from, list)) {
-      const object = await move.from.ask('GET', `${list}/${name}`);
+  await failClosed(migration, list, async () => {
+    for (const name of await listNames(migration.from, list)) {
+      const object = await migration.from.request('GET', `${list}/${name}`);
       if (object !== undefined) await check(`${list}/${name}`, object);
     }
   });
 }
 
-async function failClosed(move: Move, path: string, check: () => Promise<void>): Promise<void> {
+async function failClosed(migration: Migration, path: string, check: () => Promise<void>): Promise<void> {
   try {
     await check();
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    reportLoss(move, path, `it could not be checked for restrictions: ${error.message}`);
+    if (!(error instanceof ResponseError)) throw error;
+    reportLostRestriction(migration, path, `it could not be checked for restrictions: ${error.message}`);
   }
 }

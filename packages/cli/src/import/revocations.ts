@@ -1,26 +1,28 @@
 import { X509Certificate } from 'node:crypto';
-import { each, type Move, namesAt } from './move.ts';
-import { type Side, textIn } from './side.ts';
+import { forEachConcurrently, type Migration, listNames } from './move.ts';
+import { type MigrationClient, getString } from './side.ts';
 
 /** Revokes the issuers and unexpired certificates that the source has revoked. The issuers must be imported first. */
-export async function moveRevocations(move: Move, mount: string): Promise<void> {
-  const { from, to, report } = move;
+export async function importRevocations(migration: Migration, mount: string): Promise<void> {
+  const { from, to, report } = migration;
   const at = `${mount}certs/revoked`;
-  const issuers = await revokeIssuers(move, mount);
-  const here = new Set(await serialsAt(to, at));
-  await each(move, await serialsAt(from, at), {
+  const issuers = await revokeIssuers(migration, mount);
+  const alreadyRevoked = new Set(await listSerials(to, at));
+  await forEachConcurrently(migration, await listSerials(from, at), {
     pathOf: (serial) => `${mount}cert/${serial}`,
     move: async (serial) => {
       const path = `${mount}cert/${serial}`;
-      move.onRead?.(path, ['revoked']);
-      report.forget(path);
-      if (here.has(serial)) return report.count(at, 'same');
-      const certificate = textIn(await from.ask('GET', path), 'certificate').trim();
-      if (certificate === '') return report.find(path, 'failed', 'it is revoked, but the old Vault does not return it');
+      migration.onRead?.(path, ['revoked']);
+      report.clearFailures(path);
+      if (alreadyRevoked.has(serial)) return report.count(at, 'same');
+      const certificate = getString(await from.request('GET', path), 'certificate').trim();
+      if (certificate === '')
+        return report.addFinding(path, 'failed', 'it is revoked, but the old Vault does not return it');
       if (issuers.has(certificate) || isExpired(certificate)) return;
-      if (!move.isDryRun) {
-        const revoked = await to.ask('POST', `${mount}revoke`, { certificate });
-        if (textIn(revoked, 'state') !== 'revoked') return report.find(path, 'failed', 'it was not revoked here');
+      if (!migration.isDryRun) {
+        const revoked = await to.request('POST', `${mount}revoke`, { certificate });
+        if (getString(revoked, 'state') !== 'revoked')
+          return report.addFinding(path, 'failed', 'it was not revoked here');
       }
       report.count(at, 'moved');
     },
@@ -28,23 +30,23 @@ export async function moveRevocations(move: Move, mount: string): Promise<void> 
 }
 
 /** Returns the certificates of the revoked issuers. */
-async function revokeIssuers({ from, to, isDryRun, onRead }: Move, mount: string): Promise<ReadonlySet<string>> {
+async function revokeIssuers({ from, to, isDryRun, onRead }: Migration, mount: string): Promise<ReadonlySet<string>> {
   const revoked = new Set<string>();
-  for (const id of await namesAt(from, `${mount}issuers`)) {
-    const theirs = await from.ask('GET', `${mount}issuer/${id}`);
-    if (theirs?.['revoked'] !== true) continue;
+  for (const id of await listNames(from, `${mount}issuers`)) {
+    const source = await from.request('GET', `${mount}issuer/${id}`);
+    if (source?.['revoked'] !== true) continue;
     onRead?.(`${mount}issuer/${id}/revoke`, ['revoked']);
-    revoked.add(textIn(theirs, 'certificate').trim());
+    revoked.add(getString(source, 'certificate').trim());
   }
   if (isDryRun || revoked.size === 0) return revoked;
-  for (const id of await namesAt(to, `${mount}issuers`))
-    if (revoked.has(textIn(await to.ask('GET', `${mount}issuer/${id}`), 'certificate').trim()))
-      await to.ask('POST', `${mount}issuer/${id}/revoke`, {});
+  for (const id of await listNames(to, `${mount}issuers`))
+    if (revoked.has(getString(await to.request('GET', `${mount}issuer/${id}`), 'certificate').trim()))
+      await to.request('POST', `${mount}issuer/${id}/revoke`, {});
   return revoked;
 }
 
-async function serialsAt(side: Side, path: string): Promise<readonly string[]> {
-  return (await namesAt(side, path)).map((serial) => serial.replaceAll('-', ':'));
+async function listSerials(server: MigrationClient, path: string): Promise<readonly string[]> {
+  return (await listNames(server, path)).map((serial) => serial.replaceAll('-', ':'));
 }
 
 function isExpired(pem: string): boolean {

@@ -1,25 +1,25 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { caOf, parseAddress } from '@lockstep/client/addresses';
-import { targetOf } from '@lockstep/client/http-client';
-import { exchange, type HttpExchange, type HttpNode, openHttpNode } from '@lockstep/client/http-exchange';
-import { exitRemote, Failure, localFailure } from '../failure.ts';
-import { answerWithinMs, pauseMsFirst, triesMax } from './limits.ts';
-import type { Settings } from '../settings.ts';
+import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
+import { buildRequestTarget } from '@lockstep/client/http-client';
+import { sendHttpRequest, type HttpExchange, type HttpNode, openHttpNode } from '@lockstep/client/http-exchange';
+import { exitRemoteError, CliError, localError } from '../failure.ts';
+import { responseTimeoutMs, initialBackoffMs, attemptsMax } from './limits.ts';
+import type { ClientSettings } from '../settings.ts';
 
 const portDefault = 8200;
 
-export type Method = 'GET' | 'LIST' | 'POST' | 'DELETE';
+export type HttpMethod = 'GET' | 'LIST' | 'POST' | 'DELETE';
 
 /** A client for the source or target server of an import. */
-export interface Side {
+export interface MigrationClient {
   readonly address: string;
   /**
    * Returns the response's `data`, or undefined for a 404. Throws `ResponseError` for other error statuses, and
    * `CliError` if the server is unreachable.
    */
-  readonly ask: (
-    method: Method,
+  readonly request: (
+    method: HttpMethod,
     path: string,
     body?: JsonObject,
     query?: JsonObject,
@@ -27,7 +27,7 @@ export interface Side {
 }
 
 /** An error response. It is reported for the affected resource and does not abort the import. */
-export class Refusal extends Error {
+export class ResponseError extends Error {
   readonly status: number;
 
   constructor(status: number, message: string) {
@@ -37,58 +37,69 @@ export class Refusal extends Error {
   }
 }
 
-export function openSide(of: {
+export function createMigrationClient(options: {
   readonly node: HttpNode;
   readonly token: string;
   readonly headers?: { readonly [name: string]: string };
-}): Side {
-  const headers = { 'X-Vault-Token': of.token, 'X-Vault-Request': 'true', ...of.headers };
-  const address = of.node.address.spelled;
+}): MigrationClient {
+  const headers = { 'X-Vault-Token': options.token, 'X-Vault-Request': 'true', ...options.headers };
+  const address = options.node.address.text;
   return {
     address,
-    ask: async (method, path, body, query = {}) => {
-      const got = await answered(of.node, {
+    request: async (method, path, body, query = {}) => {
+      const result = await sendWithRetries(options.node, {
         method: method === 'LIST' ? 'GET' : method,
-        target: targetOf(path, method === 'LIST' ? { ...query, list: true } : query),
+        target: buildRequestTarget(path, method === 'LIST' ? { ...query, list: true } : query),
         headers: body === undefined ? headers : { ...headers, 'Content-Type': 'application/json' },
         body: body === undefined ? undefined : JSON.stringify(body),
-        timeoutMs: answerWithinMs,
+        timeoutMs: responseTimeoutMs,
       });
-      const said = parse(got.body, `${address}/v1/${path}`);
-      if (got.status < 300) return said['data'] === null ? undefined : ((said['data'] ?? said) as JsonObject);
-      if (got.status === 404) return undefined;
-      const errors = Array.isArray(said['errors']) ? said['errors'].map(String).join('; ') : '';
-      throw new Refusal(got.status, errors === '' ? `HTTP status ${got.status}` : errors.trim());
+      const parsed = parse(result.body, `${address}/v1/${path}`);
+      if (result.status < 300) return parsed['data'] === null ? undefined : ((parsed['data'] ?? parsed) as JsonObject);
+      if (result.status === 404) return undefined;
+      const errors = Array.isArray(parsed['errors']) ? parsed['errors'].map(String).join('; ') : '';
+      throw new ResponseError(result.status, errors === '' ? `HTTP status ${result.status}` : errors.trim());
     },
   };
 }
 
 /** Creates a client from CLI settings. `tokenName` is the environment variable to suggest if the token is missing. */
-export function sideOf(settings: Settings, tokenName: string, headers: { readonly [name: string]: string } = {}): Side {
+export function createClientFromSettings(
+  settings: ClientSettings,
+  tokenName: string,
+  headers: { readonly [name: string]: string } = {},
+): MigrationClient {
   const { address, token, caFile, skipVerify, serverName } = settings;
-  if (token === undefined) throw localFailure(`no token for ${address}`, `Set ${tokenName}.`);
+  if (token === undefined) throw localError(`no token for ${address}`, `Set ${tokenName}.`);
   try {
-    const ca = caFile === undefined ? undefined : caOf({ caFile });
+    const ca = caFile === undefined ? undefined : loadCaPem({ caFile });
     const tls = { ca, skipVerify, ...(serverName === undefined ? {} : { serverName }) };
-    return openSide({ node: openHttpNode(parseAddress(address, portDefault), tls), token, headers });
-  } catch (fault) {
-    throw localFailure(fault instanceof Error ? fault.message : String(fault));
+    return createMigrationClient({ node: openHttpNode(parseAddress(address, portDefault), tls), token, headers });
+  } catch (error) {
+    throw localError(error instanceof Error ? error.message : String(error));
   }
 }
 
-type Answered = Extract<HttpExchange, { kind: 'answered' }>;
+type CompletedExchange = Extract<HttpExchange, { kind: 'answered' }>;
 
 /** Retries on network errors, 429 and 5xx. All import requests are safe to repeat. */
-async function answered(node: HttpNode, request: Parameters<typeof exchange>[1]): Promise<Answered> {
+async function sendWithRetries(
+  node: HttpNode,
+  request: Parameters<typeof sendHttpRequest>[1],
+): Promise<CompletedExchange> {
   for (let attempt = 1; ; attempt++) {
-    const got = await exchange(node, request);
-    const isBusy = got.kind !== 'answered' || got.status === 429 || got.status >= 500;
-    if (!isBusy) return got;
-    if (attempt === triesMax) {
-      if (got.kind === 'answered') return got;
-      throw new Failure(exitRemote, got.message, 'Run the same command again to resume when the server is reachable.');
+    const result = await sendHttpRequest(node, request);
+    const isRetryable = result.kind !== 'answered' || result.status === 429 || result.status >= 500;
+    if (!isRetryable) return result;
+    if (attempt === attemptsMax) {
+      if (result.kind === 'answered') return result;
+      throw new CliError(
+        exitRemoteError,
+        result.message,
+        'Run the same command again to resume when the server is reachable.',
+      );
     }
-    await setTimeout(pauseMsFirst * 2 ** (attempt - 1));
+    await setTimeout(initialBackoffMs * 2 ** (attempt - 1));
   }
 }
 
@@ -96,14 +107,14 @@ async function answered(node: HttpNode, request: Parameters<typeof exchange>[1])
 function parse(body: Buffer, url: string): JsonObject {
   if (body.length === 0) return {};
   try {
-    const keep = (_key: string, value: Json, context?: { readonly source?: string }): unknown => {
+    const reviver = (_key: string, value: Json, context?: { readonly source?: string }): unknown => {
       const source = context?.source;
       if (typeof value !== 'number' || source === undefined || String(value) === source) return value;
       return rawJson(source);
     };
-    return JSON.parse(body.toString('utf8'), keep as (key: string, value: unknown) => unknown);
+    return JSON.parse(body.toString('utf8'), reviver as (key: string, value: unknown) => unknown);
   } catch (cause) {
-    throw new Failure(exitRemote, `${url} returned invalid JSON`, String(cause));
+    throw new CliError(exitRemoteError, `${url} returned invalid JSON`, String(cause));
   }
 }
 
@@ -113,7 +124,7 @@ function rawJson(source: string): unknown {
 }
 
 /** Returns the named field if it is a string, otherwise an empty string. */
-export function textIn(object: JsonObject | null | undefined, name: string): string {
+export function getString(object: JsonObject | null | undefined, name: string): string {
   const value = object?.[name];
   return typeof value === 'string' ? value : '';
 }

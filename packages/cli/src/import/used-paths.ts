@@ -1,10 +1,10 @@
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { JsonObject } from '@lockstep/client/client';
-import { localFailure } from '../failure.ts';
-import { askedAtOnce, usedPathsMax } from './limits.ts';
-import type { Move } from './move.ts';
-import { textIn } from './side.ts';
+import { localError } from '../failure.ts';
+import { pathsPerRequestMax, usedPathsMax } from './limits.ts';
+import type { Migration } from './move.ts';
+import { getString } from './side.ts';
 
 const operations: { readonly [audited: string]: string } = {
   create: 'write',
@@ -16,47 +16,47 @@ const operations: { readonly [audited: string]: string } = {
 };
 
 /** Streams the source's audit file and reports paths in use that Lockstep does not support. */
-export async function checkUsedPaths(move: Move, file: string): Promise<void> {
+export async function checkUsedPaths(migration: Migration, file: string): Promise<void> {
   const seen = new Set<string>();
-  let waiting: string[] = [];
-  const ask = async (): Promise<void> => {
-    const answer = await move.to.ask('POST', 'sys/internal/unserved', { requests: waiting });
-    const lacking = Array.isArray(answer?.['requests']) ? answer['requests'].map(String) : [];
-    for (const request of lacking) {
+  let batch: string[] = [];
+  const flush = async (): Promise<void> => {
+    const response = await migration.to.request('POST', 'sys/internal/unserved', { requests: batch });
+    const unsupported = Array.isArray(response?.['requests']) ? response['requests'].map(String) : [];
+    for (const request of unsupported) {
       const [operation = '', , mount = '', ...path] = request.split(' ');
-      move.report.find(
+      migration.report.addFinding(
         `${mount}${path.join(' ')}`,
         'lacking',
         `it is in use (${operation}), and Lockstep has no such path`,
       );
     }
-    waiting = [];
+    batch = [];
   };
   const lines = createInterface({ input: createReadStream(file), crlfDelay: Number.POSITIVE_INFINITY });
   try {
     for await (const line of lines) {
-      const used = usedIn(line);
+      const used = parseUsedPath(line);
       if (used === undefined || seen.has(used) || seen.size >= usedPathsMax) continue;
       seen.add(used);
-      waiting.push(used);
-      if (waiting.length === askedAtOnce) await ask();
+      batch.push(used);
+      if (batch.length === pathsPerRequestMax) await flush();
     }
-  } catch (fault) {
-    if (fault instanceof Error && 'syscall' in fault) throw localFailure(`cannot read ${file}: ${fault.message}`);
-    throw fault;
+  } catch (error) {
+    if (error instanceof Error && 'syscall' in error) throw localError(`cannot read ${file}: ${error.message}`);
+    throw error;
   }
-  if (waiting.length > 0) await ask();
+  if (batch.length > 0) await flush();
 }
 
 /**
  * Extracts the request from a successful response's audit line. Skips KV and cubbyhole mounts, which accept any path.
  */
-function usedIn(line: string): string | undefined {
-  const entry = parsed(line);
-  if (entry?.['type'] !== 'response' || textIn(entry, 'error') !== '') return undefined;
+function parseUsedPath(line: string): string | undefined {
+  const entry = parseLine(line);
+  if (entry?.['type'] !== 'response' || getString(entry, 'error') !== '') return undefined;
   const request = entry['request'] as JsonObject | undefined;
-  const [type, mount, path] = ['mount_type', 'mount_point', 'path'].map((name) => textIn(request, name));
-  const operation = operations[textIn(request, 'operation')];
+  const [type, mount, path] = ['mount_type', 'mount_point', 'path'].map((name) => getString(request, name));
+  const operation = operations[getString(request, 'operation')];
   if (!type || !mount || path?.startsWith(mount) !== true || operation === undefined) return undefined;
   return type === 'kv' || type === 'cubbyhole'
     ? undefined
@@ -64,7 +64,7 @@ function usedIn(line: string): string | undefined {
 }
 
 /** Parses an audit line. Returns undefined for a truncated or invalid line. */
-function parsed(line: string): JsonObject | undefined {
+function parseLine(line: string): JsonObject | undefined {
   try {
     const entry: unknown = JSON.parse(line);
     return typeof entry === 'object' && entry !== null ? (entry as JsonObject) : undefined;

@@ -9,11 +9,11 @@ import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
-import { unarchived } from '@lockstep/storage/snapshot-archive/archive';
+import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openApi } from '../api.ts';
 import type { Terminal } from '../terminal.ts';
-import { restoreAside } from './aside.ts';
+import { withRestoredNode } from './aside.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-aside-'));
 const file = join(folder, 'a.snapshot');
@@ -26,7 +26,7 @@ const terminal: Terminal = {
   homeDirectory: folder,
 };
 /** A stub for all external systems. It never responds, so the webhook's event is still pending in the snapshot. */
-const outside = createServer();
+const externalServer = createServer();
 let address: string;
 let node: RealNode;
 
@@ -37,8 +37,8 @@ const snapshots = (suffix: string, init: RequestInit = {}): Promise<Response> =>
   });
 
 beforeAll(async () => {
-  await once(outside.listen(0, '127.0.0.1'), 'listening');
-  address = `127.0.0.1:${(outside.address() as AddressInfo).port}`;
+  await once(externalServer.listen(0, '127.0.0.1'), 'listening');
+  address = `127.0.0.1:${(externalServer.address() as AddressInfo).port}`;
   const auditBounds = { directory: undefined, addresses: [address], allowsPrefix: false, rotation: undefined };
   node = await openRealNode({ change: (config) => ({ ...config, auditBounds }) });
   for (const [path, body] of Object.entries({
@@ -53,12 +53,12 @@ beforeAll(async () => {
 afterAll(async () => {
   vi.unstubAllEnvs();
   await node.close();
-  outside.close().closeAllConnections();
+  externalServer.close().closeAllConnections();
   rmSync(folder, { recursive: true });
 });
 
 test('a forced restore refuses a modified file with a correct hash, and the cluster keeps serving', async () => {
-  const body = await buffer(unarchived(Readable.from([readFileSync(file)])));
+  const body = await buffer(extractSnapshotArchive(Readable.from([readFileSync(file)])));
   body.fill(0, body.length - 100, body.length - 80);
   createHash('sha256')
     .update(body.subarray(0, -32))
@@ -72,13 +72,13 @@ test('a forced restore refuses a modified file with a correct hash, and the clus
 test('the temporary node serves only this process, connects to nothing, and leaves nothing', async () => {
   await node.stop();
   // Connections are accepted in order, so those of the stopped node come before this one.
-  outside.on('request', (_request, response) => response.end());
+  externalServer.on('request', (_request, response) => response.end());
   await fetch(`http://${address}`);
   let connections = 0;
-  outside.on('connection', () => connections++);
+  externalServer.on('connection', () => connections++);
   vi.stubEnv('OTEL_EXPORTER_OTLP_ENDPOINT', `http://${address}`);
   const opener = { by: 'seals', configFile: node.files.configFile } as const;
-  const left = await restoreAside(terminal, { file, opener }, async (settings) => {
+  const left = await withRestoredNode(terminal, { file, opener }, async (settings) => {
     const api = openApi(settings);
     expect((await api.call('read', 'secret/a')).data).toEqual({ password: 'hush' });
     expect((await api.call('read', 'sys/events/webhooks/a')).data).toMatchObject({ state: 'paused' });

@@ -1,120 +1,131 @@
-import { exitRemote, Failure, localFailure } from '../failure.ts';
-import { parallelDefault } from '../import/limits.ts';
-import { loginKinds, secretKinds } from '../import/kinds.ts';
-import { isSame, moveOnlyVersion, plainSecrets } from '../import/kv-secrets.ts';
-import { kindOfLogin, type Mount, mountsIn, versionOf } from '../import/mounts.ts';
-import { each, type Move, told } from '../import/move.ts';
-import { moveObject, moveObjects } from '../import/objects.ts';
-import { movePolicy } from '../import/policies.ts';
-import { Report } from '../import/report.ts';
-import { Refusal, type Side, sideOf } from '../import/side.ts';
-import type { Settings } from '../settings.ts';
+import { exitRemoteError, CliError, localError } from '../failure.ts';
+import { concurrencyDefault } from '../import/limits.ts';
+import { authObjectKinds, engineObjectKinds } from '../import/kinds.ts';
+import { isJsonEqual, importKvV1Secret, walkSecrets } from '../import/kv-secrets.ts';
+import { normalizeAuthType, type Mount, parseMounts, getKvVersion } from '../import/mounts.ts';
+import { forEachConcurrently, type Migration, withErrorReporting } from '../import/move.ts';
+import { importObject, importObjects } from '../import/objects.ts';
+import { importPolicy } from '../import/policies.ts';
+import { ImportReport } from '../import/report.ts';
+import { ResponseError, type MigrationClient, createClientFromSettings } from '../import/side.ts';
+import type { ClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
-import { type Opener, restoreAside } from './aside.ts';
+import { type UnsealMethod, withRestoredNode } from './aside.ts';
 
-export interface PathsWanted {
+export interface RestorePathsOptions {
   readonly file: string;
-  readonly opener: Opener;
+  readonly opener: UnsealMethod;
   readonly paths: readonly string[];
   readonly isDryRun: boolean;
   readonly overwrites: boolean;
 }
 
 /** Restores selected paths from a snapshot into the cluster, with the permissions of the token in `settings`. */
-export async function restorePaths(terminal: Terminal, settings: Settings, wanted: PathsWanted): Promise<Report> {
-  const to = sideOf(settings, 'LOCKSTEP_TOKEN');
-  const report = new Report((line) => terminal.printError(`${line}\n`));
+export async function restorePaths(
+  terminal: Terminal,
+  settings: ClientSettings,
+  options: RestorePathsOptions,
+): Promise<ImportReport> {
+  const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN');
+  const report = new ImportReport((line) => terminal.printError(`${line}\n`));
   // Validate the token before prompting for key shares.
-  await to.ask('GET', 'auth/token/lookup-self').catch(refused);
-  await restoreAside(terminal, wanted, async (aside) => {
-    const from = sideOf(aside, 'LOCKSTEP_TOKEN');
-    const { isDryRun, overwrites } = wanted;
-    const rest = { parallel: parallelDefault, goesByTimes: false, given: new Map() };
-    const move: Move = { from, to, report, isDryRun, overwrites, ...rest };
-    for (const path of wanted.paths) await told(report, path, () => restorePath(move, path.replace(/^\/+/, '')));
+  await to.request('GET', 'auth/token/lookup-self').catch(rethrowTokenError);
+  await withRestoredNode(terminal, options, async (temporarySettings) => {
+    const from = createClientFromSettings(temporarySettings, 'LOCKSTEP_TOKEN');
+    const { isDryRun, overwrites } = options;
+    const rest = { parallel: concurrencyDefault, goesByTimes: false, given: new Map() };
+    const migration: Migration = { from, to, report, isDryRun, overwrites, ...rest };
+    for (const path of options.paths)
+      await withErrorReporting(report, path, () => restorePath(migration, path.replace(/^\/+/, '')));
   });
   return report;
 }
 
-function refused(fault: unknown): never {
-  if (fault instanceof Refusal) throw new Failure(exitRemote, `the cluster refuses the token: ${fault.message}`);
-  throw fault;
+function rethrowTokenError(error: unknown): never {
+  if (error instanceof ResponseError)
+    throw new CliError(exitRemoteError, `the cluster refuses the token: ${error.message}`);
+  throw error;
 }
 
-const notThere = 'it did not exist or was deleted when the snapshot was saved';
+const notInSnapshot = 'it did not exist or was deleted when the snapshot was saved';
 
 /** Restores one secret, policy, role or configuration, or everything under a path that ends with a slash. */
-async function restorePath(move: Move, path: string): Promise<void> {
+async function restorePath(migration: Migration, path: string): Promise<void> {
   if (/^sys\/policies\/(acl|password)\/[^/]+$/.test(path)) {
-    await requireReadable(move.to, path);
-    if (!(await movePolicy(move, path))) move.report.find(path, 'cannot-move', notThere);
+    await requireReadable(migration.to, path);
+    if (!(await importPolicy(migration, path))) migration.report.addFinding(path, 'cannot-move', notInSnapshot);
     return;
   }
-  const mount = await mountOf(move.from, path);
-  const below = path.slice(mount?.path.length);
-  if (mount?.type === 'kv') return await restoreSecrets(move, mount, below);
+  const mount = await findMount(migration.from, path);
+  const relativePath = path.slice(mount?.path.length);
+  if (mount?.type === 'kv') return await restoreSecrets(migration, mount, relativePath);
   const kinds =
-    mount?.path.startsWith('auth/') === true ? loginKinds[kindOfLogin(mount.type)] : secretKinds[mount?.type ?? ''];
-  const kind = kinds?.find((one) => (one.is === 'one' ? below === one.path : below.startsWith(`${one.path}/`)));
+    mount?.path.startsWith('auth/') === true
+      ? authObjectKinds[normalizeAuthType(mount.type)]
+      : engineObjectKinds[mount?.type ?? ''];
+  const kind = kinds?.find((item) =>
+    item.is === 'one' ? relativePath === item.path : relativePath.startsWith(`${item.path}/`),
+  );
   if (mount === undefined || kind === undefined)
-    throw localFailure(
+    throw localError(
       `${path} can't be restored by itself`,
       'Specify a kv secret, a policy (sys/policies/acl/NAME), a role or a configuration (pki/roles/NAME, auth/approle/role/NAME).',
     );
-  await requireReadable(move.to, path);
-  if (path.endsWith('/')) return await moveObjects(move, mount.path, kind);
-  if ((await move.from.ask('GET', path)) === undefined) return move.report.find(path, 'cannot-move', notThere);
-  await moveObject(move, path, kind);
+  await requireReadable(migration.to, path);
+  if (path.endsWith('/')) return await importObjects(migration, mount.path, kind);
+  if ((await migration.from.request('GET', path)) === undefined)
+    return migration.report.addFinding(path, 'cannot-move', notInSnapshot);
+  await importObject(migration, path, kind);
 }
 
-async function mountOf(from: Side, path: string): Promise<Mount | undefined> {
+async function findMount(from: MigrationClient, path: string): Promise<Mount | undefined> {
   const all = [
-    ...mountsIn(await from.ask('GET', 'sys/auth'), 'auth/'),
-    ...mountsIn(await from.ask('GET', 'sys/mounts'), ''),
+    ...parseMounts(await from.request('GET', 'sys/auth'), 'auth/'),
+    ...parseMounts(await from.request('GET', 'sys/mounts'), ''),
   ];
   return all.find((mount) => path.startsWith(mount.path));
 }
 
-async function restoreSecrets(move: Move, mount: Mount, below: string): Promise<void> {
-  const isVersioned = versionOf(mount) === '2';
-  const isFolder = below === '' || below.endsWith('/');
+async function restoreSecrets(migration: Migration, mount: Mount, relativePath: string): Promise<void> {
+  const isVersioned = getKvVersion(mount) === '2';
+  const isFolder = relativePath === '' || relativePath.endsWith('/');
   const secrets = isFolder
-    ? plainSecrets(move.from, `${mount.path}${isVersioned ? 'metadata/' : ''}`, below)
-    : [{ path: below }];
-  await each(move, secrets, {
+    ? walkSecrets(migration.from, `${mount.path}${isVersioned ? 'metadata/' : ''}`, relativePath)
+    : [{ path: relativePath }];
+  await forEachConcurrently(migration, secrets, {
     pathOf: ({ path }) => `${mount.path}${path}`,
     move: async ({ path }) => {
-      await requireReadable(move.to, `${mount.path}${isVersioned ? 'data/' : ''}${path}`);
-      if (isVersioned) await restoreNewest(move, mount.path, path);
-      else if ((await move.from.ask('GET', `${mount.path}${path}`)) === undefined)
-        move.report.find(`${mount.path}${path}`, 'cannot-move', notThere);
-      else await moveOnlyVersion(move, mount.path, path);
+      await requireReadable(migration.to, `${mount.path}${isVersioned ? 'data/' : ''}${path}`);
+      if (isVersioned) await restoreNewest(migration, mount.path, path);
+      else if ((await migration.from.request('GET', `${mount.path}${path}`)) === undefined)
+        migration.report.addFinding(`${mount.path}${path}`, 'cannot-move', notInSnapshot);
+      else await importKvV1Secret(migration, mount.path, path);
     },
   });
 }
 
 /** Restores a secret's latest value as a new version. Check-and-set protects against concurrent writes. */
-async function restoreNewest({ from, to, report, isDryRun }: Move, mount: string, path: string): Promise<void> {
+async function restoreNewest({ from, to, report, isDryRun }: Migration, mount: string, path: string): Promise<void> {
   const [at, name] = [`${mount}data/${path}`, `${mount}${path}`];
-  const data = (await from.ask('GET', at))?.['data'];
-  if (data === undefined || data === null) return report.find(name, 'cannot-move', notThere);
-  const now = await to.ask('GET', at);
-  if (isSame(now?.['data'], data)) return report.count(name, 'same');
-  const about = await to.ask('GET', `${mount}metadata/${path}`);
-  const newest = Number(about?.['current_version'] ?? 0);
+  const data = (await from.request('GET', at))?.['data'];
+  if (data === undefined || data === null) return report.addFinding(name, 'cannot-move', notInSnapshot);
+  const current = await to.request('GET', at);
+  if (isJsonEqual(current?.['data'], data)) return report.count(name, 'same');
+  const info = await to.request('GET', `${mount}metadata/${path}`);
+  const newest = Number(info?.['current_version'] ?? 0);
   if (!isDryRun) {
-    const written = await to.ask('POST', at, { data, options: { cas: newest } });
+    const written = await to.request('POST', at, { data, options: { cas: newest } });
     if (written === undefined)
-      return report.find(name, 'failed', `there is no kv mount at ${mount} now: enable it first`);
-    if (!isSame((await to.ask('GET', at))?.['data'], data))
-      return report.find(name, 'failed', 'the value read back differs from the one written');
+      return report.addFinding(name, 'failed', `there is no kv mount at ${mount} now: enable it first`);
+    if (!isJsonEqual((await to.request('GET', at))?.['data'], data))
+      return report.addFinding(name, 'failed', 'the value read back differs from the one written');
   }
   report.count(`${name}, as version ${newest + 1}`, 'moved');
 }
 
 /** Requires read access in the live cluster, so that a snapshot cannot be used to bypass current policies. */
-async function requireReadable(to: Side, path: string): Promise<void> {
-  const { capabilities } = (await to.ask('POST', 'sys/capabilities-self', { paths: [path] })) ?? {};
-  const held = Array.isArray(capabilities) ? capabilities : [];
-  if (!held.includes('read') && !held.includes('root')) throw new Refusal(403, 'the token may not read it');
+async function requireReadable(to: MigrationClient, path: string): Promise<void> {
+  const { capabilities } = (await to.request('POST', 'sys/capabilities-self', { paths: [path] })) ?? {};
+  const granted = Array.isArray(capabilities) ? capabilities : [];
+  if (!granted.includes('read') && !granted.includes('root')) throw new ResponseError(403, 'the token may not read it');
 }

@@ -57,7 +57,7 @@ test('the unit renews the backup token without printing it, and saves a snapshot
 
 test('the documented command for a directory saves and tests a snapshot', async () => {
   let out = '';
-  for (const line of commands.filter((one) => !one.includes('s3://'))) out += await lockstep(line);
+  for (const line of commands.filter((item) => !item.includes('s3://'))) out += await lockstep(line);
   expect(out).toMatch(/^saved .*\nproven/);
 }, 120_000);
 
@@ -67,7 +67,7 @@ test('the documented commands for a bucket save, list and restore', async (conte
   context.onTestFinished(server.close);
   for (const [name, value] of Object.entries(server.environment)) vi.stubEnv(name, value);
   let out = '';
-  for (const line of commands.filter((one) => one.includes('s3://'))) {
+  for (const line of commands.filter((item) => item.includes('s3://'))) {
     const [saved = ''] = all(out, /^saved (.*)$/gm);
     const local = line.replace(/https:\S+/, server.options.endpoint).replace(/s3:\S+\.snapshot/, saved);
     out += await lockstep(local, node.rootToken);

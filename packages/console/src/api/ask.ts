@@ -1,9 +1,9 @@
-import { type Fields, hasFields, textOf } from './fields.ts';
+import { type JsonObject, isJsonObject, asString } from './fields.ts';
 
-export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
-export interface Question {
-  readonly method?: Method;
+export interface RequestOptions {
+  readonly method?: HttpMethod;
   readonly token?: string | undefined;
   readonly query?: { readonly [name: string]: string | number | undefined };
   readonly body?: unknown;
@@ -11,9 +11,9 @@ export interface Question {
 }
 
 /** A parsed API response. `data` is empty if the response has none. */
-export interface Answer {
-  readonly data: Fields;
-  readonly auth: Fields | undefined;
+export interface ApiResponse {
+  readonly data: JsonObject;
+  readonly auth: JsonObject | undefined;
   readonly leaseId: string;
   readonly leaseSeconds: number;
   readonly isRenewable: boolean;
@@ -21,7 +21,7 @@ export interface Answer {
 }
 
 /** A failed API request. `status` is 0 if no response was received. */
-export class Refusal extends Error {
+export class ApiError extends Error {
   readonly status: number;
 
   constructor(status: number, message: string) {
@@ -31,32 +31,32 @@ export class Refusal extends Error {
 }
 
 /** Time for which reads are retried, to cover a leader election or node restart. */
-const patienceMs = 20_000;
-const pauseMs = 400;
+const retryTimeoutMs = 20_000;
+const retryDelayMs = 400;
 
 /**
  * Calls the API of the node that served the console. `path` is relative to `/v1/`. Retries reads while the cluster is
  * unavailable, but never writes.
  */
-export async function ask(
+export async function callApi(
   path: string,
-  question: Question = {},
+  options: RequestOptions = {},
   onWait?: (isWaiting: boolean) => void,
-): Promise<Answer> {
-  const isRead = (question.method ?? 'GET') === 'GET';
+): Promise<ApiResponse> {
+  const isRead = (options.method ?? 'GET') === 'GET';
   const startedMs = performance.now();
   for (;;) {
     try {
-      const answer = await askOnce(path, question);
+      const response = await callApiOnce(path, options);
       onWait?.(false);
-      return answer;
+      return response;
     } catch (error) {
-      const mayPass = error instanceof Refusal && [0, 472, 502, 503, 504].includes(error.status);
-      if (!mayPass) onWait?.(false);
-      if (!mayPass || !isRead || performance.now() - startedMs > patienceMs) throw error;
+      const isTransient = error instanceof ApiError && [0, 472, 502, 503, 504].includes(error.status);
+      if (!isTransient) onWait?.(false);
+      if (!isTransient || !isRead || performance.now() - startedMs > retryTimeoutMs) throw error;
       onWait?.(true);
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
-      question.signal?.throwIfAborted();
+      await new Promise((resolve) => setTimeout(resolve, retryDelayMs));
+      options.signal?.throwIfAborted();
     }
   }
 }
@@ -65,19 +65,22 @@ export async function ask(
  * Browsers normalize `.` and `..` even if percent-encoded, so a crafted link could request a path other than the one
  * displayed.
  */
-const leadsElsewhere = /(^|\/)(\.|%2e){1,2}(\/|$)/i;
+const dotSegmentPattern = /(^|\/)(\.|%2e){1,2}(\/|$)/i;
 
-async function askOnce(path: string, { method = 'GET', token, query, body, signal }: Question): Promise<Answer> {
-  if (leadsElsewhere.test(path)) throw new Refusal(400, 'paths must not contain "." or ".." segments');
+async function callApiOnce(
+  path: string,
+  { method = 'GET', token, query, body, signal }: RequestOptions,
+): Promise<ApiResponse> {
+  if (dotSegmentPattern.test(path)) throw new ApiError(400, 'paths must not contain "." or ".." segments');
   const search = new URLSearchParams();
   for (const [name, value] of Object.entries(query ?? {})) if (value !== undefined) search.set(name, String(value));
-  const patch = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+  const contentType = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
   const response = await fetch(`/v1/${path}${search.size > 0 ? `?${search}` : ''}`, {
     method,
     headers: {
       'X-Vault-Request': 'true',
       ...(token === undefined ? {} : { 'X-Vault-Token': token }),
-      ...(body === undefined ? {} : { 'Content-Type': patch }),
+      ...(body === undefined ? {} : { 'Content-Type': contentType }),
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     ...(signal === undefined ? {} : { signal }),
@@ -85,30 +88,30 @@ async function askOnce(path: string, { method = 'GET', token, query, body, signa
     cache: 'no-store',
   }).catch((error: unknown) => {
     signal?.throwIfAborted();
-    throw new Refusal(0, `no response from this node (${error instanceof Error ? error.message : 'unreachable'})`);
+    throw new ApiError(0, `no response from this node (${error instanceof Error ? error.message : 'unreachable'})`);
   });
   const text = await response.text();
-  const said: unknown = text === '' ? {} : JSON.parse(text);
-  if (!response.ok) throw new Refusal(response.status, reasonOf(said, response.status));
-  return answerOf(said);
+  const json: unknown = text === '' ? {} : JSON.parse(text);
+  if (!response.ok) throw new ApiError(response.status, getErrorMessage(json, response.status));
+  return parseResponse(json);
 }
 
-function answerOf(said: unknown): Answer {
-  const all = hasFields(said) ? said : {};
+function parseResponse(json: unknown): ApiResponse {
+  const all = isJsonObject(json) ? json : {};
   const { data, auth, warnings } = all;
   return {
     // Some `sys/` responses have no envelope.
-    data: hasFields(data) ? data : 'request_id' in all ? {} : all,
-    auth: hasFields(auth) ? auth : undefined,
-    leaseId: textOf(all['lease_id']),
+    data: isJsonObject(data) ? data : 'request_id' in all ? {} : all,
+    auth: isJsonObject(auth) ? auth : undefined,
+    leaseId: asString(all['lease_id']),
     leaseSeconds: Number(all['lease_duration'] ?? 0),
     isRenewable: all['renewable'] === true,
     warnings: Array.isArray(warnings) ? warnings.map(String) : [],
   };
 }
 
-function reasonOf(said: unknown, status: number): string {
-  const errors = hasFields(said) ? said['errors'] : undefined;
+function getErrorMessage(json: unknown, status: number): string {
+  const errors = isJsonObject(json) ? json['errors'] : undefined;
   const text = Array.isArray(errors) ? errors.map(String).join('; ') : '';
   if (text !== '') return text;
   return status === 404 ? 'not found' : `request failed with status ${status}`;

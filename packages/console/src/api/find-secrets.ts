@@ -1,52 +1,56 @@
-import { Refusal } from './ask.ts';
-import { type Fields, fieldsOf, listOf } from './fields.ts';
-import { type KvMount, kvMounts, kvPath, namesIn } from './kv.ts';
+import { ApiError } from './ask.ts';
+import { type JsonObject, asObject, asStringArray } from './fields.ts';
+import { type KvMount, listKvMounts, kvPath, listSecretNames } from './kv.ts';
 import type { Session } from './session.ts';
 
-export interface Found {
+export interface SecretMatch {
   readonly mount: string;
   readonly name: string;
   /** The custom metadata that matched, or an empty string if the name matched. */
-  readonly because: string;
+  readonly matchedMetadata: string;
 }
 
-interface Search {
+interface SearchOptions {
   readonly signal: AbortSignal;
   /** Called with the matches so far and the number of secrets scanned. */
-  readonly onProgress: (found: readonly Found[], looked: number) => void;
+  readonly onProgress: (found: readonly SecretMatch[], scanned: number) => void;
 }
 
-const pageNames = 1_000;
+const pageSize = 1_000;
 /** Maximum number of folders listed concurrently. */
-const folderQuestions = 8;
+const listConcurrency = 8;
 
 /** Searches the names and custom metadata of all secrets that the token can list, ignoring case. */
-export async function findSecrets(session: Session, wanted: string, { signal, onProgress }: Search): Promise<void> {
-  const sought = wanted.toLowerCase();
-  const found: Found[] = [];
-  let looked = 0;
-  const folders = (await kvMounts(session, signal)).map((mount) => ({ mount, folder: '' }));
+export async function findSecrets(
+  session: Session,
+  searchText: string,
+  { signal, onProgress }: SearchOptions,
+): Promise<void> {
+  const needle = searchText.toLowerCase();
+  const found: SecretMatch[] = [];
+  let scanned = 0;
+  const folders = (await listKvMounts(session, signal)).map((mount) => ({ mount, folder: '' }));
   const walk = async (): Promise<void> => {
     for (let next = folders.shift(); next !== undefined; next = folders.shift()) {
       const { mount, folder } = next;
-      for (const { name, notes } of await inFolder(session, mount, folder, signal)) {
+      for (const { name, notes } of await listFolder(session, mount, folder, signal)) {
         const path = `${folder}${name}`;
         if (name.endsWith('/')) {
           folders.push({ mount, folder: path });
           continue;
         }
-        looked += 1;
-        const note = notes.find((one) => one.toLowerCase().includes(sought));
-        if (path.toLowerCase().includes(sought)) found.push({ mount: mount.path, name: path, because: '' });
-        else if (note !== undefined) found.push({ mount: mount.path, name: path, because: note });
+        scanned += 1;
+        const note = notes.find((item) => item.toLowerCase().includes(needle));
+        if (path.toLowerCase().includes(needle)) found.push({ mount: mount.path, name: path, matchedMetadata: '' });
+        else if (note !== undefined) found.push({ mount: mount.path, name: path, matchedMetadata: note });
       }
       signal.throwIfAborted();
-      onProgress([...found], looked);
+      onProgress([...found], scanned);
     }
   };
   // Workers exit when the queue is momentarily empty, so repeat until no folders remain.
-  while (folders.length > 0) await Promise.all(Array.from({ length: folderQuestions }, walk));
-  onProgress([...found], looked);
+  while (folders.length > 0) await Promise.all(Array.from({ length: listConcurrency }, walk));
+  onProgress([...found], scanned);
 }
 
 interface Entry {
@@ -55,30 +59,31 @@ interface Entry {
   readonly notes: readonly string[];
 }
 
-async function inFolder(
+async function listFolder(
   session: Session,
   mount: KvMount,
   folder: string,
   signal: AbortSignal,
 ): Promise<readonly Entry[]> {
   try {
-    if (!mount.isVersioned) return (await namesIn(session, mount, folder, signal)).map((name) => ({ name, notes: [] }));
+    if (!mount.isVersioned)
+      return (await listSecretNames(session, mount, folder, signal)).map((name) => ({ name, notes: [] }));
     const entries: Entry[] = [];
     for (;;) {
-      const query = { list: 'true', limit: pageNames, after: entries.at(-1)?.name };
-      const { data } = await session.ask(kvPath(mount, 'detailed-metadata', folder), { query, signal });
-      const about = fieldsOf(data['key_info']);
-      const names = listOf(data['keys']);
-      entries.push(...names.map((name) => ({ name, notes: notesOf(fieldsOf(about[name])) })));
-      if (names.length < pageNames) return entries;
+      const query = { list: 'true', limit: pageSize, after: entries.at(-1)?.name };
+      const { data } = await session.request(kvPath(mount, 'detailed-metadata', folder), { query, signal });
+      const info = asObject(data['key_info']);
+      const names = asStringArray(data['keys']);
+      entries.push(...names.map((name) => ({ name, notes: formatMetadata(asObject(info[name])) })));
+      if (names.length < pageSize) return entries;
     }
   } catch (error) {
     // Skip folders that are missing or that the token cannot list.
-    if (error instanceof Refusal && (error.status === 403 || error.status === 404)) return [];
+    if (error instanceof ApiError && (error.status === 403 || error.status === 404)) return [];
     throw error;
   }
 }
 
-function notesOf(about: Fields): readonly string[] {
-  return Object.entries(fieldsOf(about['custom_metadata'])).map(([key, value]) => `${key} ${String(value)}`);
+function formatMetadata(info: JsonObject): readonly string[] {
+  return Object.entries(asObject(info['custom_metadata'])).map(([key, value]) => `${key} ${String(value)}`);
 }

@@ -1,5 +1,5 @@
-import { Refusal } from './ask.ts';
-import { type Fields, fieldsOf, listOf, numberOf, textOf } from './fields.ts';
+import { ApiError } from './ask.ts';
+import { type JsonObject, asObject, asStringArray, asNumber, asString } from './fields.ts';
 import type { Session } from './session.ts';
 
 /** A KV mount. `path` has no trailing slash. */
@@ -10,28 +10,28 @@ export interface KvMount {
   readonly isVersioned: boolean;
 }
 
-export interface Version {
+export interface SecretVersion {
   readonly number: number;
-  readonly madeMs: number;
+  readonly createdMs: number;
   /** Deletion time, or NaN if the version is not deleted. */
   readonly deletedMs: number;
   readonly isDestroyed: boolean;
 }
 
-export async function kvMounts(session: Session, signal?: AbortSignal): Promise<readonly KvMount[]> {
-  const { data } = await session.ask('sys/internal/ui/mounts', { signal });
-  return Object.entries(fieldsOf(data['secret'])).flatMap(([path, about]) => {
-    const mount = fieldsOf(about);
-    const type = textOf(mount['type']);
+export async function listKvMounts(session: Session, signal?: AbortSignal): Promise<readonly KvMount[]> {
+  const { data } = await session.request('sys/internal/ui/mounts', { signal });
+  return Object.entries(asObject(data['secret'])).flatMap(([path, info]) => {
+    const mount = asObject(info);
+    const type = asString(mount['type']);
     if (type !== 'kv' && type !== 'generic') return [];
-    const isVersioned = textOf(fieldsOf(mount['options'])['version']) === '2';
-    return [{ path: path.replace(/\/$/, ''), description: textOf(mount['description']), isVersioned }];
+    const isVersioned = asString(asObject(mount['options'])['version']) === '2';
+    return [{ path: path.replace(/\/$/, ''), description: asString(mount['description']), isVersioned }];
   });
 }
 
-export async function kvMount(session: Session, path: string, signal?: AbortSignal): Promise<KvMount> {
-  const found = (await kvMounts(session, signal)).find((mount) => mount.path === path);
-  if (found === undefined) throw new Refusal(404, `no accessible KV mount at "${path}/"`);
+export async function getKvMount(session: Session, path: string, signal?: AbortSignal): Promise<KvMount> {
+  const found = (await listKvMounts(session, signal)).find((mount) => mount.path === path);
+  if (found === undefined) throw new ApiError(404, `no accessible KV mount at "${path}/"`);
   return found;
 }
 
@@ -43,10 +43,10 @@ export function kvPath({ path, isVersioned }: KvMount, kind: KvKind, name: strin
   return encoded.join('/');
 }
 
-const pageNames = 5_000;
+const pageSize = 5_000;
 
 /** Lists the names in a folder; subfolders end with a slash. Returns an empty array if the folder does not exist. */
-export async function namesIn(
+export async function listSecretNames(
   session: Session,
   mount: KvMount,
   folder: string,
@@ -55,70 +55,72 @@ export async function namesIn(
   const names: string[] = [];
   try {
     for (;;) {
-      const query = { list: 'true', limit: pageNames, after: names.at(-1) };
-      const page = listOf((await session.ask(kvPath(mount, 'metadata', folder), { query, signal })).data['keys']);
+      const query = { list: 'true', limit: pageSize, after: names.at(-1) };
+      const page = asStringArray(
+        (await session.request(kvPath(mount, 'metadata', folder), { query, signal })).data['keys'],
+      );
       names.push(...page);
-      if (page.length < pageNames) return names;
+      if (page.length < pageSize) return names;
     }
   } catch (error) {
-    if (error instanceof Refusal && error.status === 404) return names;
+    if (error instanceof ApiError && error.status === 404) return names;
     throw error;
   }
 }
 
 export interface SecretHistory {
-  readonly versions: readonly Version[];
+  readonly versions: readonly SecretVersion[];
   readonly current: number;
-  readonly customMetadata: Fields;
+  readonly customMetadata: JsonObject;
 }
 
-export async function historyOf(
+export async function readSecretHistory(
   session: Session,
   mount: KvMount,
   name: string,
   signal?: AbortSignal,
 ): Promise<SecretHistory> {
-  const { data } = await session.ask(kvPath(mount, 'metadata', name), { signal });
-  const versions = Object.entries(fieldsOf(data['versions'])).map(([number, about]) => {
-    const version = fieldsOf(about);
+  const { data } = await session.request(kvPath(mount, 'metadata', name), { signal });
+  const versions = Object.entries(asObject(data['versions'])).map(([number, info]) => {
+    const version = asObject(info);
     return {
       number: Number(number),
-      madeMs: Date.parse(textOf(version['created_time'])),
-      deletedMs: Date.parse(textOf(version['deletion_time'])),
+      createdMs: Date.parse(asString(version['created_time'])),
+      deletedMs: Date.parse(asString(version['deletion_time'])),
       isDestroyed: version['destroyed'] === true,
     };
   });
   return {
-    versions: versions.sort((one, other) => other.number - one.number),
-    current: numberOf(data['current_version']),
-    customMetadata: fieldsOf(data['custom_metadata']),
+    versions: versions.sort((a, b) => b.number - a.number),
+    current: asNumber(data['current_version']),
+    customMetadata: asObject(data['custom_metadata']),
   };
 }
 
-export interface Value {
-  readonly fields: Fields;
+export interface SecretValue {
+  readonly fields: JsonObject;
   /** Version number, or 0 on an unversioned mount. */
   readonly version: number;
 }
 
 /** Reads the given version of a secret, or the latest by default. */
-export async function valueOf(
+export async function readSecret(
   session: Session,
   mount: KvMount,
   name: string,
   { version, signal }: { readonly version?: number; readonly signal?: AbortSignal } = {},
-): Promise<Value> {
-  const { data } = await session.ask(kvPath(mount, 'data', name), { query: { version }, signal });
+): Promise<SecretValue> {
+  const { data } = await session.request(kvPath(mount, 'data', name), { query: { version }, signal });
   if (!mount.isVersioned) return { fields: data, version: 0 };
-  return { fields: fieldsOf(data['data']), version: numberOf(fieldsOf(data['metadata'])['version']) };
+  return { fields: asObject(data['data']), version: asNumber(asObject(data['metadata'])['version']) };
 }
 
 /** Builds the CLI command that reads a secret. Names are untrusted, so they are shell-quoted. */
-export function commandFor({ path }: KvMount, name: string): string {
-  return `lockstep kv get -mount=${oneWord(path)} ${oneWord(name)}`;
+export function buildKvGetCommand({ path }: KvMount, name: string): string {
+  return `lockstep kv get -mount=${shellQuote(path)} ${shellQuote(name)}`;
 }
 
-function oneWord(text: string): string {
+function shellQuote(text: string): string {
   return /^[\w./@:+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
@@ -127,13 +129,13 @@ export async function writeSecret(
   session: Session,
   mount: KvMount,
   name: string,
-  { value, cas }: { readonly value: Fields; readonly cas: number },
+  { value, cas }: { readonly value: JsonObject; readonly cas: number },
 ): Promise<void> {
   const body = mount.isVersioned ? { data: value, options: { cas } } : value;
-  await session.ask(kvPath(mount, 'data', name), { method: 'POST', body });
+  await session.request(kvPath(mount, 'data', name), { method: 'POST', body });
 }
 
 /** Formats a value for display: strings unchanged, other types as JSON. */
-export function shownValue(value: unknown): string {
+export function formatValue(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value, undefined, 2);
 }

@@ -1,8 +1,8 @@
-import { fieldsOf, numberOf, textOf } from './fields.ts';
+import { asObject, asNumber, asString } from './fields.ts';
 import type { Session } from './session.ts';
 
 /** One sample of a node's metrics. Counters are cumulative since the node started. */
-export interface Look {
+export interface MetricsSample {
   readonly atMs: number;
   readonly requests: number;
   readonly requestSeconds: number;
@@ -11,12 +11,12 @@ export interface Look {
   readonly processorSeconds: number;
 }
 
-export async function lookAtNode(session: Session, signal: AbortSignal): Promise<Look> {
-  const { data } = await session.ask('sys/metrics', { query: { format: 'json' }, signal });
+export async function fetchMetrics(session: Session, signal: AbortSignal): Promise<MetricsSample> {
+  const { data } = await session.request('sys/metrics', { query: { format: 'json' }, signal });
   const groups = [data['Gauges'], data['Counters'], data['Samples']];
-  const rows = groups.flatMap((group) => (Array.isArray(group) ? group.map(fieldsOf) : []));
+  const rows = groups.flatMap((group) => (Array.isArray(group) ? group.map(asObject) : []));
   const sum = (name: string, part: 'Value' | 'Count' | 'Sum'): number =>
-    rows.filter((row) => textOf(row['Name']) === name).reduce((total, row) => total + numberOf(row[part]), 0);
+    rows.filter((row) => asString(row['Name']) === name).reduce((total, row) => total + asNumber(row[part]), 0);
   return {
     atMs: Date.now(),
     requests: sum('lockstep_request_seconds', 'Count'),
@@ -27,7 +27,7 @@ export async function lookAtNode(session: Session, signal: AbortSignal): Promise
   };
 }
 
-export interface Rates {
+export interface NodeRates {
   readonly atMs: number;
   readonly requestsPerSecond: number;
   readonly millisecondsPerRequest: number;
@@ -37,7 +37,7 @@ export interface Rates {
 }
 
 /** Computes rates between two samples. Returns undefined if the node restarted in between. */
-export function ratesBetween(before: Look, after: Look): Rates | undefined {
+export function computeRates(before: MetricsSample, after: MetricsSample): NodeRates | undefined {
   const seconds = (after.atMs - before.atMs) / 1000;
   const requests = after.requests - before.requests;
   if (seconds <= 0 || requests < 0) return undefined;

@@ -1,68 +1,69 @@
-import { ask } from './ask.ts';
-import { type Fields, textOf } from './fields.ts';
+import { callApi } from './ask.ts';
+import { type JsonObject, asString } from './fields.ts';
 
 const channelName = 'lockstep-login';
 const waitMs = 5 * 60_000;
 const closedSecondsMax = 3;
 
 /** Runs the OIDC login in a popup. Only the calling window receives the token. */
-export async function loginAtProvider(mount: string, role: string): Promise<Fields> {
+export async function loginWithOidc(mount: string, role: string): Promise<JsonObject> {
   // Open the window before the first await, or the popup blocker rejects it.
-  const window_ = open('about:blank', 'lockstep-login', 'popup,width=520,height=680');
-  if (window_ === null) throw new Error('the login window was blocked; allow pop-ups for this page');
+  const popup = open('about:blank', 'lockstep-login', 'popup,width=520,height=680');
+  if (popup === null) throw new Error('the login window was blocked; allow pop-ups for this page');
   try {
     const nonce = crypto.randomUUID();
     const redirect = `${location.origin}/ui/vault/auth/${mount}/oidc/callback`;
-    const asked = await ask(`auth/${mount}/oidc/auth_url`, {
+    const authUrlResponse = await callApi(`auth/${mount}/oidc/auth_url`, {
       method: 'POST',
       body: { role, redirect_uri: redirect, client_nonce: nonce },
     });
-    const address = textOf(asked.data['auth_url']);
+    const address = asString(authUrlResponse.data['auth_url']);
     if (address === '') throw new Error(`${redirect} is not allowed by the role, or the role is unknown`);
-    const back = whatComesBack(window_, new URL(address).searchParams.get('state') ?? '');
+    const callback = waitForCallback(popup, new URL(address).searchParams.get('state') ?? '');
     // Prevent the provider's page from navigating this window.
-    window_.opener = null;
-    window_.location.href = address;
-    const { state, code } = await back;
+    popup.opener = null;
+    popup.location.href = address;
+    const { state, code } = await callback;
     const query = { state, code, client_nonce: nonce };
-    const answer = await ask(`auth/${mount}/oidc/callback`, { query });
-    return answer.auth ?? {};
+    const response = await callApi(`auth/${mount}/oidc/callback`, { query });
+    return response.auth ?? {};
   } finally {
-    window_.close();
+    popup.close();
   }
 }
 
 /** Waits for the OIDC callback that matches `state`. Ignores callbacks from concurrent logins or forged links. */
-function whatComesBack(opened: Window, state: string): Promise<{ readonly state: string; readonly code: string }> {
+function waitForCallback(popup: Window, state: string): Promise<{ readonly state: string; readonly code: string }> {
   const channel = new BroadcastChannel(channelName);
-  const over = new AbortController();
+  const cleanup = new AbortController();
   return new Promise<{ readonly state: string; readonly code: string }>((resolve, reject) => {
     channel.addEventListener('message', ({ data }) => {
-      const query = new URLSearchParams(textOf(data));
+      const query = new URLSearchParams(asString(data));
       if (query.get('state') !== state) return;
-      const refused = query.get('error');
-      if (refused !== null) reject(new Error(`the provider rejected the login: ${query.get('error_description') ?? refused}`));
+      const errorCode = query.get('error');
+      if (errorCode !== null)
+        reject(new Error(`the provider rejected the login: ${query.get('error_description') ?? errorCode}`));
       else resolve({ state, code: query.get('code') ?? '' });
     });
-    const late = setTimeout(() => reject(new Error('login timed out after five minutes')), waitMs);
+    const timeout = setTimeout(() => reject(new Error('login timed out after five minutes')), waitMs);
     let closedFor = 0;
     const watch = setInterval(() => {
       // Allow a grace period, because the popup's message may arrive after it has closed.
-      closedFor = opened.closed ? closedFor + 1 : 0;
+      closedFor = popup.closed ? closedFor + 1 : 0;
       if (closedFor > closedSecondsMax) reject(new Error('the window was closed before the login was complete'));
     }, 1000);
-    over.signal.addEventListener('abort', () => {
-      clearTimeout(late);
+    cleanup.signal.addEventListener('abort', () => {
+      clearTimeout(timeout);
       clearInterval(watch);
     });
   }).finally(() => {
-    over.abort();
+    cleanup.abort();
     channel.close();
   });
 }
 
 /** On the OIDC callback page, forwards the query to the login window and returns true. Otherwise returns false. */
-export function returnToLogin(): boolean {
+export function handleOidcCallback(): boolean {
   if (!location.pathname.endsWith('/oidc/callback')) return false;
   const channel = new BroadcastChannel(channelName);
   channel.postMessage(location.search);

@@ -1,5 +1,5 @@
-import { Refusal } from './ask.ts';
-import { type Fields, fieldsOf, listOf, numberOf, textOf } from './fields.ts';
+import { ApiError } from './ask.ts';
+import { type JsonObject, asObject, asStringArray, asNumber, asString } from './fields.ts';
 import type { Session } from './session.ts';
 
 export interface Certificate {
@@ -15,67 +15,71 @@ export interface Certificate {
 }
 
 /** Maximum certificates fetched per query. Users search by name to find the rest. */
-export const certificatesAtOnce = 1_000;
+export const certificatePageSize = 1_000;
 
-export async function mountsOfType(session: Session, type: string, signal?: AbortSignal): Promise<readonly string[]> {
-  const { data } = await session.ask('sys/internal/ui/mounts', { signal });
-  return Object.entries(fieldsOf(data['secret']))
-    .filter(([, about]) => textOf(fieldsOf(about)['type']) === type)
+export async function listMountsByType(
+  session: Session,
+  type: string,
+  signal?: AbortSignal,
+): Promise<readonly string[]> {
+  const { data } = await session.request('sys/internal/ui/mounts', { signal });
+  return Object.entries(asObject(data['secret']))
+    .filter(([, info]) => asString(asObject(info)['type']) === type)
     .map(([path]) => path.replace(/\/$/, ''));
 }
 
 /** Lists the keys at a path. Returns an empty array on 404. */
-export async function listAt(session: Session, path: string, signal?: AbortSignal): Promise<readonly string[]> {
+export async function listKeys(session: Session, path: string, signal?: AbortSignal): Promise<readonly string[]> {
   try {
-    return listOf((await session.ask(path, { query: { list: 'true' }, signal })).data['keys']);
+    return asStringArray((await session.request(path, { query: { list: 'true' }, signal })).data['keys']);
   } catch (error) {
-    if (error instanceof Refusal && error.status === 404) return [];
+    if (error instanceof ApiError && error.status === 404) return [];
     throw error;
   }
 }
 
-export interface Wanted {
+export interface CertificateFilter {
   readonly name: string;
   /** Expiry window, such as `90d`. Empty for no limit. */
   readonly within: string;
 }
 
 /** Lists stored, unexpired certificates, earliest expiry first. */
-export async function certificatesOf(
+export async function listCertificates(
   session: Session,
   mount: string,
-  { name, within }: Wanted,
+  { name, within }: CertificateFilter,
   signal?: AbortSignal,
 ): Promise<readonly Certificate[]> {
   const query = {
     list: 'true',
-    limit: certificatesAtOnce,
+    limit: certificatePageSize,
     expires_after: '0s',
     ...(within === '' ? {} : { expires_before: within }),
     ...(name === '' ? {} : { name }),
   };
   try {
-    const { data } = await session.ask(`${mount}/certs/detailed`, { query, signal });
-    const found = Object.entries(fieldsOf(data['key_info'])).map(([serial, about]) =>
-      certificateOf(serial, fieldsOf(about)),
+    const { data } = await session.request(`${mount}/certs/detailed`, { query, signal });
+    const found = Object.entries(asObject(data['key_info'])).map(([serial, info]) =>
+      parseCertificate(serial, asObject(info)),
     );
-    return found.sort((one, other) => one.untilMs - other.untilMs);
+    return found.sort((a, b) => a.untilMs - b.untilMs);
   } catch (error) {
-    if (error instanceof Refusal && error.status === 404) return [];
+    if (error instanceof ApiError && error.status === 404) return [];
     throw error;
   }
 }
 
-function certificateOf(serial: string, about: Fields): Certificate {
-  const names = listOf(about['names']);
+function parseCertificate(serial: string, info: JsonObject): Certificate {
+  const names = asStringArray(info['names']);
   return {
     serial,
-    names: names.length > 0 ? names : [textOf(about['common_name'])],
-    issuer: textOf(about['issuer']),
-    role: textOf(about['role']),
-    fromMs: Date.parse(textOf(about['not_before'])),
-    untilMs: Date.parse(textOf(about['not_after'])),
-    revokedMs: numberOf(about['revocation_time']) * 1000,
-    pem: textOf(about['certificate']),
+    names: names.length > 0 ? names : [asString(info['common_name'])],
+    issuer: asString(info['issuer']),
+    role: asString(info['role']),
+    fromMs: Date.parse(asString(info['not_before'])),
+    untilMs: Date.parse(asString(info['not_after'])),
+    revokedMs: asNumber(info['revocation_time']) * 1000,
+    pem: asString(info['certificate']),
   };
 }

@@ -1,14 +1,14 @@
 import { type Context, createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import { type Answer, ask, type Question, Refusal } from './ask.ts';
-import type { Fields } from './fields.ts';
+import { type ApiResponse, callApi, type RequestOptions, ApiError } from './ask.ts';
+import type { JsonObject } from './fields.ts';
 
 /** The current login. The token is held only in memory, so reloading the page ends the session. */
 export interface Session {
   readonly token: string;
   /** Response data of `auth/token/lookup-self`. */
-  readonly self: Fields;
-  readonly ask: (path: string, question?: Omit<Question, 'token'>) => Promise<Answer>;
+  readonly self: JsonObject;
+  readonly request: (path: string, options?: Omit<RequestOptions, 'token'>) => Promise<ApiResponse>;
   readonly end: () => void;
 }
 
@@ -16,11 +16,11 @@ export interface Session {
  * Returns the token's properties, an empty object if its policies deny the lookup, or undefined if it is invalid. Both
  * failures are 403s, but only a valid token gets the `policy explain` hint.
  */
-export async function lookUpSelf(token: string): Promise<Fields | undefined> {
+export async function lookUpSelf(token: string): Promise<JsonObject | undefined> {
   try {
-    return (await ask('auth/token/lookup-self', { token })).data;
+    return (await callApi('auth/token/lookup-self', { token })).data;
   } catch (error) {
-    if (!(error instanceof Refusal) || error.status !== 403) throw error;
+    if (!(error instanceof ApiError) || error.status !== 403) throw error;
     return error.message.includes('policy explain') ? {} : undefined;
   }
 }

@@ -14,18 +14,18 @@ export function Chart({
   readonly times: readonly number[];
   readonly values: readonly number[];
 }): JSX.Element {
-  const at = useRef<HTMLDivElement>(null);
+  const containerRef = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot>(undefined);
   useEffect(() => {
-    const place = at.current;
-    if (place === null) return undefined;
-    const made = new UPlot(optionsFor(place), [[], []], place);
-    plot.current = made;
-    const sized = new ResizeObserver(() => made.setSize({ width: place.clientWidth, height: heightPx }));
-    sized.observe(place);
+    const container = containerRef.current;
+    if (container === null) return undefined;
+    const chart = new UPlot(buildPlotOptions(container), [[], []], container);
+    plot.current = chart;
+    const observer = new ResizeObserver(() => chart.setSize({ width: container.clientWidth, height: heightPx }));
+    observer.observe(container);
     return () => {
-      sized.disconnect();
-      made.destroy();
+      observer.disconnect();
+      chart.destroy();
     };
   }, []);
   useEffect(() => plot.current?.setData([[...times], [...values]]), [times, values]);
@@ -40,17 +40,17 @@ export function Chart({
             : newest.toLocaleString(undefined, { maximumFractionDigits: newest < 10 ? 1 : 0 })}
         </b>
       </figcaption>
-      <div ref={at} aria-hidden="true" />
+      <div ref={containerRef} aria-hidden="true" />
     </figure>
   );
 }
 
 /** Builds the uPlot options. Colors are read from CSS on every redraw, so they follow the light or dark theme. */
-function optionsFor(place: HTMLElement): UPlot.Options {
-  const colour = (name: string) => () => getComputedStyle(place).getPropertyValue(name);
+function buildPlotOptions(container: HTMLElement): UPlot.Options {
+  const colour = (name: string) => () => getComputedStyle(container).getPropertyValue(name);
   const axis = { stroke: colour('--muted'), font: '11px "Geist Mono Variable"', ticks: { show: false }, size: 34 };
   return {
-    width: Math.max(1, place.clientWidth),
+    width: Math.max(1, container.clientWidth),
     height: heightPx,
     padding: [8, 0, 8, 0],
     legend: { show: false },
@@ -58,12 +58,12 @@ function optionsFor(place: HTMLElement): UPlot.Options {
     scales: { y: { range: (_plot, _low, high) => [0, Math.max(1, high * 1.15)] } },
     series: [{}, { stroke: colour('--accent'), width: 1.5, points: { show: false } }],
     axes: [
-      { ...axis, grid: { show: false }, size: 20, space: 90, values: (_plot, times) => times.map(clockTime) },
+      { ...axis, grid: { show: false }, size: 20, space: 90, values: (_plot, times) => times.map(formatTime) },
       { ...axis, grid: { stroke: colour('--line'), width: 1 }, space: 32 },
     ],
   };
 }
 
-function clockTime(seconds: number): string {
+function formatTime(seconds: number): string {
   return new Date(seconds * 1000).toLocaleTimeString(undefined, { timeStyle: 'medium' });
 }

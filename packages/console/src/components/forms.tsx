@@ -1,9 +1,9 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
-import { refusalOf } from '../api/use-read.ts';
-import { Trouble } from './notices.tsx';
+import { toApiError } from '../api/use-read.ts';
+import { ErrorMessage } from './notices.tsx';
 
-interface FieldProps {
+interface TextFieldProps {
   readonly name: string;
   readonly label: string;
   readonly type?: 'text' | 'password';
@@ -14,19 +14,27 @@ interface FieldProps {
   readonly autoFocus?: boolean;
 }
 
-export function Field({ name, label, hint, value, isMono = false, type = 'text', ...input }: FieldProps): JSX.Element {
+export function TextField({
+  name,
+  label,
+  hint,
+  value,
+  isMono = false,
+  type = 'text',
+  ...input
+}: TextFieldProps): JSX.Element {
   const id = useId();
-  const box = useRef<HTMLInputElement>(null);
+  const inputRef = useRef<HTMLInputElement>(null);
   // Browsers honor `autofocus` only once per page load, so set the focus explicitly.
   useEffect(() => {
-    if (input.autoFocus === true) box.current?.focus();
+    if (input.autoFocus === true) inputRef.current?.focus();
   }, []);
   return (
     <div class="field">
       <label for={id}>{label}</label>
       <input
         {...input}
-        ref={box}
+        ref={inputRef}
         {...(type === 'password' ? { type } : { type: 'text' })}
         id={id}
         name={name}
@@ -41,14 +49,14 @@ export function Field({ name, label, hint, value, isMono = false, type = 'text',
   );
 }
 
-interface ChoiceProps {
+interface SelectFieldProps {
   readonly name: string;
   readonly label: string;
   readonly value?: string;
   readonly choices: readonly { readonly value: string; readonly label: string }[];
 }
 
-export function Choice({ name, label, value = '', choices }: ChoiceProps): JSX.Element {
+export function SelectField({ name, label, value = '', choices }: SelectFieldProps): JSX.Element {
   const id = useId();
   return (
     <div class="field">
@@ -90,7 +98,7 @@ export function Dialog({ title, onClose, children, isWide = false }: DialogProps
 }
 
 interface ActionFormProps {
-  readonly doIt: string;
+  readonly submitLabel: string;
   /** Receives a getter for field values. If it throws, the form shows the error and keeps its input. */
   readonly onSubmit: (field: (name: string) => string) => Promise<void>;
   readonly onCancel?: () => void;
@@ -98,32 +106,38 @@ interface ActionFormProps {
   readonly children?: ComponentChildren;
 }
 
-export function ActionForm({ doIt, onSubmit, onCancel, isDangerous = false, children }: ActionFormProps): JSX.Element {
-  const [trouble, setTrouble] = useState('');
+export function ActionForm({
+  submitLabel,
+  onSubmit,
+  onCancel,
+  isDangerous = false,
+  children,
+}: ActionFormProps): JSX.Element {
+  const [errorMessage, setErrorMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     if (!(event.target instanceof HTMLFormElement)) return;
     const form = new FormData(event.target);
     setBusy(true);
-    setTrouble('');
+    setErrorMessage('');
     try {
       await onSubmit((name) => {
         const value = form.get(name);
         return typeof value === 'string' ? value : '';
       });
     } catch (error) {
-      setTrouble(refusalOf(error).message);
+      setErrorMessage(toApiError(error).message);
     }
     setBusy(false);
   };
   return (
     <form onSubmit={(event) => void submit(event)} autocomplete="off">
       {children}
-      <Trouble text={trouble} />
+      <ErrorMessage text={errorMessage} />
       <div class="buttons">
         <button type="submit" class={isDangerous ? 'danger' : undefined} disabled={isBusy}>
-          {doIt}
+          {submitLabel}
         </button>
         {onCancel === undefined ? null : (
           <button type="button" class="quiet" onClick={onCancel}>

@@ -1,24 +1,24 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 
-const saidForMs = 2_000;
+const feedbackMs = 2_000;
 
 /** Button that copies text to the clipboard without revealing it. */
-export function Copy({
+export function CopyButton({
   text,
-  what = 'Copy',
+  label = 'Copy',
   name = '',
 }: {
   readonly text: string;
-  readonly what?: string;
+  readonly label?: string;
   /** Name of the copied value, for screen readers. */
   readonly name?: string;
 }): JSX.Element {
   const [outcome, setOutcome] = useState<string>();
   useEffect(() => {
     if (outcome === undefined) return undefined;
-    const back = setTimeout(() => setOutcome(undefined), saidForMs);
-    return () => clearTimeout(back);
+    const timer = setTimeout(() => setOutcome(undefined), feedbackMs);
+    return () => clearTimeout(timer);
   }, [outcome]);
   const copy = (): void => {
     navigator.clipboard.writeText(text).then(
@@ -32,15 +32,15 @@ export function Copy({
       class="quiet"
       onClick={copy}
       aria-live="polite"
-      aria-label={`${outcome ?? what} ${name}`.trim()}
+      aria-label={`${outcome ?? label} ${name}`.trim()}
     >
-      {outcome ?? what}
+      {outcome ?? label}
     </button>
   );
 }
 
 /** Masks a value until the user reveals it. The fixed-width mask also hides its length. */
-export function Hidden({ text, name }: { readonly text: string; readonly name: string }): JSX.Element {
+export function MaskedValue({ text, name }: { readonly text: string; readonly name: string }): JSX.Element {
   const [isShown, setShown] = useState(false);
   return (
     <span class="hidden">
@@ -61,7 +61,7 @@ export function Hidden({ text, name }: { readonly text: string; readonly name: s
         >
           {isShown ? 'Hide' : 'Show'}
         </button>
-        <Copy text={text} name={name} />
+        <CopyButton text={text} name={name} />
       </span>
     </span>
   );

@@ -1,47 +1,53 @@
 import type { ComponentChildren, JSX } from 'preact';
-import type { Refusal } from '../api/ask.ts';
-import { linkTo } from '../place.ts';
+import type { ApiError } from '../api/ask.ts';
+import { buildLink } from '../place.ts';
 
 /** Splits an error message into its readable text and the ID for `policy explain`. */
-function partsOfRefusal(message: string): { readonly words: string; readonly id: string | undefined } {
+function parseErrorMessage(message: string): { readonly summary: string; readonly id: string | undefined } {
   const hint = /\s*(?:\* to see why: )?lockstep policy explain (\S+)/.exec(message);
-  return hint === null ? { words: message, id: undefined } : { words: message.replace(hint[0], ''), id: hint[1] };
+  return hint === null ? { summary: message, id: undefined } : { summary: message.replace(hint[0], ''), id: hint[1] };
 }
 
-function SeeWhy({ id }: { readonly id: string | undefined }): JSX.Element | null {
-  return id === undefined ? null : <a href={linkTo('access', ['why'], { id })}>See which rule is missing</a>;
+function ExplainLink({ id }: { readonly id: string | undefined }): JSX.Element | null {
+  return id === undefined ? null : <a href={buildLink('access', ['why'], { id })}>See which rule is missing</a>;
 }
 
 /** Shows the error from a user action. Renders nothing if `text` is empty. */
-export function Trouble({ text }: { readonly text: string }): JSX.Element | null {
-  const { words, id } = partsOfRefusal(text);
+export function ErrorMessage({ text }: { readonly text: string }): JSX.Element | null {
+  const { summary, id } = parseErrorMessage(text);
   return text === '' ? null : (
     <p class="trouble" role="alert">
-      {words} <SeeWhy id={id} />
+      {summary} <ExplainLink id={id} />
     </p>
   );
 }
 
 /** Shows an API error, with a link to the explanation if permission was denied. */
-export function Refused({ error, where }: { readonly error: Refusal; readonly where?: string }): JSX.Element {
-  const { words, id } = partsOfRefusal(error.message);
+export function ApiErrorNotice({
+  error,
+  resource,
+}: {
+  readonly error: ApiError;
+  readonly resource?: string;
+}): JSX.Element {
+  const { summary, id } = parseErrorMessage(error.message);
   return (
     <div class="notice refused" role="alert">
-      <strong>{headline(error.status, where)}</strong>
-      <p>{words}</p>
-      <SeeWhy id={id} />
+      <strong>{formatHeadline(error.status, resource)}</strong>
+      <p>{summary}</p>
+      <ExplainLink id={id} />
     </div>
   );
 }
 
-function headline(status: number, where = 'this'): string {
+function formatHeadline(status: number, resource = 'this'): string {
   if (status === 0) return 'No response';
-  if (status === 403) return `You do not have access to ${where}`;
-  if (status === 404) return `Could not find ${where === 'this' ? 'this resource' : where}`;
+  if (status === 403) return `You do not have access to ${resource}`;
+  if (status === 404) return `Could not find ${resource === 'this' ? 'this resource' : resource}`;
   return `Request failed`;
 }
 
-export function Empty({
+export function EmptyState({
   title,
   children,
 }: {
@@ -56,10 +62,10 @@ export function Empty({
   );
 }
 
-export function Reading({ what }: { readonly what: string }): JSX.Element {
+export function LoadingIndicator({ resource }: { readonly resource: string }): JSX.Element {
   return (
     <p class="reading" role="status">
-      Loading {what} …
+      Loading {resource} …
     </p>
   );
 }

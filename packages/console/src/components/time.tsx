@@ -12,39 +12,39 @@ const units: readonly (readonly [seconds: number, name: string])[] = [
 /**
  * Formats a duration, such as `3 days`. Uses the largest unit that fits at least twice, to limit the rounding error.
  */
-export function inWords(ms: number): string {
+export function formatDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(Math.abs(ms) / 1000));
   const [size, name] = units.find(([size]) => seconds >= 2 * size) ?? [1, 'second'];
   const count = Math.floor(seconds / size);
   return `${count} ${name}${count === 1 ? '' : 's'}`;
 }
 
-export function useNow(everyMs = 1000): number {
+export function useNow(intervalMs = 1000): number {
   const [now, setNow] = useState(() => Date.now());
   useEffect(() => {
-    const tick = setInterval(() => setNow(Date.now()), everyMs);
+    const tick = setInterval(() => setNow(Date.now()), intervalMs);
     return () => clearInterval(tick);
-  }, [everyMs]);
+  }, [intervalMs]);
   return now;
 }
 
 /** Formats a timestamp in the user's locale. The `medium` style includes seconds. */
-export function localTime(ms: number, timeStyle: 'short' | 'medium' = 'short'): string {
+export function formatLocalTime(ms: number, timeStyle: 'short' | 'medium' = 'short'): string {
   return Number.isFinite(ms) ? new Date(ms).toLocaleString(undefined, { dateStyle: 'medium', timeStyle }) : '';
 }
 
 /** Progress bar for the remaining lifetime of a session, lease or certificate. */
-export function Lifeline({ fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number }): JSX.Element {
+export function ExpiryBar({ fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number }): JSX.Element {
   const now = useNow();
   const left = Math.min(1, Math.max(0, (untilMs - now) / Math.max(1, untilMs - fromMs)));
   const state = left === 0 ? 'over' : left < 0.2 ? 'late' : 'well';
-  const words = left === 0 ? `expired ${inWords(now - untilMs)} ago` : `${inWords(untilMs - now)} left`;
+  const label = left === 0 ? `expired ${formatDuration(now - untilMs)} ago` : `${formatDuration(untilMs - now)} left`;
   return (
-    <span class={`lifeline ${state}`} title={localTime(untilMs)}>
+    <span class={`lifeline ${state}`} title={formatLocalTime(untilMs)}>
       <span class="track" aria-hidden="true">
         <span class="left" style={{ width: `${(left * 100).toFixed(1)}%` }} />
       </span>
-      <span class="words">{words}</span>
+      <span class="words">{label}</span>
     </span>
   );
 }

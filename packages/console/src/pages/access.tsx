@@ -1,58 +1,63 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { fieldsOf, listOf, textOf } from '../api/fields.ts';
-import { listAt } from '../api/pki.ts';
+import { asObject, asStringArray, asString } from '../api/fields.ts';
+import { listKeys } from '../api/pki.ts';
 import { useSession } from '../api/session.ts';
-import { useRead } from '../api/use-read.ts';
-import { ActionForm, Field } from '../components/forms.tsx';
-import { Empty, Reading, Refused } from '../components/notices.tsx';
-import { linkTo, type Place } from '../place.ts';
+import { useQuery } from '../api/use-read.ts';
+import { ActionForm, TextField } from '../components/forms.tsx';
+import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
+import { buildLink, type HashRoute } from '../place.ts';
 import { PolicyPage } from './policy.tsx';
-import { Why } from './why.tsx';
+import { ExplainDenialPage } from './why.tsx';
 
 /** Renders `#/access`, `#/access/policy/NAME`, `#/access/why?id=…` and `#/access/method/MOUNT`. */
-export function Access({ parts: [kind = '', name = ''], query }: Place): JSX.Element {
+export function AccessPage({ parts: [kind = '', name = ''], query }: HashRoute): JSX.Element {
   if (kind === 'policy') return <PolicyPage key={name} name={name} />;
-  if (kind === 'why') return <Why id={query.get('id') ?? ''} />;
-  if (kind === 'method') return <Method key={name} mount={name} />;
+  if (kind === 'why') return <ExplainDenialPage id={query.get('id') ?? ''} />;
+  if (kind === 'method') return <AuthMethodPage key={name} mount={name} />;
   return (
     <>
       <h1>Access</h1>
-      <MayI />
+      <CapabilityCheck />
       <Policies />
-      <Methods />
+      <AuthMethods />
     </>
   );
 }
 
 /** Form that checks the capabilities on a path for the current token or a token accessor. */
-function MayI(): JSX.Element {
+function CapabilityCheck(): JSX.Element {
   const session = useSession();
-  const [told, setTold] = useState<{ readonly path: string; readonly capabilities: readonly string[] }>();
+  const [result, setResult] = useState<{ readonly path: string; readonly capabilities: readonly string[] }>();
   return (
     <section class="panel">
       <h2>Token capabilities</h2>
       <ActionForm
-        doIt="Check"
+        submitLabel="Check"
         onSubmit={async (field) => {
           const path = field('path')
             .trim()
             .replace(/^\/?(v1\/)?/, '');
           const accessor = field('accessor').trim();
-          const asked = accessor === '' ? 'sys/capabilities-self' : 'sys/capabilities-accessor';
+          const endpoint = accessor === '' ? 'sys/capabilities-self' : 'sys/capabilities-accessor';
           const body = { paths: [path], ...(accessor === '' ? {} : { accessor }) };
-          const { data } = await session.ask(asked, { method: 'POST', body });
-          setTold({ path, capabilities: listOf(data['capabilities']) });
+          const { data } = await session.request(endpoint, { method: 'POST', body });
+          setResult({ path, capabilities: asStringArray(data['capabilities']) });
         }}
       >
         <div class="side-by-side">
-          <Field name="path" label="Path" hint="For example, secret/data/team/app" isMono required />
-          <Field name="accessor" label="Accessor of another token" hint="Leave empty to check your own token" isMono />
+          <TextField name="path" label="Path" hint="For example, secret/data/team/app" isMono required />
+          <TextField
+            name="accessor"
+            label="Accessor of another token"
+            hint="Leave empty to check your own token"
+            isMono
+          />
         </div>
       </ActionForm>
-      {told === undefined ? null : <Told {...told} />}
+      {result === undefined ? null : <CapabilityResult {...result} />}
       <p class="words">
-        Was a request denied? Use the ID in the error to <a href={linkTo('access', ['why'])}>see why</a>.
+        Was a request denied? Use the ID in the error to <a href={buildLink('access', ['why'])}>see why</a>.
       </p>
     </section>
   );
@@ -71,39 +76,39 @@ const verbs: { readonly [capability: string]: string } = {
   root: 'do everything',
 };
 
-function Told({
+function CapabilityResult({
   path,
   capabilities,
 }: {
   readonly path: string;
   readonly capabilities: readonly string[];
 }): JSX.Element {
-  const may = capabilities.filter((one) => one !== 'deny').map((one) => verbs[one] ?? one);
+  const allowed = capabilities.filter((item) => item !== 'deny').map((item) => verbs[item] ?? item);
   return (
-    <p class={may.length > 0 ? 'verdict yes' : 'verdict no'} role="status">
-      <code>{path}</code> {may.length > 0 ? `This token can ${may.join(', ')}.` : 'This token has no access.'}
+    <p class={allowed.length > 0 ? 'verdict yes' : 'verdict no'} role="status">
+      <code>{path}</code> {allowed.length > 0 ? `This token can ${allowed.join(', ')}.` : 'This token has no access.'}
     </p>
   );
 }
 
 function Policies(): JSX.Element {
   const session = useSession();
-  const [names] = useRead('policies', (signal) => listAt(session, 'sys/policies/acl', signal));
+  const [names] = useQuery('policies', (signal) => listKeys(session, 'sys/policies/acl', signal));
   return (
     <section>
       <header class="title">
         <h2>Policies</h2>
-        <a class="button" href={linkTo('access', ['policy', ''])}>
+        <a class="button" href={buildLink('access', ['policy', ''])}>
           New policy
         </a>
       </header>
-      {names.kind === 'refused' ? <Refused error={names.error} where="policies" /> : null}
-      {names.kind === 'reading' ? <Reading what="policies" /> : null}
+      {names.kind === 'refused' ? <ApiErrorNotice error={names.error} resource="policies" /> : null}
+      {names.kind === 'reading' ? <LoadingIndicator resource="policies" /> : null}
       {names.kind === 'read' ? (
         <ul class="rows">
           {names.value.map((name) => (
             <li key={name}>
-              <a class="row" href={linkTo('access', ['policy', name])}>
+              <a class="row" href={buildLink('access', ['policy', name])}>
                 <span class="name">{name}</span>
               </a>
             </li>
@@ -114,22 +119,22 @@ function Policies(): JSX.Element {
   );
 }
 
-function Methods(): JSX.Element {
+function AuthMethods(): JSX.Element {
   const session = useSession();
-  const [methods] = useRead('methods', async (signal) => (await session.ask('sys/auth', { signal })).data);
+  const [methods] = useQuery('methods', async (signal) => (await session.request('sys/auth', { signal })).data);
   return (
     <section>
       <h2>Auth methods</h2>
-      {methods.kind === 'refused' ? <Refused error={methods.error} where="auth methods" /> : null}
-      {methods.kind === 'reading' ? <Reading what="auth methods" /> : null}
+      {methods.kind === 'refused' ? <ApiErrorNotice error={methods.error} resource="auth methods" /> : null}
+      {methods.kind === 'reading' ? <LoadingIndicator resource="auth methods" /> : null}
       {methods.kind === 'read' ? (
         <ul class="rows">
-          {Object.entries(methods.value).map(([path, about]) => (
+          {Object.entries(methods.value).map(([path, info]) => (
             <li key={path}>
-              <a class="row" href={linkTo('access', ['method', path.replace(/\/$/, '')])}>
+              <a class="row" href={buildLink('access', ['method', path.replace(/\/$/, '')])}>
                 <span class="name">{path}</span>
-                <span class="about">{textOf(fieldsOf(about)['type'])}</span>
-                <span class="about">{textOf(fieldsOf(about)['description'])}</span>
+                <span class="about">{asString(asObject(info)['type'])}</span>
+                <span class="about">{asString(asObject(info)['description'])}</span>
               </a>
             </li>
           ))}
@@ -140,7 +145,7 @@ function Methods(): JSX.Element {
 }
 
 /** Subpath that lists the roles or users of each auth method type. */
-const roleLists: { readonly [type: string]: string } = {
+const roleListPaths: { readonly [type: string]: string } = {
   approle: 'role',
   kubernetes: 'role',
   jwt: 'role',
@@ -151,25 +156,25 @@ const roleLists: { readonly [type: string]: string } = {
   token: 'roles',
 };
 
-function Method({ mount }: { readonly mount: string }): JSX.Element {
+function AuthMethodPage({ mount }: { readonly mount: string }): JSX.Element {
   const session = useSession();
-  const [roles] = useRead(`roles of ${mount}`, async (signal) => {
-    const about = fieldsOf((await session.ask('sys/auth', { signal })).data[`${mount}/`]);
-    const list = roleLists[textOf(about['type'])];
-    const names = list === undefined ? [] : await listAt(session, `auth/${mount}/${list}`, signal);
-    return { type: textOf(about['type']), list, names };
+  const [roles] = useQuery(`roles of ${mount}`, async (signal) => {
+    const info = asObject((await session.request('sys/auth', { signal })).data[`${mount}/`]);
+    const list = roleListPaths[asString(info['type'])];
+    const names = list === undefined ? [] : await listKeys(session, `auth/${mount}/${list}`, signal);
+    return { type: asString(info['type']), list, names };
   });
   const [open, setOpen] = useState<string>();
   return (
     <>
       <nav class="trail" aria-label="Breadcrumb">
-        <a href={linkTo('access')}>Access</a>
+        <a href={buildLink('access')}>Access</a>
         <span>{mount}</span>
       </nav>
       <h1 class="mono">auth/{mount}/</h1>
-      {roles.kind === 'refused' ? <Refused error={roles.error} where="roles" /> : null}
-      {roles.kind === 'reading' ? <Reading what="roles" /> : null}
-      {roles.kind === 'read' && roles.value.names.length === 0 ? <Empty title="No roles or users" /> : null}
+      {roles.kind === 'refused' ? <ApiErrorNotice error={roles.error} resource="roles" /> : null}
+      {roles.kind === 'reading' ? <LoadingIndicator resource="roles" /> : null}
+      {roles.kind === 'read' && roles.value.names.length === 0 ? <EmptyState title="No roles or users" /> : null}
       {roles.kind === 'read' ? (
         <ul class="rows">
           {roles.value.names.map((name) => (
@@ -195,16 +200,16 @@ function Method({ mount }: { readonly mount: string }): JSX.Element {
 
 function Settings({ path }: { readonly path: string }): JSX.Element {
   const session = useSession();
-  const [settings] = useRead(path, async (signal) => (await session.ask(path, { signal })).data);
-  if (settings.kind === 'refused') return <Refused error={settings.error} where="settings" />;
-  if (settings.kind === 'reading') return <Reading what="settings" />;
+  const [settings] = useQuery(path, async (signal) => (await session.request(path, { signal })).data);
+  if (settings.kind === 'refused') return <ApiErrorNotice error={settings.error} resource="settings" />;
+  if (settings.kind === 'reading') return <LoadingIndicator resource="settings" />;
   const set = Object.entries(settings.value).filter(([, value]) => !isUnset(value));
   return (
     <dl class="settings">
       {set.map(([key, value]) => (
         <div key={key}>
           <dt>{key}</dt>
-          <dd class="mono">{Array.isArray(value) ? value.join(', ') : textOf(value)}</dd>
+          <dd class="mono">{Array.isArray(value) ? value.join(', ') : asString(value)}</dd>
         </div>
       ))}
     </dl>

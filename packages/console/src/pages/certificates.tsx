@@ -1,35 +1,41 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type Certificate, certificatesAtOnce, certificatesOf, mountsOfType, type Wanted } from '../api/pki.ts';
+import {
+  type Certificate,
+  certificatePageSize,
+  listCertificates,
+  listMountsByType,
+  type CertificateFilter,
+} from '../api/pki.ts';
 import { useSession } from '../api/session.ts';
-import { useRead } from '../api/use-read.ts';
+import { useQuery } from '../api/use-read.ts';
 import { ActionForm, Dialog } from '../components/forms.tsx';
-import { Copy } from '../components/hidden.tsx';
-import { Empty, Reading, Refused } from '../components/notices.tsx';
-import { Lifeline, localTime } from '../components/time.tsx';
-import { linkTo, type Place } from '../place.ts';
-import { Horizon, type Span } from './certificate-horizon.tsx';
-import { Issue } from './issue-certificate.tsx';
+import { CopyButton } from '../components/hidden.tsx';
+import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
+import { ExpiryBar, formatLocalTime } from '../components/time.tsx';
+import { buildLink, type HashRoute } from '../place.ts';
+import { ExpiryHistogram, type TimeRange } from './certificate-horizon.tsx';
+import { IssueCertificateDialog } from './issue-certificate.tsx';
 
 /** Renders `#/certificates/MOUNT`. */
-export function Certificates({ parts }: Place): JSX.Element {
+export function CertificatesPage({ parts }: HashRoute): JSX.Element {
   const session = useSession();
-  const [mounts] = useRead('pki mounts', (signal) => mountsOfType(session, 'pki', signal));
-  if (mounts.kind === 'refused') return <Refused error={mounts.error} where="the mounts" />;
-  if (mounts.kind === 'reading') return <Reading what="PKI mounts" />;
+  const [mounts] = useQuery('pki mounts', (signal) => listMountsByType(session, 'pki', signal));
+  if (mounts.kind === 'refused') return <ApiErrorNotice error={mounts.error} resource="the mounts" />;
+  if (mounts.kind === 'reading') return <LoadingIndicator resource="PKI mounts" />;
   const [first] = mounts.value;
   if (first === undefined)
     return (
       <>
         <h1>Certificates</h1>
-        <Empty title="No accessible certificate authority">
+        <EmptyState title="No accessible certificate authority">
           <p>An operator can create one:</p>
           <pre>
             {
               'lockstep secrets enable pki\nlockstep write pki/root/generate/internal common_name="Example Root" ttl=87600h'
             }
           </pre>
-        </Empty>
+        </EmptyState>
       </>
     );
   const mount = mounts.value.find((path) => path === parts[0]) ?? first;
@@ -39,7 +45,7 @@ export function Certificates({ parts }: Place): JSX.Element {
       {mounts.value.length > 1 ? (
         <nav class="choice" aria-label="Authorities">
           {mounts.value.map((path) => (
-            <a key={path} href={linkTo('certificates', [path])} aria-current={path === mount ? 'page' : undefined}>
+            <a key={path} href={buildLink('certificates', [path])} aria-current={path === mount ? 'page' : undefined}>
               {path}
             </a>
           ))}
@@ -50,8 +56,8 @@ export function Certificates({ parts }: Place): JSX.Element {
   );
 }
 
-const rowsAtOnce = 200;
-const horizons: readonly (readonly [within: string, days: number, name: string])[] = [
+const visibleRowsMax = 200;
+const expiryWindows: readonly (readonly [within: string, days: number, name: string])[] = [
   ['7d', 7, '7 days'],
   ['30d', 30, '30 days'],
   ['90d', 90, '90 days'],
@@ -60,17 +66,19 @@ const horizons: readonly (readonly [within: string, days: number, name: string])
 
 function Inventory({ mount }: { readonly mount: string }): JSX.Element {
   const session = useSession();
-  const [wanted, setWanted] = useState<Wanted>({ name: '', within: '30d' });
-  const [span, setSpan] = useState<Span>();
+  const [filter, setFilter] = useState<CertificateFilter>({ name: '', within: '30d' });
+  const [span, setSpan] = useState<TimeRange>();
   const [isIssuing, setIssuing] = useState(false);
-  const [found, again] = useRead(`${mount} ${wanted.name} ${wanted.within}`, (signal) =>
-    certificatesOf(session, mount, wanted, signal),
+  const [found, refresh] = useQuery(`${mount} ${filter.name} ${filter.within}`, (signal) =>
+    listCertificates(session, mount, filter, signal),
   );
   const all = found.kind === 'read' ? found.value : [];
   const shown =
     span === undefined ? all : all.filter(({ untilMs }) => untilMs >= span.fromMs && untilMs < span.untilMs);
-  const days = horizons.find(([within]) => within === wanted.within)?.[1] ?? 30;
-  const want = (change: Partial<Wanted>): void => (setSpan(undefined), setWanted({ ...wanted, ...change }));
+  const days = expiryWindows.find(([within]) => within === filter.within)?.[1] ?? 30;
+  const updateFilter = (change: Partial<CertificateFilter>): void => (
+    setSpan(undefined), setFilter({ ...filter, ...change })
+  );
   return (
     <>
       <div class="filter">
@@ -78,11 +86,16 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
           type="search"
           aria-label="Find by name"
           placeholder="web.example.com, or .example.com"
-          onChange={(event) => want({ name: event.currentTarget.value.trim() })}
+          onChange={(event) => updateFilter({ name: event.currentTarget.value.trim() })}
         />
         <span class="choice" role="group" aria-label="Expiry window">
-          {horizons.map(([within, , name]) => (
-            <button key={within} type="button" aria-pressed={within === wanted.within} onClick={() => want({ within })}>
+          {expiryWindows.map(([within, , name]) => (
+            <button
+              key={within}
+              type="button"
+              aria-pressed={within === filter.within}
+              onClick={() => updateFilter({ within })}
+            >
               {name}
             </button>
           ))}
@@ -91,39 +104,39 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
           Issue
         </button>
       </div>
-      {found.kind === 'refused' ? <Refused error={found.error} where="these certificates" /> : null}
+      {found.kind === 'refused' ? <ApiErrorNotice error={found.error} resource="these certificates" /> : null}
       {found.kind === 'reading' ? (
-        <Reading what="certificates" />
+        <LoadingIndicator resource="certificates" />
       ) : (
-        <Horizon ends={all.map(({ untilMs }) => untilMs)} days={days} chosen={span} onChoose={setSpan} />
+        <ExpiryHistogram expiryTimes={all.map(({ untilMs }) => untilMs)} days={days} chosen={span} onChoose={setSpan} />
       )}
       {found.kind === 'read' && all.length === 0 ? (
-        <Empty title="No certificates expire in this period">
+        <EmptyState title="No certificates expire in this period">
           <p>
-            {wanted.name === ''
+            {filter.name === ''
               ? 'Select a longer period, or issue a certificate.'
               : 'No certificate matches this name. Start with a dot to match subdomains.'}
           </p>
-        </Empty>
+        </EmptyState>
       ) : null}
-      <LeftOut read={all.length} shown={shown.length} />
-      {shown.length > 0 ? <Table mount={mount} certificates={shown} onChange={again} /> : null}
-      {isIssuing ? <Issue mount={mount} onClose={() => (setIssuing(false), again())} /> : null}
+      <TruncationNotice read={all.length} shown={shown.length} />
+      {shown.length > 0 ? <Table mount={mount} certificates={shown} onChange={refresh} /> : null}
+      {isIssuing ? <IssueCertificateDialog mount={mount} onClose={() => (setIssuing(false), refresh())} /> : null}
     </>
   );
 }
 
 /** Renders a notice if the certificate list is truncated. */
-function LeftOut({ read, shown }: { readonly read: number; readonly shown: number }): JSX.Element | null {
-  if (shown > rowsAtOnce)
+function TruncationNotice({ read, shown }: { readonly read: number; readonly shown: number }): JSX.Element | null {
+  if (shown > visibleRowsMax)
     return (
       <p class="words">
-        The first {rowsAtOnce} of {read === certificatesAtOnce ? 'more than ' : ''}
+        The first {visibleRowsMax} of {read === certificatePageSize ? 'more than ' : ''}
         {shown.toLocaleString()} are shown. Select a column or search by name to see others.
       </p>
     );
-  if (read < certificatesAtOnce) return null;
-  return <p class="words">The first {certificatesAtOnce.toLocaleString()} were loaded. Search by name for others.</p>;
+  if (read < certificatePageSize) return null;
+  return <p class="words">The first {certificatePageSize.toLocaleString()} were loaded. Search by name for others.</p>;
 }
 
 interface TableProps {
@@ -146,22 +159,22 @@ function Table({ mount, certificates, onChange }: TableProps): JSX.Element {
           </tr>
         </thead>
         <tbody>
-          {certificates.slice(0, rowsAtOnce).map((certificate) => (
+          {certificates.slice(0, visibleRowsMax).map((certificate) => (
             <tr key={certificate.serial}>
               <th scope="row" class="mono" title={certificate.serial}>
                 {certificate.names[0]}
                 {certificate.names.length > 1 ? <small> and {certificate.names.length - 1} more</small> : null}
               </th>
               <td>{certificate.role === '' ? '–' : certificate.role}</td>
-              <td title={localTime(certificate.untilMs)}>
+              <td title={formatLocalTime(certificate.untilMs)}>
                 {certificate.revokedMs > 0 ? (
                   <em class="gone">revoked</em>
                 ) : (
-                  <Lifeline fromMs={certificate.fromMs} untilMs={certificate.untilMs} />
+                  <ExpiryBar fromMs={certificate.fromMs} untilMs={certificate.untilMs} />
                 )}
               </td>
               <td class="buttons">
-                <Download certificate={certificate} />
+                <DownloadButton certificate={certificate} />
                 {certificate.revokedMs > 0 ? null : (
                   <button
                     type="button"
@@ -178,13 +191,13 @@ function Table({ mount, certificates, onChange }: TableProps): JSX.Element {
         </tbody>
       </table>
       {revoked === undefined ? null : (
-        <Revoke mount={mount} certificate={revoked} onClose={() => (setRevoked(undefined), onChange())} />
+        <RevokeDialog mount={mount} certificate={revoked} onClose={() => (setRevoked(undefined), onChange())} />
       )}
     </div>
   );
 }
 
-function Download({ certificate: { pem, names } }: { readonly certificate: Certificate }): JSX.Element {
+function DownloadButton({ certificate: { pem, names } }: { readonly certificate: Certificate }): JSX.Element {
   const save = (): void => {
     const link = document.createElement('a');
     link.href = URL.createObjectURL(new Blob([pem], { type: 'application/x-pem-file' }));
@@ -199,7 +212,7 @@ function Download({ certificate: { pem, names } }: { readonly certificate: Certi
   );
 }
 
-function Revoke({
+function RevokeDialog({
   mount,
   certificate,
   onClose,
@@ -213,14 +226,14 @@ function Revoke({
     <Dialog title={`Revoke ${certificate.names[0]}?`} onClose={onClose}>
       <p>Clients that check revocation will reject this certificate. This cannot be undone.</p>
       <p class="mono small">
-        {certificate.serial} <Copy text={certificate.serial} />
+        {certificate.serial} <CopyButton text={certificate.serial} />
       </p>
       <ActionForm
-        doIt="Revoke"
+        submitLabel="Revoke"
         isDangerous
         onCancel={onClose}
         onSubmit={async () => {
-          await session.ask(`${mount}/revoke`, { method: 'POST', body: { serial_number: certificate.serial } });
+          await session.request(`${mount}/revoke`, { method: 'POST', body: { serial_number: certificate.serial } });
           onClose();
         }}
       />

@@ -1,53 +1,53 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { type Look, lookAtNode, ratesBetween, type Rates as Rate } from '../api/metrics.ts';
+import { type MetricsSample, fetchMetrics, computeRates, type NodeRates as Rate } from '../api/metrics.ts';
 import { useSession } from '../api/session.ts';
-import type { Refusal } from '../api/ask.ts';
-import { refusalOf } from '../api/use-read.ts';
+import type { ApiError } from '../api/ask.ts';
+import { toApiError } from '../api/use-read.ts';
 import { Chart } from '../components/chart.tsx';
-import { Refused } from '../components/notices.tsx';
+import { ApiErrorNotice } from '../components/notices.tsx';
 
-const lookEveryMs = 2_000;
+const pollIntervalMs = 2_000;
 /** Number of samples retained: ten minutes at the poll interval. */
-const ratesKept = 300;
+const samplesMax = 300;
 
 /** Live charts of the serving node's metrics since the page was opened. */
-export function Rates(): JSX.Element {
+export function NodeCharts(): JSX.Element {
   const session = useSession();
   const [rates, setRates] = useState<readonly Rate[]>([]);
-  const [trouble, setTrouble] = useState<Refusal>();
+  const [loadError, setLoadError] = useState<ApiError>();
   useEffect(() => {
-    const gone = new AbortController();
-    let before: Look | undefined;
-    const look = async (): Promise<void> => {
-      const after = await lookAtNode(session, gone.signal);
-      const rate = before && ratesBetween(before, after);
-      if (rate !== undefined) setRates((all) => [...all.slice(1 - ratesKept), rate]);
+    const controller = new AbortController();
+    let before: MetricsSample | undefined;
+    const sample = async (): Promise<void> => {
+      const after = await fetchMetrics(session, controller.signal);
+      const rate = before && computeRates(before, after);
+      if (rate !== undefined) setRates((all) => [...all.slice(1 - samplesMax), rate]);
       before = after;
-      setTrouble(undefined);
+      setLoadError(undefined);
     };
-    const later = (): void => {
-      if (!gone.signal.aborted) setTimeout(again, lookEveryMs);
+    const scheduleNext = (): void => {
+      if (!controller.signal.aborted) setTimeout(poll, pollIntervalMs);
     };
-    const again = (): void => {
-      look().then(
-        () => later(),
+    const poll = (): void => {
+      sample().then(
+        () => scheduleNext(),
         (error: unknown) => {
-          setTrouble(refusalOf(error));
+          setLoadError(toApiError(error));
           // Stop polling if permission is denied.
-          if (refusalOf(error).status !== 403) later();
+          if (toApiError(error).status !== 403) scheduleNext();
         },
       );
     };
-    again();
-    return () => gone.abort();
+    poll();
+    return () => controller.abort();
   }, [session.token]);
   const times = rates.map(({ atMs }) => atMs / 1000);
   return (
     <section>
       <h2>Node metrics</h2>
-      {trouble === undefined ? null : <Refused error={trouble} where="this node's metrics" />}
-      <div class="charts" hidden={trouble?.status === 403}>
+      {loadError === undefined ? null : <ApiErrorNotice error={loadError} resource="this node's metrics" />}
+      <div class="charts" hidden={loadError?.status === 403}>
         <Chart title="Requests per second" times={times} values={rates.map((rate) => rate.requestsPerSecond)} />
         <Chart title="Mean latency (ms)" times={times} values={rates.map((rate) => rate.millisecondsPerRequest)} />
         <Chart title="Log entries per second" times={times} values={rates.map((rate) => rate.commitsPerSecond)} />

@@ -1,47 +1,47 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type Fields, fieldsOf, listOf, numberOf, textOf } from '../api/fields.ts';
+import { type JsonObject, asObject, asStringArray, asNumber, asString } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
-import { useRead } from '../api/use-read.ts';
+import { useQuery } from '../api/use-read.ts';
 import { ActionForm, Dialog } from '../components/forms.tsx';
-import { Reading, Refused } from '../components/notices.tsx';
-import type { Place } from '../place.ts';
-import { Rates } from './cluster-rates.tsx';
+import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
+import type { HashRoute } from '../place.ts';
+import { NodeCharts } from './cluster-rates.tsx';
 import { SaveSnapshot } from './save-snapshot.tsx';
 
-const lookEveryMs = 2_000;
+const pollIntervalMs = 2_000;
 
 /** Page that shows the cluster's members, leader and failure tolerance. */
-export function Cluster(_place: Place): JSX.Element {
+export function ClusterPage(_route: HashRoute): JSX.Element {
   const session = useSession();
-  const [cluster] = useRead(
+  const [cluster] = useQuery(
     'members',
-    async (signal) => (await session.ask('sys/cluster/members', { signal })).data,
-    lookEveryMs,
+    async (signal) => (await session.request('sys/cluster/members', { signal })).data,
+    pollIntervalMs,
   );
   return (
     <>
       <h1>Cluster</h1>
-      {cluster.kind === 'refused' ? <Refused error={cluster.error} where="the members" /> : null}
-      {cluster.kind === 'reading' ? <Reading what="the members" /> : null}
+      {cluster.kind === 'refused' ? <ApiErrorNotice error={cluster.error} resource="the members" /> : null}
+      {cluster.kind === 'reading' ? <LoadingIndicator resource="the members" /> : null}
       {cluster.kind === 'read' ? (
         <>
-          <Margin quorum={fieldsOf(cluster.value['quorum'])} />
-          <Members members={Array.isArray(cluster.value['members']) ? cluster.value['members'].map(fieldsOf) : []} />
+          <FailureTolerance quorum={asObject(cluster.value['quorum'])} />
+          <Members members={Array.isArray(cluster.value['members']) ? cluster.value['members'].map(asObject) : []} />
         </>
       ) : null}
-      <Rates />
+      <NodeCharts />
       <SaveSnapshot />
     </>
   );
 }
 
 /** Shows how many more nodes can fail before the cluster loses quorum. */
-function Margin({ quorum }: { readonly quorum: Fields }): JSX.Element {
-  const left = numberOf(quorum['failures_left']);
-  const voters = listOf(quorum['voters']).length;
-  const reachable = numberOf(quorum['reachable']);
-  const words =
+function FailureTolerance({ quorum }: { readonly quorum: JsonObject }): JSX.Element {
+  const left = asNumber(quorum['failures_left']);
+  const voters = asStringArray(quorum['voters']).length;
+  const reachable = asNumber(quorum['reachable']);
+  const message =
     left > 0
       ? `${left} more ${left === 1 ? 'node' : 'nodes'} can fail without loss of quorum.`
       : voters === 1
@@ -49,13 +49,13 @@ function Margin({ quorum }: { readonly quorum: Fields }): JSX.Element {
         : 'Another failure would lose quorum. Recover any unreachable nodes first.';
   return (
     <p class={left > 0 ? 'verdict yes' : 'verdict no'}>
-      {reachable} of {voters} voters are reachable. {words}
+      {reachable} of {voters} voters are reachable. {message}
     </p>
   );
 }
 
-function Members({ members }: { readonly members: readonly Fields[] }): JSX.Element {
-  const [stepping, setStepping] = useState<string>();
+function Members({ members }: { readonly members: readonly JsonObject[] }): JSX.Element {
+  const [transferFrom, setTransferFrom] = useState<string>();
   return (
     <div class="wide-table">
       <table>
@@ -70,19 +70,19 @@ function Members({ members }: { readonly members: readonly Fields[] }): JSX.Elem
         </thead>
         <tbody>
           {members.map((member) => {
-            const name = textOf(member['name']);
+            const name = asString(member['name']);
             const isLeader = member['is_leader'] === true;
             return (
-              <tr key={textOf(member['id'])} class={member['is_reachable'] === true ? undefined : 'away'}>
-                <th scope="row" title={textOf(member['id'])}>
+              <tr key={asString(member['id'])} class={member['is_reachable'] === true ? undefined : 'away'}>
+                <th scope="row" title={asString(member['id'])}>
                   {name}
                 </th>
-                <td>{isLeader ? 'leader' : textOf(member['role'])}</td>
-                <td>{stateOf(member)}</td>
-                <td class="mono">{textOf(member['api_address'])}</td>
+                <td>{isLeader ? 'leader' : asString(member['role'])}</td>
+                <td>{renderMemberState(member)}</td>
+                <td class="mono">{asString(member['api_address'])}</td>
                 <td class="buttons">
                   {isLeader && members.length > 1 ? (
-                    <button type="button" class="quiet" onClick={() => setStepping(name)}>
+                    <button type="button" class="quiet" onClick={() => setTransferFrom(name)}>
                       Transfer leadership
                     </button>
                   ) : null}
@@ -92,28 +92,36 @@ function Members({ members }: { readonly members: readonly Fields[] }): JSX.Elem
           })}
         </tbody>
       </table>
-      {stepping === undefined ? null : <HandOver name={stepping} onClose={() => setStepping(undefined)} />}
+      {transferFrom === undefined ? null : (
+        <TransferLeadershipDialog name={transferFrom} onClose={() => setTransferFrom(undefined)} />
+      )}
     </div>
   );
 }
 
-function stateOf(member: Fields): JSX.Element {
+function renderMemberState(member: JsonObject): JSX.Element {
   if (member['is_reachable'] !== true)
-    return <em class="gone">unreachable for {Math.round(numberOf(member['silent_ms']) / 1000)} s</em>;
-  const behind = numberOf(member['entries_behind']);
+    return <em class="gone">unreachable for {Math.round(asNumber(member['silent_ms']) / 1000)} s</em>;
+  const behind = asNumber(member['entries_behind']);
   return <>{member['is_caught_up'] === true ? 'up to date' : `${behind.toLocaleString()} entries behind`}</>;
 }
 
-function HandOver({ name, onClose }: { readonly name: string; readonly onClose: () => void }): JSX.Element {
+function TransferLeadershipDialog({
+  name,
+  onClose,
+}: {
+  readonly name: string;
+  readonly onClose: () => void;
+}): JSX.Element {
   const session = useSession();
   return (
     <Dialog title={`Transfer leadership from ${name}?`} onClose={onClose}>
       <p>Requests pause briefly during the transfer. Do this before you stop or upgrade the node.</p>
       <ActionForm
-        doIt="Transfer"
+        submitLabel="Transfer"
         onCancel={onClose}
         onSubmit={async () => {
-          await session.ask('sys/cluster/transfer', { method: 'POST', body: {} });
+          await session.request('sys/cluster/transfer', { method: 'POST', body: {} });
           onClose();
         }}
       />

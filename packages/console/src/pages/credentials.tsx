@@ -1,15 +1,15 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Answer } from '../api/ask.ts';
-import { textOf } from '../api/fields.ts';
-import { listAt, mountsOfType } from '../api/pki.ts';
+import type { ApiResponse } from '../api/ask.ts';
+import { asString } from '../api/fields.ts';
+import { listKeys, listMountsByType } from '../api/pki.ts';
 import { type Session, useSession } from '../api/session.ts';
-import { useRead } from '../api/use-read.ts';
-import { Hidden } from '../components/hidden.tsx';
-import { Empty, Reading, Refused, Trouble } from '../components/notices.tsx';
-import { Lifeline } from '../components/time.tsx';
-import type { Place } from '../place.ts';
-import { Leases } from './leases.tsx';
+import { useQuery } from '../api/use-read.ts';
+import { MaskedValue } from '../components/hidden.tsx';
+import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
+import { ExpiryBar } from '../components/time.tsx';
+import type { HashRoute } from '../place.ts';
+import { LeaseList } from './leases.tsx';
 
 interface Role {
   readonly mount: string;
@@ -17,12 +17,12 @@ interface Role {
   readonly isStatic: boolean;
 }
 
-async function databaseRoles(session: Session, signal: AbortSignal): Promise<readonly Role[]> {
-  const mounts = await mountsOfType(session, 'database', signal);
+async function listDatabaseRoles(session: Session, signal: AbortSignal): Promise<readonly Role[]> {
+  const mounts = await listMountsByType(session, 'database', signal);
   const found = mounts.map(async (mount) => {
     const [dynamic, fixed] = await Promise.all([
-      listAt(session, `${mount}/roles`, signal).catch(() => []),
-      listAt(session, `${mount}/static-roles`, signal).catch(() => []),
+      listKeys(session, `${mount}/roles`, signal).catch(() => []),
+      listKeys(session, `${mount}/static-roles`, signal).catch(() => []),
     ]);
     return [
       ...dynamic.map((name) => ({ mount, name, isStatic: false })),
@@ -33,52 +33,58 @@ async function databaseRoles(session: Session, signal: AbortSignal): Promise<rea
 }
 
 /** Page for database credentials and leases. */
-export function Credentials({ query }: Place): JSX.Element {
+export function CredentialsPage({ query }: HashRoute): JSX.Element {
   const session = useSession();
-  const [roles] = useRead('database roles', (signal) => databaseRoles(session, signal));
-  const [turn, setTurn] = useState(0);
+  const [roles] = useQuery('database roles', (signal) => listDatabaseRoles(session, signal));
+  const [refreshCount, setRefreshCount] = useState(0);
   return (
     <>
       <h1>Credentials</h1>
-      {roles.kind === 'refused' ? <Refused error={roles.error} where="the databases" /> : null}
-      {roles.kind === 'reading' ? <Reading what="roles" /> : null}
+      {roles.kind === 'refused' ? <ApiErrorNotice error={roles.error} resource="the databases" /> : null}
+      {roles.kind === 'reading' ? <LoadingIndicator resource="roles" /> : null}
       {roles.kind === 'read' && roles.value.length === 0 ? (
-        <Empty title="No accessible database roles">
+        <EmptyState title="No accessible database roles">
           <p>
             A role issues database credentials that expire automatically. See docs/engines/database.md to create one.
           </p>
-        </Empty>
+        </EmptyState>
       ) : null}
       {roles.kind === 'read' ? (
         <ul class="rows">
           {roles.value.map((role) => (
-            <RoleRow key={`${role.mount}/${role.name}`} role={role} onGot={() => setTurn(turn + 1)} />
+            <RoleRow
+              key={`${role.mount}/${role.name}`}
+              role={role}
+              onIssued={() => setRefreshCount(refreshCount + 1)}
+            />
           ))}
         </ul>
       ) : null}
-      <Leases turn={turn} prefix={query.get('below') ?? ''} />
+      <LeaseList refreshCount={refreshCount} prefix={query.get('below') ?? ''} />
     </>
   );
 }
 
 function RoleRow({
   role: { mount, name, isStatic },
-  onGot,
+  onIssued,
 }: {
   readonly role: Role;
-  readonly onGot: () => void;
+  readonly onIssued: () => void;
 }): JSX.Element {
   const session = useSession();
-  const [given, setGiven] = useState<{ readonly answer: Answer; readonly atMs: number }>();
-  const [trouble, setTrouble] = useState('');
+  const [issued, setIssued] = useState<{ readonly answer: ApiResponse; readonly atMs: number }>();
+  const [errorMessage, setErrorMessage] = useState('');
   const get = async (): Promise<void> => {
-    setTrouble('');
+    setErrorMessage('');
     try {
-      const answer = await session.ask(`${mount}/${isStatic ? 'static-creds' : 'creds'}/${encodeURIComponent(name)}`);
-      setGiven({ answer, atMs: Date.now() });
-      onGot();
+      const answer = await session.request(
+        `${mount}/${isStatic ? 'static-creds' : 'creds'}/${encodeURIComponent(name)}`,
+      );
+      setIssued({ answer, atMs: Date.now() });
+      onIssued();
     } catch (error) {
-      setTrouble(error instanceof Error ? error.message : String(error));
+      setErrorMessage(error instanceof Error ? error.message : String(error));
     }
   };
   return (
@@ -86,23 +92,21 @@ function RoleRow({
       <span class="name">
         {mount}/{name}
       </span>
-      <span class="about">
-        {isStatic ? 'static account with a rotated password' : 'temporary dynamic account'}
-      </span>
+      <span class="about">{isStatic ? 'static account with a rotated password' : 'temporary dynamic account'}</span>
       <button type="button" class="quiet" onClick={() => void get()}>
         Get credentials
       </button>
-      <Trouble text={trouble} />
-      {given === undefined ? null : <Given {...given} />}
+      <ErrorMessage text={errorMessage} />
+      {issued === undefined ? null : <IssuedCredentials {...issued} />}
     </li>
   );
 }
 
-function Given({
+function IssuedCredentials({
   answer: { data, leaseSeconds },
   atMs,
 }: {
-  readonly answer: Answer;
+  readonly answer: ApiResponse;
   readonly atMs: number;
 }): JSX.Element {
   return (
@@ -110,20 +114,20 @@ function Given({
       <div>
         <dt>User</dt>
         <dd>
-          <code class="value">{textOf(data['username'])}</code>
+          <code class="value">{asString(data['username'])}</code>
         </dd>
       </div>
       <div>
         <dt>Password</dt>
         <dd>
-          <Hidden text={textOf(data['password'])} name="the password" />
+          <MaskedValue text={asString(data['password'])} name="the password" />
         </dd>
       </div>
       {leaseSeconds > 0 ? (
         <div>
           <dt>TTL</dt>
           <dd>
-            <Lifeline fromMs={atMs} untilMs={atMs + leaseSeconds * 1000} />
+            <ExpiryBar fromMs={atMs} untilMs={atMs + leaseSeconds * 1000} />
           </dd>
         </div>
       ) : null}

@@ -1,17 +1,17 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type Fields, hasFields } from '../api/fields.ts';
-import { type KvMount, shownValue, writeSecret } from '../api/kv.ts';
+import { type JsonObject, isJsonObject } from '../api/fields.ts';
+import { type KvMount, formatValue, writeSecret } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
-import { refusalOf } from '../api/use-read.ts';
+import { toApiError } from '../api/use-read.ts';
 import { ActionForm } from '../components/forms.tsx';
-import { Trouble } from '../components/notices.tsx';
+import { ErrorMessage } from '../components/notices.tsx';
 
 interface EditProps {
   readonly mount: KvMount;
   readonly name: string;
   /** The current value, or undefined if the user can write the secret but not read it. */
-  readonly was: Fields | undefined;
+  readonly initialValue: JsonObject | undefined;
   /** The version being edited, used for check-and-set. */
   readonly cas: number;
   readonly onDone: () => void;
@@ -27,42 +27,42 @@ interface Row {
 }
 
 /** Edits a secret as key-value rows or as one JSON document. */
-export function EditSecret({ mount, name, was, cas, onDone, onCancel }: EditProps): JSX.Element {
+export function SecretEditor({ mount, name, initialValue, cas, onDone, onCancel }: EditProps): JSX.Element {
   const session = useSession();
-  const [rows, setRows] = useState<readonly Row[]>(() => rowsOf(was ?? {}));
+  const [rows, setRows] = useState<readonly Row[]>(() => secretToRows(initialValue ?? {}));
   const [json, setJson] = useState<string>();
-  const [trouble, setTrouble] = useState('');
+  const [errorMessage, setErrorMessage] = useState('');
   /** Switches between rows and JSON. If the input is invalid, shows the error and stays in the current mode. */
-  const turn = (): void => {
+  const toggleMode = (): void => {
     try {
-      if (json === undefined) setJson(JSON.stringify(valueOfRows(rows), undefined, 2));
+      if (json === undefined) setJson(JSON.stringify(rowsToSecret(rows), undefined, 2));
       else {
-        setRows(rowsOf(parsed(json)));
+        setRows(secretToRows(parseSecret(json)));
         setJson(undefined);
       }
-      setTrouble('');
+      setErrorMessage('');
     } catch (error) {
-      setTrouble(refusalOf(error).message);
+      setErrorMessage(toApiError(error).message);
     }
   };
   return (
     <>
       <header class="title">
         <h1 class="mono">{name.split('/').at(-1)}</h1>
-        <button type="button" class="quiet" onClick={turn}>
+        <button type="button" class="quiet" onClick={toggleMode}>
           {json === undefined ? 'Edit as JSON' : 'Edit as rows'}
         </button>
       </header>
-      {was === undefined ? (
+      {initialValue === undefined ? (
         <p class="verdict no">You cannot read the current value. Saving replaces all of its fields.</p>
       ) : null}
-      <Trouble text={trouble} />
+      <ErrorMessage text={errorMessage} />
       <ActionForm
-        doIt={cas > 0 ? `Save as version ${cas + 1}` : 'Save'}
+        submitLabel={cas > 0 ? `Save as version ${cas + 1}` : 'Save'}
         onCancel={onCancel}
         onSubmit={async () => {
           await writeSecret(session, mount, name, {
-            value: json === undefined ? valueOfRows(rows) : parsed(json),
+            value: json === undefined ? rowsToSecret(rows) : parseSecret(json),
             cas,
           });
           onDone();
@@ -136,26 +136,26 @@ function emptyRow(rows: readonly Row[]): Row {
   return { id: Math.max(0, ...rows.map((row) => row.id)) + 1, key: '', text: '', isJson: false };
 }
 
-export function rowsOf(value: Fields): readonly Row[] {
-  const rows = Object.entries(value).map(([key, one], id) => ({
+export function secretToRows(value: JsonObject): readonly Row[] {
+  const rows = Object.entries(value).map(([key, item], id) => ({
     id,
     key,
-    text: shownValue(one),
-    isJson: typeof one !== 'string',
+    text: formatValue(item),
+    isJson: typeof item !== 'string',
   }));
   return rows.length > 0 ? rows : [emptyRow([])];
 }
 
-export function valueOfRows(rows: readonly Row[]): Fields {
+export function rowsToSecret(rows: readonly Row[]): JsonObject {
   const filled = rows.filter(({ key, text }) => key !== '' || text !== '');
   const nameless = filled.find(({ key }) => key === '');
   if (nameless !== undefined) throw new Error('a field has a value and no name');
-  const twice = filled.find(({ key }, at) => filled.findIndex((other) => other.key === key) !== at);
-  if (twice !== undefined) throw new Error(`duplicate field "${twice.key}"`);
-  return Object.fromEntries(filled.map(({ key, text, isJson }) => [key, isJson ? jsonOf(key, text) : text]));
+  const duplicate = filled.find(({ key }, index) => filled.findIndex((other) => other.key === key) !== index);
+  if (duplicate !== undefined) throw new Error(`duplicate field "${duplicate.key}"`);
+  return Object.fromEntries(filled.map(({ key, text, isJson }) => [key, isJson ? parseField(key, text) : text]));
 }
 
-function jsonOf(key: string, text: string): unknown {
+function parseField(key: string, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -163,8 +163,8 @@ function jsonOf(key: string, text: string): unknown {
   }
 }
 
-function parsed(json: string): Fields {
+function parseSecret(json: string): JsonObject {
   const value: unknown = JSON.parse(json);
-  if (!hasFields(value)) throw new Error('a secret must be a JSON object: { "field": "value" }');
+  if (!isJsonObject(value)) throw new Error('a secret must be a JSON object: { "field": "value" }');
   return value;
 }

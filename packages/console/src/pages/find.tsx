@@ -1,85 +1,86 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { findSecrets, type Found } from '../api/find-secrets.ts';
+import { findSecrets, type SecretMatch } from '../api/find-secrets.ts';
 import { useSession } from '../api/session.ts';
-import { refusalOf } from '../api/use-read.ts';
-import { Empty, Trouble } from '../components/notices.tsx';
-import { linkTo, type Place } from '../place.ts';
+import { toApiError } from '../api/use-read.ts';
+import { EmptyState, ErrorMessage } from '../components/notices.tsx';
+import { buildLink, type HashRoute } from '../place.ts';
 
-const shownAtOnce = 200;
+const visibleResultsMax = 200;
 
 interface Progress {
-  readonly found: readonly Found[];
-  readonly looked: number;
-  readonly isOver: boolean;
-  readonly trouble: string;
+  readonly found: readonly SecretMatch[];
+  readonly scanned: number;
+  readonly isDone: boolean;
+  readonly errorMessage: string;
 }
 
-const begun: Progress = { found: [], looked: 0, isOver: false, trouble: '' };
+const initialProgress: Progress = { found: [], scanned: 0, isDone: false, errorMessage: '' };
 
 /** Renders `#/find?q=…`, showing matches as the search progresses. */
-export function Find({ query }: Place): JSX.Element {
+export function SearchPage({ query }: HashRoute): JSX.Element {
   const session = useSession();
-  const wanted = query.get('q') ?? '';
-  const [progress, setProgress] = useState<Progress>(begun);
+  const searchText = query.get('q') ?? '';
+  const [progress, setProgress] = useState<Progress>(initialProgress);
   useEffect(() => {
-    if (wanted === '') return undefined;
-    const gone = new AbortController();
-    setProgress(begun);
-    findSecrets(session, wanted, {
-      signal: gone.signal,
-      onProgress: (found, looked) => setProgress({ ...begun, found, looked }),
+    if (searchText === '') return undefined;
+    const controller = new AbortController();
+    setProgress(initialProgress);
+    findSecrets(session, searchText, {
+      signal: controller.signal,
+      onProgress: (found, scanned) => setProgress({ ...initialProgress, found, scanned }),
     }).then(
-      () => setProgress((now) => ({ ...now, isOver: true })),
+      () => setProgress((current) => ({ ...current, isDone: true })),
       (error: unknown) =>
-        gone.signal.aborted || setProgress((now) => ({ ...now, isOver: true, trouble: refusalOf(error).message })),
+        controller.signal.aborted ||
+        setProgress((current) => ({ ...current, isDone: true, errorMessage: toApiError(error).message })),
     );
-    return () => gone.abort();
-  }, [wanted, session.token]);
-  const { found, looked, isOver, trouble } = progress;
+    return () => controller.abort();
+  }, [searchText, session.token]);
+  const { found, scanned: looked, isDone, errorMessage } = progress;
   return (
     <>
-      <h1>{wanted === '' ? 'Find a secret' : `“${wanted}”`}</h1>
+      <h1>{searchText === '' ? 'Find a secret' : `“${searchText}”`}</h1>
       <p class="words" role="status">
-        {wanted === ''
+        {searchText === ''
           ? 'Enter part of a path or custom metadata.'
-          : isOver
+          : isDone
             ? `${found.length.toLocaleString()} found among ${looked.toLocaleString()} secrets that you can list`
             : `Searched ${looked.toLocaleString()} secrets …`}
       </p>
-      <Trouble text={trouble} />
-      {isOver && found.length === 0 ? (
-        <Empty title="No matching secrets">
+      <ErrorMessage text={errorMessage} />
+      {isDone && found.length === 0 ? (
+        <EmptyState title="No matching secrets">
           <p>The search covers names and custom metadata, but not values.</p>
-        </Empty>
+        </EmptyState>
       ) : null}
       <ul class="rows">
-        {found.slice(0, shownAtOnce).map(({ mount, name, because }) => (
+        {found.slice(0, visibleResultsMax).map(({ mount, name, matchedMetadata }) => (
           <li key={`${mount}/${name}`}>
-            <a class="row" href={linkTo('secrets', [mount, ...name.split('/')])}>
+            <a class="row" href={buildLink('secrets', [mount, ...name.split('/')])}>
               <span class="name">
-                {mount}/<Marked text={name} wanted={wanted} />
+                {mount}/<HighlightedMatch text={name} searchText={searchText} />
               </span>
-              <span class="about">{because}</span>
+              <span class="about">{matchedMetadata}</span>
             </a>
           </li>
         ))}
       </ul>
-      {found.length > shownAtOnce ? (
-        <p class="words">The first {shownAtOnce} are shown. Refine the search to see others.</p>
+      {found.length > visibleResultsMax ? (
+        <p class="words">The first {visibleResultsMax} are shown. Refine the search to see others.</p>
       ) : null}
     </>
   );
 }
 
-function Marked({ text, wanted }: { readonly text: string; readonly wanted: string }): JSX.Element {
-  const at = text.toLowerCase().indexOf(wanted.toLowerCase());
-  if (at < 0) return <>{text}</>;
+function HighlightedMatch({ text, searchText }: { readonly text: string; readonly searchText: string }): JSX.Element {
+  const index = text.toLowerCase().indexOf(searchText.toLowerCase());
+  if (index < 0) return <>{text}</>;
   return (
     <>
-      {text.slice(0, at)}
-      <mark>{text.slice(at, at + wanted.length)}</mark>
-      {text.slice(at + wanted.length)}
+      {text.slice(0, index)}
+      <mark>{text.slice(index, index + searchText.length)}</mark>
+      {text.slice(index + searchText.length)}
     </>
   );
 }

@@ -1,54 +1,54 @@
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { textOf } from '../api/fields.ts';
+import { asString } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
-import { useRead } from '../api/use-read.ts';
-import { ActionForm, Dialog, Field } from '../components/forms.tsx';
-import { Reading, Refused } from '../components/notices.tsx';
-import { go, linkTo } from '../place.ts';
+import { useQuery } from '../api/use-read.ts';
+import { ActionForm, Dialog, TextField } from '../components/forms.tsx';
+import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
+import { navigate, buildLink } from '../place.ts';
 
-const firstRule = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';
+const policyTemplate = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';
 
 /** Page that edits a policy, or creates one if `name` is empty. */
 export function PolicyPage({ name }: { readonly name: string }): JSX.Element {
   const session = useSession();
   const path = `sys/policies/acl/${encodeURIComponent(name)}`;
-  const [policy] = useRead(path, async (signal) =>
-    name === '' ? firstRule : textOf((await session.ask(path, { signal })).data['policy']),
+  const [policy] = useQuery(path, async (signal) =>
+    name === '' ? policyTemplate : asString((await session.request(path, { signal })).data['policy']),
   );
   return (
     <>
       <nav class="trail" aria-label="Breadcrumb">
-        <a href={linkTo('access')}>Access</a>
+        <a href={buildLink('access')}>Access</a>
         <span>{name === '' ? 'New policy' : name}</span>
       </nav>
       <h1 class={name === '' ? undefined : 'mono'}>{name === '' ? 'New policy' : name}</h1>
-      {policy.kind === 'refused' ? <Refused error={policy.error} where="this policy" /> : null}
-      {policy.kind === 'reading' ? <Reading what="the policy" /> : null}
-      {policy.kind === 'read' ? <Editor name={name} was={policy.value} /> : null}
+      {policy.kind === 'refused' ? <ApiErrorNotice error={policy.error} resource="this policy" /> : null}
+      {policy.kind === 'reading' ? <LoadingIndicator resource="the policy" /> : null}
+      {policy.kind === 'read' ? <Editor name={name} initialText={policy.value} /> : null}
     </>
   );
 }
 
-function Editor({ name, was }: { readonly name: string; readonly was: string }): JSX.Element {
+function Editor({ name, initialText }: { readonly name: string; readonly initialText: string }): JSX.Element {
   const session = useSession();
-  const [text, setText] = useState(was);
+  const [text, setText] = useState(initialText);
   const [isRemoving, setRemoving] = useState(false);
   if (name === 'root') return <p>The root policy grants all permissions. It has no rules and cannot be changed.</p>;
   return (
     <>
       <ActionForm
-        doIt={name === '' ? 'Create' : 'Save'}
+        submitLabel={name === '' ? 'Create' : 'Save'}
         onSubmit={async (field) => {
-          const called = name === '' ? field('name').trim() : name;
-          await session.ask(`sys/policies/acl/${encodeURIComponent(called)}`, {
+          const policyName = name === '' ? field('name').trim() : name;
+          await session.request(`sys/policies/acl/${encodeURIComponent(policyName)}`, {
             method: 'POST',
             body: { policy: text },
           });
-          go(linkTo('access'));
+          navigate(buildLink('access'));
         }}
       >
-        {name === '' ? <Field name="name" label="Name" isMono required autoFocus /> : null}
+        {name === '' ? <TextField name="name" label="Name" isMono required autoFocus /> : null}
         <CodeBox text={text} onChange={setText} label="The policy's rules" />
       </ActionForm>
       {name === '' || name === 'default' ? null : (
@@ -60,12 +60,12 @@ function Editor({ name, was }: { readonly name: string; readonly was: string }):
         <Dialog title={`Delete ${name}?`} onClose={() => setRemoving(false)}>
           <p>Tokens with this policy keep its name but immediately lose the permissions that it grants.</p>
           <ActionForm
-            doIt="Delete"
+            submitLabel="Delete"
             isDangerous
             onCancel={() => setRemoving(false)}
             onSubmit={async () => {
-              await session.ask(`sys/policies/acl/${encodeURIComponent(name)}`, { method: 'DELETE' });
-              go(linkTo('access'));
+              await session.request(`sys/policies/acl/${encodeURIComponent(name)}`, { method: 'DELETE' });
+              navigate(buildLink('access'));
             }}
           />
         </Dialog>
@@ -84,11 +84,11 @@ function CodeBox({
   readonly onChange: (text: string) => void;
   readonly label: string;
 }): JSX.Element {
-  const colours = useRef<HTMLPreElement>(null);
+  const highlightLayer = useRef<HTMLPreElement>(null);
   return (
     <div class="code-box">
-      <pre ref={colours} class="code" aria-hidden="true">
-        <Highlighted text={`${text}\n`} />
+      <pre ref={highlightLayer} class="code" aria-hidden="true">
+        <HighlightedPolicy text={`${text}\n`} />
       </pre>
       <textarea
         class="code"
@@ -96,19 +96,21 @@ function CodeBox({
         spellcheck={false}
         value={text}
         onInput={(event) => onChange(event.currentTarget.value)}
-        onScroll={({ currentTarget }) => colours.current?.scrollTo(currentTarget.scrollLeft, currentTarget.scrollTop)}
+        onScroll={({ currentTarget }) =>
+          highlightLayer.current?.scrollTo(currentTarget.scrollLeft, currentTarget.scrollTop)
+        }
       />
     </div>
   );
 }
 
-const kinds =
+const tokenPattern =
   /(?<comment>#.*|\/\/.*|\/\*[^]*?\*\/)|(?<template>"(?:[^"\\\n]|\\.)*")|(?<word>\b(?:path|capabilities|policy|allowed_parameters|denied_parameters|required_parameters|min_wrapping_ttl|max_wrapping_ttl)\b)/g;
 
-export function Highlighted({ text }: { readonly text: string }): JSX.Element {
+export function HighlightedPolicy({ text }: { readonly text: string }): JSX.Element {
   const pieces: (JSX.Element | string)[] = [];
-  let at = 0;
-  for (const match of text.matchAll(kinds)) {
+  let offset = 0;
+  for (const match of text.matchAll(tokenPattern)) {
     const { comment, template } = match.groups ?? {};
     const kind =
       comment !== undefined
@@ -118,9 +120,9 @@ export function Highlighted({ text }: { readonly text: string }): JSX.Element {
             ? 'grave'
             : 'string'
           : 'word';
-    pieces.push(text.slice(at, match.index), <span class={kind}>{match[0]}</span>);
-    at = match.index + match[0].length;
+    pieces.push(text.slice(offset, match.index), <span class={kind}>{match[0]}</span>);
+    offset = match.index + match[0].length;
   }
-  pieces.push(text.slice(at));
+  pieces.push(text.slice(offset));
   return <>{pieces}</>;
 }

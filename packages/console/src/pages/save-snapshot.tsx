@@ -1,8 +1,8 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { useSession } from '../api/session.ts';
-import { refusalOf } from '../api/use-read.ts';
-import { Trouble } from '../components/notices.tsx';
+import { toApiError } from '../api/use-read.ts';
+import { ErrorMessage } from '../components/notices.tsx';
 
 const idle = { isSaving: false, errorMessage: '' };
 
@@ -28,17 +28,19 @@ export function SaveSnapshot(): JSX.Element {
       URL.revokeObjectURL(link.href);
       setState(idle);
     } catch (error) {
-      setState({ isSaving: false, errorMessage: refusalOf(error).message });
+      setState({ isSaving: false, errorMessage: toApiError(error).message });
     }
   };
   return (
     <section>
       <h2>Snapshot</h2>
-      <p>A snapshot contains all cluster data. Only this cluster's seals can decrypt it. Store it outside the cluster.</p>
+      <p>
+        A snapshot contains all cluster data. Only this cluster's seals can decrypt it. Store it outside the cluster.
+      </p>
       <button type="button" disabled={state.isSaving} onClick={() => void save()}>
         {state.isSaving ? 'Saving …' : 'Save a snapshot'}
       </button>
-      <Trouble text={state.errorMessage} />
+      <ErrorMessage text={state.errorMessage} />
     </section>
   );
 }

@@ -1,38 +1,40 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type KvMount, namesIn } from '../api/kv.ts';
+import { type KvMount, listSecretNames } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
-import { useRead } from '../api/use-read.ts';
-import { ActionForm, Dialog, Field } from '../components/forms.tsx';
-import { Empty, Reading, Refused } from '../components/notices.tsx';
-import { go, linkTo } from '../place.ts';
+import { useQuery } from '../api/use-read.ts';
+import { ActionForm, Dialog, TextField } from '../components/forms.tsx';
+import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
+import { navigate, buildLink } from '../place.ts';
 
 /** Number of names rendered at a time, to keep large folders responsive. */
-const shownAtOnce = 400;
+const pageSize = 400;
 
-export function Folder({ mount, folder }: { readonly mount: KvMount; readonly folder: string }): JSX.Element {
+export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; readonly folder: string }): JSX.Element {
   const session = useSession();
-  const [names] = useRead(`names ${mount.path} ${folder}`, (signal) => namesIn(session, mount, folder, signal));
-  const [wanted, setWanted] = useState('');
-  const [shown, setShown] = useState(shownAtOnce);
-  const [isMaking, setMaking] = useState(false);
+  const [names] = useQuery(`names ${mount.path} ${folder}`, (signal) =>
+    listSecretNames(session, mount, folder, signal),
+  );
+  const [filter, setFilter] = useState('');
+  const [visibleCount, setVisibleCount] = useState(pageSize);
+  const [isCreating, setCreating] = useState(false);
   const all = names.kind === 'read' ? names.value : [];
-  const matching = wanted === '' ? all : all.filter((name) => name.toLowerCase().includes(wanted.toLowerCase()));
+  const matching = filter === '' ? all : all.filter((name) => name.toLowerCase().includes(filter.toLowerCase()));
   const title = folder === '' ? mount.path : (folder.split('/').at(-2) ?? folder);
   return (
     <>
       <header class="title">
         <h1 class="mono">{title}/</h1>
-        <button type="button" onClick={() => setMaking(true)}>
+        <button type="button" onClick={() => setCreating(true)}>
           New secret
         </button>
       </header>
-      {names.kind === 'refused' ? <Refused error={names.error} where="this folder" /> : null}
-      {names.kind === 'reading' ? <Reading what="names" /> : null}
+      {names.kind === 'refused' ? <ApiErrorNotice error={names.error} resource="this folder" /> : null}
+      {names.kind === 'reading' ? <LoadingIndicator resource="names" /> : null}
       {names.kind === 'read' && all.length === 0 ? (
-        <Empty title="This folder is empty">
+        <EmptyState title="This folder is empty">
           <p>Create a secret to get started.</p>
-        </Empty>
+        </EmptyState>
       ) : null}
       {all.length > 12 ? (
         <div class="filter">
@@ -40,20 +42,21 @@ export function Folder({ mount, folder }: { readonly mount: KvMount; readonly fo
             type="search"
             aria-label="Filter names"
             placeholder={`Filter ${all.length.toLocaleString()} names`}
-            onInput={(event) => (setWanted(event.currentTarget.value), setShown(shownAtOnce))}
+            onInput={(event) => (setFilter(event.currentTarget.value), setVisibleCount(pageSize))}
           />
           <span class="words" role="status">
-            {wanted === '' ? '' : `${matching.length.toLocaleString()} match`}
+            {filter === '' ? '' : `${matching.length.toLocaleString()} match`}
           </span>
         </div>
       ) : null}
-      <Names mount={mount} folder={folder} names={matching.slice(0, shown)} />
-      {matching.length > shown ? (
-        <button type="button" class="quiet more" onClick={() => setShown(shown + shownAtOnce)}>
-          Show {Math.min(shownAtOnce, matching.length - shown)} more of {(matching.length - shown).toLocaleString()}
+      <Names mount={mount} folder={folder} names={matching.slice(0, visibleCount)} />
+      {matching.length > visibleCount ? (
+        <button type="button" class="quiet more" onClick={() => setVisibleCount(visibleCount + pageSize)}>
+          Show {Math.min(pageSize, matching.length - visibleCount)} more of{' '}
+          {(matching.length - visibleCount).toLocaleString()}
         </button>
       ) : null}
-      {isMaking ? <NewSecret mount={mount} folder={folder} onClose={() => setMaking(false)} /> : null}
+      {isCreating ? <NewSecret mount={mount} folder={folder} onClose={() => setCreating(false)} /> : null}
     </>
   );
 }
@@ -71,7 +74,7 @@ function Names({
     <ul class="rows">
       {names.map((name) => (
         <li key={name}>
-          <a class="row" href={linkTo('secrets', [mount.path, ...`${folder}${name}`.split('/')])}>
+          <a class="row" href={buildLink('secrets', [mount.path, ...`${folder}${name}`.split('/')])}>
             <span class={name.endsWith('/') ? 'name folder' : 'name'}>{name}</span>
           </a>
         </li>
@@ -92,15 +95,15 @@ function NewSecret({
   return (
     <Dialog title="New secret" onClose={onClose}>
       <ActionForm
-        doIt="Continue"
+        submitLabel="Continue"
         onCancel={onClose}
         onSubmit={async (field) => {
           const name = field('name').replace(/^\/+|\/+$/g, '');
           if (name === '') throw new Error('a secret needs a name');
-          go(linkTo('secrets', [mount.path, ...`${folder}${name}`.split('/')], { edit: 'new' }));
+          navigate(buildLink('secrets', [mount.path, ...`${folder}${name}`.split('/')], { edit: 'new' }));
         }}
       >
-        <Field
+        <TextField
           name="name"
           label={`Name in ${mount.path}/${folder}`}
           hint="Use slashes to create folders"

@@ -1,12 +1,12 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Fields } from '../api/fields.ts';
-import { type KvMount, kvPath, type SecretHistory, shownValue, valueOf, type Version } from '../api/kv.ts';
+import type { JsonObject } from '../api/fields.ts';
+import { type KvMount, kvPath, type SecretHistory, formatValue, readSecret, type SecretVersion } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
-import { refusalOf, useRead } from '../api/use-read.ts';
-import { Reading, Refused, Trouble } from '../components/notices.tsx';
-import { inWords, localTime, useNow } from '../components/time.tsx';
-import { linkTo } from '../place.ts';
+import { toApiError, useQuery } from '../api/use-read.ts';
+import { LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
+import { formatDuration, formatLocalTime, useNow } from '../components/time.tsx';
+import { buildLink } from '../place.ts';
 
 interface VersionsProps {
   readonly mount: KvMount;
@@ -16,7 +16,7 @@ interface VersionsProps {
   readonly onChange: () => void;
 }
 
-export function Versions(props: VersionsProps): JSX.Element {
+export function SecretVersionList(props: VersionsProps): JSX.Element {
   const { mount, name, history, shown } = props;
   const [compared, setCompared] = useState<number>();
   return (
@@ -25,12 +25,12 @@ export function Versions(props: VersionsProps): JSX.Element {
       <ol class="rows versions">
         {history.versions.map((version) => (
           <li key={version.number} class="row" aria-current={version.number === shown ? 'true' : undefined}>
-            <a href={linkTo('secrets', [mount.path, ...name.split('/')], { version: String(version.number) })}>
+            <a href={buildLink('secrets', [mount.path, ...name.split('/')], { version: String(version.number) })}>
               Version {version.number}
             </a>
-            <Made version={version} />
+            <VersionAge version={version} />
             <span class="buttons">
-              <Changes {...props} version={version} />
+              <VersionActions {...props} version={version} />
               {version.number === shown || version.isDestroyed || version.deletedMs <= Date.now() ? null : (
                 <button
                   type="button"
@@ -47,47 +47,51 @@ export function Versions(props: VersionsProps): JSX.Element {
         ))}
       </ol>
       {compared === undefined ? null : (
-        <SideBySide mount={mount} name={name} versions={[Math.min(compared, shown), Math.max(compared, shown)]} />
+        <VersionDiff mount={mount} name={name} versions={[Math.min(compared, shown), Math.max(compared, shown)]} />
       )}
     </section>
   );
 }
 
-function Made({ version }: { readonly version: Version }): JSX.Element {
+function VersionAge({ version }: { readonly version: SecretVersion }): JSX.Element {
   const now = useNow(30_000);
   const isDeleted = !Number.isNaN(version.deletedMs) && version.deletedMs <= now;
-  const state = version.isDestroyed ? 'destroyed' : isDeleted ? `deleted ${inWords(now - version.deletedMs)} ago` : '';
+  const state = version.isDestroyed
+    ? 'destroyed'
+    : isDeleted
+      ? `deleted ${formatDuration(now - version.deletedMs)} ago`
+      : '';
   return (
-    <span class="about" title={localTime(version.madeMs)}>
-      {inWords(now - version.madeMs)} ago {state === '' ? null : <em class="gone">{state}</em>}
+    <span class="about" title={formatLocalTime(version.createdMs)}>
+      {formatDuration(now - version.createdMs)} ago {state === '' ? null : <em class="gone">{state}</em>}
     </span>
   );
 }
 
 /** Button that deletes or undeletes one version. */
-function Changes({
+function VersionActions({
   mount,
   name,
   version,
   onChange,
-}: VersionsProps & { readonly version: Version }): JSX.Element | null {
+}: VersionsProps & { readonly version: SecretVersion }): JSX.Element | null {
   const session = useSession();
-  const [trouble, setTrouble] = useState('');
+  const [errorMessage, setErrorMessage] = useState('');
   if (version.isDestroyed) return null;
   const isDeleted = !Number.isNaN(version.deletedMs);
   const change = async (): Promise<void> => {
     const path = kvPath(mount, isDeleted ? 'undelete' : 'delete', name);
-    await session.ask(path, { method: 'POST', body: { versions: [version.number] } });
+    await session.request(path, { method: 'POST', body: { versions: [version.number] } });
     onChange();
   };
   return (
     <>
-      <Trouble text={trouble} />
+      <ErrorMessage text={errorMessage} />
       <button
         type="button"
         class="quiet"
         aria-label={`${isDeleted ? 'Undelete' : 'Delete'} version ${version.number}`}
-        onClick={() => void change().catch((error: unknown) => setTrouble(refusalOf(error).message))}
+        onClick={() => void change().catch((error: unknown) => setErrorMessage(toApiError(error).message))}
       >
         {isDeleted ? 'Undelete' : 'Delete'}
       </button>
@@ -95,25 +99,25 @@ function Changes({
   );
 }
 
-interface SideBySideProps {
+interface VersionDiffProps {
   readonly mount: KvMount;
   readonly name: string;
   readonly versions: readonly [number, number];
 }
 
 /** Compares two versions field by field. Values are masked by default. */
-function SideBySide({ mount, name, versions: [older, newer] }: SideBySideProps): JSX.Element {
+function VersionDiff({ mount, name, versions: [older, newer] }: VersionDiffProps): JSX.Element {
   const session = useSession();
   const [isShown, setShown] = useState(false);
-  const [both] = useRead(`${name} ${older} ${newer}`, async (signal) => {
+  const [both] = useQuery(`${name} ${older} ${newer}`, async (signal) => {
     const [before, after] = await Promise.all([
-      valueOf(session, mount, name, { version: older, signal }),
-      valueOf(session, mount, name, { version: newer, signal }),
+      readSecret(session, mount, name, { version: older, signal }),
+      readSecret(session, mount, name, { version: newer, signal }),
     ]);
     return { before: before.fields, after: after.fields };
   });
-  if (both.kind === 'refused') return <Refused error={both.error} where="one of these versions" />;
-  if (both.kind === 'reading') return <Reading what="both versions" />;
+  if (both.kind === 'refused') return <ApiErrorNotice error={both.error} resource="one of these versions" />;
+  if (both.kind === 'reading') return <LoadingIndicator resource="both versions" />;
   const { before, after } = both.value;
   const keys = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();
   return (
@@ -136,14 +140,14 @@ function SideBySide({ mount, name, versions: [older, newer] }: SideBySideProps):
         </thead>
         <tbody>
           {keys.map((key) => (
-            <tr key={key} class={howChanged(before, after, key)}>
+            <tr key={key} class={classifyFieldChange(before, after, key)}>
               <th scope="row" class="mono">
                 {key}
               </th>
               <td>{key in before ? <Cell value={before[key]} isShown={isShown} /> : '–'}</td>
               <td>
                 {key in after ? <Cell value={after[key]} isShown={isShown} /> : '–'}{' '}
-                <em>{howChanged(before, after, key)}</em>
+                <em>{classifyFieldChange(before, after, key)}</em>
               </td>
             </tr>
           ))}
@@ -153,12 +157,16 @@ function SideBySide({ mount, name, versions: [older, newer] }: SideBySideProps):
   );
 }
 
-export function howChanged(before: Fields, after: Fields, key: string): 'added' | 'removed' | 'changed' | 'same' {
+export function classifyFieldChange(
+  before: JsonObject,
+  after: JsonObject,
+  key: string,
+): 'added' | 'removed' | 'changed' | 'same' {
   if (!(key in before)) return 'added';
   if (!(key in after)) return 'removed';
   return JSON.stringify(before[key]) === JSON.stringify(after[key]) ? 'same' : 'changed';
 }
 
 function Cell({ value, isShown }: { readonly value: unknown; readonly isShown: boolean }): JSX.Element {
-  return isShown ? <code class="value">{shownValue(value)}</code> : <span class="dots">•••••</span>;
+  return isShown ? <code class="value">{formatValue(value)}</code> : <span class="dots">•••••</span>;
 }

@@ -1,20 +1,20 @@
 import type { JSX } from 'preact';
-import { kvMount, kvMounts } from '../api/kv.ts';
+import { getKvMount, listKvMounts } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
-import { useRead } from '../api/use-read.ts';
-import { Empty, Reading, Refused } from '../components/notices.tsx';
-import { linkTo, type Place } from '../place.ts';
-import { Folder } from './secret-folder.tsx';
+import { useQuery } from '../api/use-read.ts';
+import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
+import { buildLink, type HashRoute } from '../place.ts';
+import { SecretFolderPage } from './secret-folder.tsx';
 import { SecretPage } from './secret.tsx';
 
 /** Renders `#/secrets`, `#/secrets/MOUNT/folder/` and `#/secrets/MOUNT/folder/name`. */
-export function Secrets({ parts, query }: Place): JSX.Element {
+export function SecretsPage({ parts, query }: HashRoute): JSX.Element {
   const [mountPath, ...rest] = parts;
   if (mountPath === undefined || mountPath === '') return <Mounts />;
-  return <InMount key={mountPath} mountPath={mountPath} name={rest.join('/')} query={query} />;
+  return <MountBrowser key={mountPath} mountPath={mountPath} name={rest.join('/')} query={query} />;
 }
 
-function InMount({
+function MountBrowser({
   mountPath,
   name,
   query,
@@ -24,15 +24,15 @@ function InMount({
   readonly query: URLSearchParams;
 }): JSX.Element {
   const session = useSession();
-  const [mount] = useRead(`mount ${mountPath}`, (signal) => kvMount(session, mountPath, signal));
-  if (mount.kind === 'refused') return <Refused error={mount.error} where="mount" />;
-  if (mount.kind === 'reading') return <Reading what={mountPath} />;
+  const [mount] = useQuery(`mount ${mountPath}`, (signal) => getKvMount(session, mountPath, signal));
+  if (mount.kind === 'refused') return <ApiErrorNotice error={mount.error} resource="mount" />;
+  if (mount.kind === 'reading') return <LoadingIndicator resource={mountPath} />;
   const isFolder = name === '' || name.endsWith('/');
   return (
     <>
-      <Trail mountPath={mountPath} name={name} />
+      <Breadcrumbs mountPath={mountPath} name={name} />
       {isFolder ? (
-        <Folder key={name} mount={mount.value} folder={name} />
+        <SecretFolderPage key={name} mount={mount.value} folder={name} />
       ) : (
         <SecretPage key={name} mount={mount.value} name={name} query={query} />
       )}
@@ -41,22 +41,22 @@ function InMount({
 }
 
 /** Renders a link to each ancestor folder. */
-function Trail({ mountPath, name }: { readonly mountPath: string; readonly name: string }): JSX.Element {
-  const steps = name.split('/').filter((part) => part !== '');
+function Breadcrumbs({ mountPath, name }: { readonly mountPath: string; readonly name: string }): JSX.Element {
+  const segments = name.split('/').filter((part) => part !== '');
   return (
     <nav class="trail" aria-label="Breadcrumb">
-      <a href={linkTo('secrets')}>Secrets</a>
-      <a href={linkTo('secrets', [mountPath, ''])}>{mountPath}</a>
-      {steps.map((step, at) => {
-        const isLast = at === steps.length - 1;
-        const to = linkTo('secrets', [
+      <a href={buildLink('secrets')}>Secrets</a>
+      <a href={buildLink('secrets', [mountPath, ''])}>{mountPath}</a>
+      {segments.map((segment, index) => {
+        const isLast = index === segments.length - 1;
+        const to = buildLink('secrets', [
           mountPath,
-          ...steps.slice(0, at + 1),
+          ...segments.slice(0, index + 1),
           ...(isLast && !name.endsWith('/') ? [] : ['']),
         ]);
         return (
-          <a key={`${at} ${step}`} href={to} aria-current={isLast ? 'page' : undefined}>
-            {step}
+          <a key={`${index} ${segment}`} href={to} aria-current={isLast ? 'page' : undefined}>
+            {segment}
           </a>
         );
       })}
@@ -66,23 +66,23 @@ function Trail({ mountPath, name }: { readonly mountPath: string; readonly name:
 
 function Mounts(): JSX.Element {
   const session = useSession();
-  const [mounts] = useRead('mounts', (signal) => kvMounts(session, signal));
+  const [mounts] = useQuery('mounts', (signal) => listKvMounts(session, signal));
   return (
     <>
       <h1>Secrets</h1>
-      {mounts.kind === 'refused' ? <Refused error={mounts.error} where="the mounts" /> : null}
-      {mounts.kind === 'reading' ? <Reading what="the mounts" /> : null}
+      {mounts.kind === 'refused' ? <ApiErrorNotice error={mounts.error} resource="the mounts" /> : null}
+      {mounts.kind === 'reading' ? <LoadingIndicator resource="the mounts" /> : null}
       {mounts.kind === 'read' && mounts.value.length === 0 ? (
-        <Empty title="No accessible KV mounts">
+        <EmptyState title="No accessible KV mounts">
           <p>Ask an operator to grant you access or to create a mount:</p>
           <pre>lockstep secrets enable -path=team kv-v2</pre>
-        </Empty>
+        </EmptyState>
       ) : null}
       {mounts.kind === 'read' ? (
         <ul class="rows">
           {mounts.value.map(({ path, description, isVersioned }) => (
             <li key={path}>
-              <a class="row" href={linkTo('secrets', [path, ''])}>
+              <a class="row" href={buildLink('secrets', [path, ''])}>
                 <span class="name folder">{path}/</span>
                 <span class="about">{description}</span>
                 <span class="about">{isVersioned ? 'versioned' : 'unversioned'}</span>

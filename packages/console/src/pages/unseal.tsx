@@ -1,33 +1,33 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { ask } from '../api/ask.ts';
-import { type Fields, numberOf, textOf } from '../api/fields.ts';
-import { refusalOf } from '../api/use-read.ts';
-import { Field } from '../components/forms.tsx';
-import { Trouble } from '../components/notices.tsx';
+import { callApi } from '../api/ask.ts';
+import { type JsonObject, asNumber, asString } from '../api/fields.ts';
+import { toApiError } from '../api/use-read.ts';
+import { TextField } from '../components/forms.tsx';
+import { ErrorMessage } from '../components/notices.tsx';
 
 /** Page that collects key shares until the node is unsealed. */
-export function Unseal({ status }: { readonly status: Fields }): JSX.Element {
-  const [trouble, setTrouble] = useState('');
+export function UnsealPage({ status }: { readonly status: JsonObject }): JSX.Element {
+  const [errorMessage, setErrorMessage] = useState('');
   const [progress, setProgress] = useState<number>();
   if (status['initialized'] !== true) return <NotInitialised />;
-  const needed = numberOf(status['t']);
-  const given = progress ?? numberOf(status['progress']);
+  const needed = asNumber(status['t']);
+  const given = progress ?? asNumber(status['progress']);
 
-  const give = async (event: SubmitEvent): Promise<void> => {
+  const submitShare = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     if (!(event.target instanceof HTMLFormElement)) return;
     const form = event.target;
-    setTrouble('');
+    setErrorMessage('');
     try {
-      const { data } = await ask('sys/unseal', {
+      const { data } = await callApi('sys/unseal', {
         method: 'POST',
-        body: { key: textOf(new FormData(form).get('key')).trim() },
+        body: { key: asString(new FormData(form).get('key')).trim() },
       });
-      setProgress(numberOf(data['progress']));
+      setProgress(asNumber(data['progress']));
       form.reset();
     } catch (error) {
-      setTrouble(refusalOf(error).message);
+      setErrorMessage(toApiError(error).message);
     }
   };
 
@@ -38,9 +38,9 @@ export function Unseal({ status }: { readonly status: Fields }): JSX.Element {
         It cannot decrypt its data until {needed} key shares are submitted. Other nodes may still be serving requests.
       </p>
       <Shares given={given} needed={needed} />
-      <form onSubmit={(event) => void give(event)} autocomplete="off">
-        <Field name="key" label="Key share" type="password" autoFocus required />
-        <Trouble text={trouble} />
+      <form onSubmit={(event) => void submitShare(event)} autocomplete="off">
+        <TextField name="key" label="Key share" type="password" autoFocus required />
+        <ErrorMessage text={errorMessage} />
         <button type="submit">Submit share</button>
       </form>
     </main>

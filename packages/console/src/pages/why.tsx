@@ -1,68 +1,72 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type Fields, fieldsOf, listOf, textOf } from '../api/fields.ts';
+import { type JsonObject, asObject, asStringArray, asString } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
-import { ActionForm, Field } from '../components/forms.tsx';
-import { Copy } from '../components/hidden.tsx';
-import { localTime } from '../components/time.tsx';
-import { linkTo } from '../place.ts';
-import { Highlighted } from './policy.tsx';
+import { ActionForm, TextField } from '../components/forms.tsx';
+import { CopyButton } from '../components/hidden.tsx';
+import { formatLocalTime } from '../components/time.tsx';
+import { buildLink } from '../place.ts';
+import { HighlightedPolicy } from './policy.tsx';
 
 /**
  * Explains a denied request: the matching rules, the missing capabilities and the narrowest rule that would allow it.
  */
-export function Why({ id }: { readonly id: string }): JSX.Element {
+export function ExplainDenialPage({ id }: { readonly id: string }): JSX.Element {
   const session = useSession();
-  const [told, setTold] = useState<Fields>();
+  const [explanation, setExplanation] = useState<JsonObject>();
   return (
     <>
       <nav class="trail" aria-label="Breadcrumb">
-        <a href={linkTo('access')}>Access</a>
+        <a href={buildLink('access')}>Access</a>
         <span>Explain a denied request</span>
       </nav>
       <h1>Explain a denied request</h1>
       <p>
-        A permission error ends with “lockstep policy explain” and an ID. Enter the ID to evaluate the request against the current policies.
+        A permission error ends with “lockstep policy explain” and an ID. Enter the ID to evaluate the request against
+        the current policies.
       </p>
       <ActionForm
-        doIt="Explain"
+        submitLabel="Explain"
         onSubmit={async (field) => {
-          const wanted = field('id').trim().split(/\s+/).at(-1);
-          setTold((await session.ask('sys/policies/explain', { method: 'POST', body: { id: wanted } })).data);
+          const denialId = field('id').trim().split(/\s+/).at(-1);
+          setExplanation(
+            (await session.request('sys/policies/explain', { method: 'POST', body: { id: denialId } })).data,
+          );
         }}
       >
-        <Field name="id" label="ID from the error" value={id} isMono required autoFocus />
+        <TextField name="id" label="ID from the error" value={id} isMono required autoFocus />
       </ActionForm>
-      {told === undefined ? null : <Told told={told} />}
+      {explanation === undefined ? null : <Explanation explanation={explanation} />}
     </>
   );
 }
 
-function Told({ told }: { readonly told: Fields }): JSX.Element {
-  const isAllowed = told['allowed_now'] === true;
-  const rules = Array.isArray(told['matched_rules']) ? told['matched_rules'].map(fieldsOf) : [];
-  const suggested = textOf(told['suggested_rule']);
+function Explanation({ explanation }: { readonly explanation: JsonObject }): JSX.Element {
+  const isAllowed = explanation['allowed_now'] === true;
+  const rules = Array.isArray(explanation['matched_rules']) ? explanation['matched_rules'].map(asObject) : [];
+  const suggested = asString(explanation['suggested_rule']);
   return (
     <section class="panel" role="status">
       <p class={isAllowed ? 'verdict yes' : 'verdict no'}>
-        <code>{textOf(told['path'])}</code> {isAllowed ? 'It would be allowed now.' : textOf(told['reason'])}
+        <code>{asString(explanation['path'])}</code>{' '}
+        {isAllowed ? 'It would be allowed now.' : asString(explanation['reason'])}
       </p>
       <dl class="settings">
         <div>
           <dt>Requested by</dt>
           <dd>
-            {textOf(told['display_name'])}, {localTime(Date.parse(textOf(told['refused_at'])))}
+            {asString(explanation['display_name'])}, {formatLocalTime(Date.parse(asString(explanation['refused_at'])))}
           </dd>
         </div>
         <div>
           <dt>Required capability</dt>
-          <dd class="mono">{listOf(told['needed_capabilities']).join(' or ')}</dd>
+          <dd class="mono">{asStringArray(explanation['needed_capabilities']).join(' or ')}</dd>
         </div>
         <div>
           <dt>Token policies</dt>
           <dd>
-            {listOf(told['policies']).map((name) => (
-              <a key={name} class="tag" href={linkTo('access', ['policy', name])}>
+            {asStringArray(explanation['policies']).map((name) => (
+              <a key={name} class="tag" href={buildLink('access', ['policy', name])}>
                 {name}
               </a>
             ))}
@@ -70,20 +74,20 @@ function Told({ told }: { readonly told: Fields }): JSX.Element {
         </div>
       </dl>
       {rules.length > 0 ? <h3>Rules that matched</h3> : null}
-      {rules.map((rule, at) => (
-        <p key={at} class="mono small">
+      {rules.map((rule, index) => (
+        <p key={index} class="mono small">
           {Object.values(rule)
-            .map((value) => (Array.isArray(value) ? value.join(', ') : textOf(value)))
+            .map((value) => (Array.isArray(value) ? value.join(', ') : asString(value)))
             .join(' · ')}
         </p>
       ))}
       {suggested === '' || isAllowed ? null : (
         <>
           <h3>
-            Suggested rule <Copy text={suggested} />
+            Suggested rule <CopyButton text={suggested} />
           </h3>
           <pre class="code">
-            <Highlighted text={suggested} />
+            <HighlightedPolicy text={suggested} />
           </pre>
         </>
       )}

@@ -1,19 +1,19 @@
 import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
-import { autopilotBeginMs, autopilotEveryMs, autopilotRetryMs } from '../limits.ts';
+import { autopilotApprovalTimeoutMs, autopilotIntervalMs, autopilotRetryMs } from '../limits.ts';
 import type { MembersView } from '../members/members-view.ts';
-import { type ChangeRules, changeOf, defaultRules } from '../members/plan-change.ts';
-import type { LeaderAnswer, LeaderAsk } from '../peers/leader-asks.ts';
+import { type MembershipChangeRules, buildMembershipChange, getDefaultChangeRules } from '../members/plan-change.ts';
+import type { LeaderResponse, LeaderRequest } from '../peers/leader-asks.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { MembershipStep } from '../raft/types.ts';
 import type { Clock, Timings } from '../clocks/timings.ts';
-import { type ClusterHealth, clusterHealth, type MemberCondition } from './condition.ts';
-import type { ReportOf } from './judge-member.ts';
-import { type AutopilotStep, nextStep } from './next-step.ts';
+import { type ClusterHealth, computeClusterHealth, type AutopilotMemberState } from './condition.ts';
+import type { MemberReportLookup } from './judge-member.ts';
+import { type AutopilotStep, planNextStep } from './next-step.ts';
 import type { AutopilotRules } from './rules.ts';
-import { type MembersWatch, watchMembers } from './watch-members.ts';
+import { type HealthHistory, updateHealthHistory } from './watch-members.ts';
 
 /** Result of an autopilot step. `dropped` means that the step was never proposed. */
-export type StepOutcome =
+export type AutopilotStepOutcome =
   | { readonly kind: 'changed'; readonly index: LogIndex }
   | { readonly kind: 'refused' | 'dropped'; readonly text: string }
   | { readonly kind: 'unknown' };
@@ -30,9 +30,9 @@ export interface AutopilotHost {
   /** Returns the reason why autopilot is paused, or undefined if it is not. */
   readonly heldBy: () => string | undefined;
   /** Requests approval for a step. Must call `proceed` once. An approved step is re-evaluated before it is proposed. */
-  readonly begin: (step: AutopilotStep, goOn: (mayBe: boolean) => void) => void;
+  readonly begin: (step: AutopilotStep, proceed: (isApproved: boolean) => void) => void;
   /** Reports the outcome of each step passed to `begin`, unless the node stops first. */
-  readonly ended: (step: AutopilotStep, outcome: StepOutcome) => void;
+  readonly ended: (step: AutopilotStep, outcome: AutopilotStepOutcome) => void;
 }
 
 export interface AutopilotOptions {
@@ -41,14 +41,17 @@ export interface AutopilotOptions {
   readonly timings: Timings;
   readonly host: AutopilotHost;
   readonly view: () => MembersView;
-  readonly reportOf: ReportOf;
-  readonly change: (ask: LeaderAsk & { readonly kind: 'change' }, done: (answer: LeaderAnswer) => void) => void;
+  readonly getReport: MemberReportLookup;
+  readonly change: (
+    request: LeaderRequest & { readonly kind: 'change' },
+    done: (response: LeaderResponse) => void,
+  ) => void;
   /** Queues a callback for the next iteration of the driver loop. */
   readonly enter: (run: () => void) => void;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
 }
 
-interface UnderWay {
+interface PendingStep {
   readonly step: AutopilotStep;
   readonly term: Term;
   readonly deadlineMs: number;
@@ -61,16 +64,16 @@ interface UnderWay {
  */
 export class Autopilot {
   readonly #options: AutopilotOptions;
-  readonly #changeRules: ChangeRules;
-  #watch: MembersWatch | undefined;
+  readonly #changeRules: MembershipChangeRules;
+  #watch: HealthHistory | undefined;
   #health: ClusterHealth | undefined;
-  #underWay: UnderWay | undefined;
-  #lookedMs = Number.NEGATIVE_INFINITY;
-  #restUntilMs = Number.NEGATIVE_INFINITY;
+  #pending: PendingStep | undefined;
+  #lastEvaluationMs = Number.NEGATIVE_INFINITY;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: AutopilotOptions) {
     this.#options = options;
-    this.#changeRules = defaultRules(options.timings);
+    this.#changeRules = getDefaultChangeRules(options.timings);
   }
 
   /** Evaluates the members periodically and starts the next step. Call once per tick. */
@@ -78,11 +81,11 @@ export class Autopilot {
     const { core, clock } = this.#options;
     const nowMs = clock.nowMs();
     this.#expire(nowMs);
-    if (core.role !== 'leader') return this.#forget();
-    if (nowMs - this.#lookedMs < autopilotEveryMs) return;
-    this.#lookedMs = nowMs;
-    const due = this.#look(nowMs);
-    if (due !== undefined && this.#underWay === undefined && nowMs >= this.#restUntilMs) this.#begin(due, nowMs);
+    if (core.role !== 'leader') return this.#reset();
+    if (nowMs - this.#lastEvaluationMs < autopilotIntervalMs) return;
+    this.#lastEvaluationMs = nowMs;
+    const due = this.#evaluate(nowMs);
+    if (due !== undefined && this.#pending === undefined && nowMs >= this.#retryAtMs) this.#begin(due, nowMs);
   }
 
   /** Cluster health at the last evaluation. Undefined on followers and while the configuration is unavailable. */
@@ -91,95 +94,97 @@ export class Autopilot {
   }
 
   /** Returns each member's health, or undefined on followers and while the configuration is unavailable. */
-  conditions(): readonly MemberCondition[] | undefined {
+  conditions(): readonly AutopilotMemberState[] | undefined {
     const { core, clock } = this.#options;
     const nowMs = clock.nowMs();
-    if (core.role === 'leader') this.#look(nowMs);
-    return this.#watch?.members.map(({ node, ailment, healthyMs, heardMs }) => ({
+    if (core.role === 'leader') this.#evaluate(nowMs);
+    return this.#watch?.members.map(({ node, unhealthyReason, healthyMs, lastContactAtMs }) => ({
       node,
-      ailment: ailment ?? '',
-      term: this.#options.reportOf(node)?.term ?? 0,
+      ailment: unhealthyReason ?? '',
+      term: this.#options.getReport(node)?.term ?? 0,
       stableMs: healthyMs === undefined ? undefined : Math.round(nowMs - healthyMs),
-      unheardMs: Math.round(nowMs - heardMs),
+      sinceContactMs: Math.round(nowMs - lastContactAtMs),
     }));
   }
 
   /** Updates member health and returns the next step, if any. */
-  #look(nowMs: number): AutopilotStep | undefined {
-    const { host, view: viewNow, reportOf } = this.#options;
+  #evaluate(nowMs: number): AutopilotStep | undefined {
+    const { host, view: viewNow, getReport } = this.#options;
     const rules = host.rules();
     if (rules === undefined) {
-      this.#forget();
+      this.#reset();
       return undefined;
     }
     const view = viewNow();
-    this.#watch = watchMembers(this.#watch, { view, reportOf, rules }, nowMs);
-    this.#health = clusterHealth(
+    this.#watch = updateHealthHistory(this.#watch, { view, getReport, rules }, nowMs);
+    this.#health = computeClusterHealth(
       view.membership,
-      this.#watch.members.map(({ node, ailment }) => ({ node, isHealthy: ailment === undefined })),
+      this.#watch.members.map(({ node, unhealthyReason }) => ({ node, isHealthy: unhealthyReason === undefined })),
     );
     if (host.heldBy() !== undefined) return undefined;
     const mayVote = (node: NodeId): boolean => host.mayVote(node);
-    return nextStep({ view, watch: this.#watch, rules, changeRules: this.#changeRules, mayVote });
+    return planNextStep({ view, watch: this.#watch, rules, changeRules: this.#changeRules, mayVote });
   }
 
-  #forget(): void {
+  #reset(): void {
     this.#watch = undefined;
     this.#health = undefined;
   }
 
   #begin(step: AutopilotStep, nowMs: number): void {
     const { core, host, enter, log } = this.#options;
-    const begun = { step, term: core.term, deadlineMs: nowMs + autopilotBeginMs, isProposed: false };
-    this.#underWay = begun;
+    const pending = { step, term: core.term, deadlineMs: nowMs + autopilotApprovalTimeoutMs, isProposed: false };
+    this.#pending = pending;
     log('autopilot-step', { step: step.kind, member: step.node, reason: step.reason });
-    host.begin(step, (mayBe) => enter(() => this.#goOn(begun, mayBe)));
+    host.begin(step, (isApproved) => enter(() => this.#propose(pending, isApproved)));
   }
 
-  #goOn(begun: UnderWay, mayBe: boolean): void {
-    if (this.#underWay !== begun) return;
+  #propose(pending: PendingStep, isApproved: boolean): void {
+    if (this.#pending !== pending) return;
     const { core, clock, change, timings } = this.#options;
-    const { step, term } = begun;
-    if (!mayBe) return this.#end({ kind: 'dropped', text: 'the step could not be started' });
+    const { step, term } = pending;
+    if (!isApproved) return this.#end({ kind: 'dropped', text: 'the step could not be started' });
     if (core.role !== 'leader' || core.term !== term)
       return this.#end({ kind: 'dropped', text: 'this node is no longer the leader' });
     const nowMs = clock.nowMs();
-    const due = this.#look(nowMs);
+    const due = this.#evaluate(nowMs);
     if (due?.kind !== step.kind || due.node !== step.node || due.membershipIndex !== step.membershipIndex)
       return this.#end({ kind: 'dropped', text: 'the step is no longer needed' });
-    const proposed = { ...begun, deadlineMs: nowMs + timings.forwardTimeoutMs, isProposed: true };
-    this.#underWay = proposed;
-    change(this.#changeFor(step), (answer) => {
-      if (this.#underWay === proposed) this.#end(outcomeOf(answer));
+    const proposed = { ...pending, deadlineMs: nowMs + timings.forwardTimeoutMs, isProposed: true };
+    this.#pending = proposed;
+    change(this.#buildChangeRequest(step), (response) => {
+      if (this.#pending === proposed) this.#end(toStepOutcome(response));
     });
   }
 
-  #changeFor({ kind, node, membershipIndex }: AutopilotStep): LeaderAsk & { readonly kind: 'change' } {
+  #buildChangeRequest({ kind, node, membershipIndex }: AutopilotStep): LeaderRequest & { readonly kind: 'change' } {
     const step: MembershipStep = { kind: kind === 'promote' ? 'add-voter' : 'remove', node };
     const votersMin = kind === 'promote' ? 1 : (this.#options.host.rules()?.votersMin ?? Number.MAX_SAFE_INTEGER);
-    const change = changeOf({ steps: [step], members: [] });
+    const change = buildMembershipChange({ steps: [step], members: [] });
     return { kind: 'change', change, ifMembershipIndex: membershipIndex, votersMin: Math.max(1, votersMin) };
   }
 
   #expire(nowMs: number): void {
-    if (this.#underWay === undefined || nowMs < this.#underWay.deadlineMs) return;
-    const { isProposed } = this.#underWay;
-    this.#end(isProposed ? { kind: 'unknown' } : { kind: 'dropped', text: 'the step timed out before it was proposed' });
+    if (this.#pending === undefined || nowMs < this.#pending.deadlineMs) return;
+    const { isProposed } = this.#pending;
+    this.#end(
+      isProposed ? { kind: 'unknown' } : { kind: 'dropped', text: 'the step timed out before it was proposed' },
+    );
   }
 
-  #end(outcome: StepOutcome): void {
-    if (this.#underWay === undefined) return;
+  #end(outcome: AutopilotStepOutcome): void {
+    if (this.#pending === undefined) return;
     const { host, clock, log } = this.#options;
-    const { step } = this.#underWay;
-    this.#underWay = undefined;
-    if (outcome.kind !== 'changed') this.#restUntilMs = clock.nowMs() + autopilotRetryMs;
-    const why = outcome.kind === 'refused' || outcome.kind === 'dropped' ? { reason: outcome.text } : {};
-    log('autopilot-outcome', { step: step.kind, member: step.node, outcome: outcome.kind, ...why });
+    const { step } = this.#pending;
+    this.#pending = undefined;
+    if (outcome.kind !== 'changed') this.#retryAtMs = clock.nowMs() + autopilotRetryMs;
+    const details = outcome.kind === 'refused' || outcome.kind === 'dropped' ? { reason: outcome.text } : {};
+    log('autopilot-outcome', { step: step.kind, member: step.node, outcome: outcome.kind, ...details });
     host.ended(step, outcome);
   }
 }
 
-function outcomeOf(answer: LeaderAnswer): StepOutcome {
-  if (answer.kind === 'changed') return { kind: 'changed', index: LogIndex(answer.index) };
-  return answer.kind === 'refused' ? { kind: 'refused', text: answer.text } : { kind: 'unknown' };
+function toStepOutcome(response: LeaderResponse): AutopilotStepOutcome {
+  if (response.kind === 'changed') return { kind: 'changed', index: LogIndex(response.index) };
+  return response.kind === 'refused' ? { kind: 'refused', text: response.text } : { kind: 'unknown' };
 }

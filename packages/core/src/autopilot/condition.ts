@@ -2,21 +2,21 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { Membership } from '../raft/types.ts';
 
 /** Health of one member, as observed by the leader's autopilot. */
-export interface MemberCondition {
+export interface AutopilotMemberState {
   readonly node: NodeId;
   /** Lower-case reason why the member is unhealthy. Empty if it is healthy. */
-  readonly ailment: string;
+  readonly unhealthyReason: string;
   /** Term from the member's latest report, or 0 if there is no recent report. */
   readonly term: number;
   /** Time for which the member has been continuously healthy. Undefined if it is unhealthy. */
   readonly stableMs: number | undefined;
   /** Time since the last contact, counted only while this leader was observing. */
-  readonly unheardMs: number;
+  readonly sinceContactMs: number;
 }
 
 /** State of the leader's autopilot. `heldBy` is the reason why it is paused, or empty if it is active. */
-export interface MembersCondition {
-  readonly members: readonly MemberCondition[];
+export interface AutopilotReport {
+  readonly members: readonly AutopilotMemberState[];
   readonly heldBy: string;
 }
 
@@ -30,7 +30,7 @@ export interface ClusterHealth {
   readonly failureTolerance: number;
 }
 
-export function clusterHealth(
+export function computeClusterHealth(
   { voters, votersOutgoing }: Membership,
   members: readonly { readonly node: NodeId; readonly isHealthy: boolean }[],
 ): ClusterHealth {

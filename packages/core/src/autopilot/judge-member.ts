@@ -1,10 +1,10 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { OwnReport } from '../members/member-reports.ts';
-import { healthOf, lagOf, type MembersView } from '../members/members-view.ts';
+import type { MemberStatusReport } from '../members/member-reports.ts';
+import { findMemberHealth, getReplicationLag, type MembersView } from '../members/members-view.ts';
 import type { AutopilotRules } from './rules.ts';
 
 /** Returns a member's latest status report, or undefined if it is missing, stale or untrusted. */
-export type ReportOf = (node: NodeId) => Pick<OwnReport, 'term' | 'disk'> | undefined;
+export type MemberReportLookup = (node: NodeId) => Pick<MemberStatusReport, 'term' | 'disk'> | undefined;
 
 /**
  * Returns a lower-case reason why a member is unhealthy, or undefined if it is healthy.
@@ -12,23 +12,23 @@ export type ReportOf = (node: NodeId) => Pick<OwnReport, 'term' | 'disk'> | unde
  * Applies the checks of hashicorp/raft-autopilot (last contact, term, log lag). The member must also need no snapshot
  * and have free disk space.
  */
-export function ailmentOf(
+export function findUnhealthyReason(
   node: NodeId,
   {
     view,
-    reportOf,
+    getReport,
     rules,
-  }: { readonly view: MembersView; readonly reportOf: ReportOf; readonly rules: AutopilotRules },
+  }: { readonly view: MembersView; readonly getReport: MemberReportLookup; readonly rules: AutopilotRules },
 ): string | undefined {
-  const health = healthOf(view, node);
+  const health = findMemberHealth(view, node);
   const silentMs = health?.silentMs;
   if (silentMs === undefined) return 'no contact yet';
   if (silentMs > rules.lastContactMs)
     return `last contact was ${silentMs} ms ago; the limit is ${rules.lastContactMs} ms`;
   if (health?.isBehindLog !== false) return 'receiving a snapshot';
-  const lag = lagOf(view, node);
+  const lag = getReplicationLag(view, node);
   if (lag > rules.lagEntriesMax) return `${lag} entries behind; the limit is ${rules.lagEntriesMax}`;
-  const report = reportOf(node);
+  const report = getReport(node);
   if (report === undefined) return 'no recent valid status report';
   if (report.term !== view.term) return `term ${report.term} differs from the leader's term ${view.term}`;
   if (report.disk === 'full' || report.disk === 'exhausted') return `its disk is ${report.disk}`;

@@ -1,13 +1,13 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { clockOffMsMax } from '../limits.ts';
+import { leaderClockSkewMsMax } from '../limits.ts';
 import type { ReadOutcome } from '../port.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
 
 const year = 365 * 24 * 3_600_000;
 
 /** Starts three nodes and elects node 1. */
-function led(ahead: Readonly<Record<number, number>> = {}): TestNodes {
+function startCluster(ahead: Readonly<Record<number, number>> = {}): TestNodes {
   const nodes = new TestNodes(3);
   for (const [id, ms] of Object.entries(ahead)) nodes.aheadMs.set(NodeId(Number(id)), ms);
   nodes.get(1).node.campaign();
@@ -16,7 +16,7 @@ function led(ahead: Readonly<Record<number, number>> = {}): TestNodes {
 }
 
 /** Returns the offset of log time from true time, in milliseconds. */
-function timeOff(nodes: TestNodes, at = 1): number | string {
+function measureLogTimeOffset(nodes: TestNodes, at = 1): number | string {
   let outcome: ReadOutcome | undefined;
   nodes.get(at).node.readIndex((result) => {
     outcome = result;
@@ -26,7 +26,7 @@ function timeOff(nodes: TestNodes, at = 1): number | string {
   return Math.round((outcome.timeMs - 1_000_000 - nodes.time.nowMs) / 100) * 100;
 }
 
-function leaderOf(nodes: TestNodes): number {
+function findLeader(nodes: TestNodes): number {
   return nodes.nodes.find(({ node }) => node.status().raft.role === 'leader')?.id ?? 0;
 }
 
@@ -34,34 +34,34 @@ describe('log time', () => {
   test('follows the local clock in a single-node cluster', () => {
     const nodes = new TestNodes(1);
     nodes.time.pass(3_000);
-    expect(timeOff(nodes)).toBe(-100);
+    expect(measureLogTimeOffset(nodes)).toBe(-100);
   });
 
   test.each([
     ['ahead', { 1: year }],
     ['behind', { 1: -900_000 }],
   ])('ignores a leader’s clock that is %s', (_, ahead) => {
-    expect(Math.abs(Number(timeOff(led(ahead))))).toBeLessThanOrEqual(100);
+    expect(Math.abs(Number(measureLogTimeOffset(startCluster(ahead))))).toBeLessThanOrEqual(100);
   });
 
   test('ignores a clock jump on a follower', () => {
-    const nodes = led();
+    const nodes = startCluster();
     nodes.aheadMs.set(NodeId(2), year);
     nodes.time.pass(5_000);
-    expect(Math.abs(Number(timeOff(nodes)))).toBeLessThanOrEqual(100);
+    expect(Math.abs(Number(measureLogTimeOffset(nodes)))).toBeLessThanOrEqual(100);
   });
 
   test('ignores a clock jump on the leader, even before it is detected', () => {
-    const nodes = led();
+    const nodes = startCluster();
     nodes.aheadMs.set(NodeId(1), year);
-    expect(Math.abs(Number(timeOff(nodes)))).toBeLessThanOrEqual(100);
+    expect(Math.abs(Number(measureLogTimeOffset(nodes)))).toBeLessThanOrEqual(100);
   });
 
   test('follows a majority of the clocks', () => {
-    const nodes = led();
+    const nodes = startCluster();
     for (const id of [1, 2]) nodes.aheadMs.set(NodeId(id), 30_000);
     nodes.time.pass(3_000);
-    expect(Math.abs(Number(timeOff(nodes)) - 30_000)).toBeLessThanOrEqual(100);
+    expect(Math.abs(Number(measureLogTimeOffset(nodes)) - 30_000)).toBeLessThanOrEqual(100);
   });
 
   test('uses the earlier of two clocks', () => {
@@ -69,32 +69,32 @@ describe('log time', () => {
     nodes.aheadMs.set(NodeId(2), 30_000);
     nodes.get(1).node.campaign();
     nodes.time.pass(500);
-    expect(Math.abs(Number(timeOff(nodes)))).toBeLessThanOrEqual(100);
+    expect(Math.abs(Number(measureLogTimeOffset(nodes)))).toBeLessThanOrEqual(100);
   });
 
   test('never decreases, even if all clocks do', () => {
-    const nodes = led();
-    const before = Number(timeOff(nodes)) + nodes.time.nowMs;
+    const nodes = startCluster();
+    const before = Number(measureLogTimeOffset(nodes)) + nodes.time.nowMs;
     for (const id of [1, 2, 3]) nodes.aheadMs.set(NodeId(id), -900_000);
     nodes.time.pass(3_000);
-    expect(Number(timeOff(nodes)) + nodes.time.nowMs).toBeGreaterThanOrEqual(before - 200);
+    expect(Number(measureLogTimeOffset(nodes)) + nodes.time.nowMs).toBeGreaterThanOrEqual(before - 200);
   });
 });
 
 describe('a leader with clock skew', () => {
-  test(`keeps leadership below ${clockOffMsMax / 1000} s of skew`, () => {
-    const nodes = led({ 1: clockOffMsMax - 1_000 });
+  test(`keeps leadership below ${leaderClockSkewMsMax / 1000} s of skew`, () => {
+    const nodes = startCluster({ 1: leaderClockSkewMsMax - 1_000 });
     nodes.time.pass(5_000);
-    expect(leaderOf(nodes)).toBe(1);
-    expect(nodes.get(1).node.status().clockOffMs).toBe(clockOffMsMax - 1_000);
+    expect(findLeader(nodes)).toBe(1);
+    expect(nodes.get(1).node.status().clockOffMs).toBe(leaderClockSkewMsMax - 1_000);
   });
 
-  test.each([['ahead'], ['behind']])('logs the skew and transfers leadership when too far %s', (way) => {
-    const nodes = led();
-    const far = (clockOffMsMax + 1_000) * (way === 'ahead' ? 1 : -1);
+  test.each([['ahead'], ['behind']])('logs the skew and transfers leadership when too far %s', (direction) => {
+    const nodes = startCluster();
+    const far = (leaderClockSkewMsMax + 1_000) * (direction === 'ahead' ? 1 : -1);
     nodes.aheadMs.set(NodeId(1), far);
     nodes.time.pass(5_000);
-    expect(leaderOf(nodes)).toBeGreaterThan(1);
+    expect(findLeader(nodes)).toBeGreaterThan(1);
     expect(nodes.get(1).events).toContain('clock-off');
   });
 
@@ -104,17 +104,17 @@ describe('a leader with clock skew', () => {
     nodes.time.pass(500);
     for (const id of [1, 2]) nodes.aheadMs.set(NodeId(id), year);
     nodes.time.pass(5_000);
-    expect(leaderOf(nodes)).toBeGreaterThan(2);
+    expect(findLeader(nodes)).toBeGreaterThan(2);
   });
 });
 
 test('a new leader uses the clocks of the reachable voters', () => {
-  const nodes = led({ 1: year });
+  const nodes = startCluster({ 1: year });
   // Partition the leader. Its successor polls the clocks again.
-  nodes.cutOff.add(NodeId(1));
+  nodes.partitioned.add(NodeId(1));
   nodes.time.pass(6_000);
-  const leader = leaderOf(nodes) === 1 ? 0 : leaderOf(nodes);
+  const leader = findLeader(nodes) === 1 ? 0 : findLeader(nodes);
   const next = nodes.nodes.find(({ id, node }) => id !== 1 && node.status().raft.role === 'leader')?.id ?? leader;
   expect(next).toBeGreaterThan(1);
-  expect(Math.abs(Number(timeOff(nodes, next)))).toBeLessThanOrEqual(100);
+  expect(Math.abs(Number(measureLogTimeOffset(nodes, next)))).toBeLessThanOrEqual(100);
 });

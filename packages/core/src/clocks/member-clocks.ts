@@ -1,8 +1,8 @@
 import type { NodeId, Term } from '@lockstep/contract/ids';
-import { mostAdvanced } from '../driver/leadership.ts';
-import { clockAskMs, clockOffMsMax, clockReadingMs, clockRoundTripMsMax } from '../limits.ts';
+import { findMostUpToDateVoter } from '../driver/leadership.ts';
+import { clockPollIntervalMs, leaderClockSkewMsMax, clockReadingTtlMs, clockRoundTripMsMax } from '../limits.ts';
 import type { PeerMessage } from '../peers/peers.ts';
-import { isVoter, voteResult, type Voters } from '../raft/quorum.ts';
+import { isVoter, tallyVotes, type Voters } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Membership } from '../raft/types.ts';
 import type { Clock } from './timings.ts';
@@ -19,7 +19,7 @@ export interface MemberClocksOptions {
   readonly clock: Clock;
   readonly membership: () => Membership;
   readonly send: (to: NodeId, message: PeerMessage) => void;
-  readonly handOver: (to: NodeId) => void;
+  readonly transferLeader: (to: NodeId) => void;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
 }
 
@@ -31,20 +31,20 @@ export class MemberClocks {
   readonly #options: MemberClocksOptions;
   readonly #readings = new Map<NodeId, Reading>();
   /** Send time of each outstanding poll, by id. */
-  readonly #asked = new Map<number, number>();
+  readonly #pollSentMs = new Map<number, number>();
   #lastId = 0;
-  #lastAskedMs = Number.NEGATIVE_INFINITY;
+  #lastPollMs = Number.NEGATIVE_INFINITY;
   #term: Term | undefined;
   #isKnown = false;
-  #isOff = false;
-  #wasOff = false;
+  #isSkewed = false;
+  #wasSkewed = false;
 
   constructor(options: MemberClocksOptions) {
     this.#options = options;
   }
 
   /** Polls the voters' clocks after an election and every `clockPollIntervalMs`. Call once per loop iteration. */
-  maybeAsk(): void {
+  maybePoll(): void {
     const { core, clock } = this.#options;
     if (core.role !== 'leader') {
       this.#term = undefined;
@@ -52,27 +52,27 @@ export class MemberClocks {
     }
     const nowMs = clock.nowMs();
     if (this.#term !== core.term) this.#begin(core.term);
-    else if (nowMs - this.#lastAskedMs < clockAskMs) return;
-    this.#judge();
-    for (const [id, askedMs] of this.#asked) if (nowMs - askedMs > clockRoundTripMsMax) this.#asked.delete(id);
+    else if (nowMs - this.#lastPollMs < clockPollIntervalMs) return;
+    this.#checkSkew();
+    for (const [id, sentMs] of this.#pollSentMs) if (nowMs - sentMs > clockRoundTripMsMax) this.#pollSentMs.delete(id);
     const id = this.#lastId + 1;
     this.#lastId = id;
-    this.#lastAskedMs = nowMs;
-    this.#asked.set(id, nowMs);
-    for (const node of this.#others()) this.#options.send(node, { kind: 'clock-ask', from: this.#options.id, id });
+    this.#lastPollMs = nowMs;
+    this.#pollSentMs.set(id, nowMs);
+    for (const node of this.#otherVoters()) this.#options.send(node, { kind: 'clock-ask', from: this.#options.id, id });
   }
 
   /** Responds to the leader's poll with the local wall clock. */
-  answer(from: NodeId, id: number): void {
+  handleRequest(from: NodeId, id: number): void {
     this.#options.send(from, { kind: 'clock', from: this.#options.id, id, wallMs: Math.max(0, this.#wallMs()) });
   }
 
-  told(from: NodeId, id: number, wallMs: number): void {
+  handleResponse(from: NodeId, id: number, wallMs: number): void {
     const { clock } = this.#options;
     const nowMs = clock.nowMs();
-    const askedMs = this.#asked.get(id);
-    if (this.#term === undefined || askedMs === undefined || nowMs - askedMs > clockRoundTripMsMax) return;
-    const tripMs = nowMs - askedMs;
+    const sentMs = this.#pollSentMs.get(id);
+    if (this.#term === undefined || sentMs === undefined || nowMs - sentMs > clockRoundTripMsMax) return;
+    const tripMs = nowMs - sentMs;
     this.#readings.set(from, { aheadMs: wallMs - (nowMs - tripMs / 2), readMs: nowMs });
   }
 
@@ -83,7 +83,7 @@ export class MemberClocks {
   isKnown(): boolean {
     if (this.#term !== this.#options.core.term) return false;
     const { id } = this.#options;
-    this.#isKnown ||= voteResult(this.#voters(), (node) => node === id || this.#readings.has(node)) === 'won';
+    this.#isKnown ||= tallyVotes(this.#voters(), (node) => node === id || this.#readings.has(node)) === 'won';
     return this.#isKnown;
   }
 
@@ -95,9 +95,9 @@ export class MemberClocks {
     const { id, clock } = this.#options;
     const nowMs = clock.nowMs();
     const ahead = isVoter(this.#voters(), id) ? [this.#wallMs() - nowMs] : [];
-    for (const node of this.#others()) {
+    for (const node of this.#otherVoters()) {
       const reading = this.#readings.get(node);
-      if (reading !== undefined && nowMs - reading.readMs <= clockReadingMs) ahead.push(reading.aheadMs);
+      if (reading !== undefined && nowMs - reading.readMs <= clockReadingTtlMs) ahead.push(reading.aheadMs);
     }
     ahead.sort((a, b) => a - b);
     return nowMs + (ahead[(ahead.length - 1) >> 1] ?? this.#wallMs() - nowMs);
@@ -111,29 +111,29 @@ export class MemberClocks {
   #begin(term: Term): void {
     this.#term = term;
     this.#isKnown = false;
-    this.#wasOff = false;
+    this.#wasSkewed = false;
     this.#readings.clear();
-    this.#asked.clear();
+    this.#pollSentMs.clear();
   }
 
   /** If the leader's clock is skewed, transfers leadership to the most up-to-date voter with an accurate clock. */
-  #judge(): void {
+  #checkSkew(): void {
     if (!this.isKnown()) return;
-    const { core, handOver, log, clock } = this.#options;
+    const { core, transferLeader, log, clock } = this.#options;
     const { offMs } = this;
     // Require skew on two consecutive polls: if all clocks were set at once, the first readings are stale.
-    const isOff = Math.abs(offMs) > clockOffMsMax && this.#wasOff;
-    this.#wasOff = Math.abs(offMs) > clockOffMsMax;
-    if (isOff !== this.#isOff) log(isOff ? 'clock-off' : 'clock-right', { offMs });
-    this.#isOff = isOff;
-    if (!isOff) return;
+    const isSkewed = Math.abs(offMs) > leaderClockSkewMsMax && this.#wasSkewed;
+    this.#wasSkewed = Math.abs(offMs) > leaderClockSkewMsMax;
+    if (isSkewed !== this.#isSkewed) log(isSkewed ? 'clock-off' : 'clock-right', { offMs });
+    this.#isSkewed = isSkewed;
+    if (!isSkewed) return;
     const medianAheadMs = this.nowMs() - clock.nowMs();
-    const isRight = (node: NodeId): boolean => {
+    const isAccurate = (node: NodeId): boolean => {
       const reading = this.#readings.get(node);
-      return reading !== undefined && Math.abs(reading.aheadMs - medianAheadMs) <= clockOffMsMax;
+      return reading !== undefined && Math.abs(reading.aheadMs - medianAheadMs) <= leaderClockSkewMsMax;
     };
-    const target = mostAdvanced(core, isRight);
-    if (target !== undefined) handOver(target);
+    const target = findMostUpToDateVoter(core, isAccurate);
+    if (target !== undefined) transferLeader(target);
   }
 
   #wallMs(): number {
@@ -145,7 +145,7 @@ export class MemberClocks {
     return { incoming: voters, outgoing: votersOutgoing };
   }
 
-  #others(): readonly NodeId[] {
+  #otherVoters(): readonly NodeId[] {
     const { incoming, outgoing } = this.#voters();
     return [...new Set([...incoming, ...outgoing])].filter((node) => node !== this.#options.id);
   }

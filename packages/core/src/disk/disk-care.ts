@@ -1,47 +1,47 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { DiskStall } from './disk-stall.ts';
+import { DiskStallDetector } from './disk-stall.ts';
 import { DurableTerm } from './durable-term.ts';
-import { mostAdvanced } from '../driver/leadership.ts';
-import { type Footprint, MemberReports, type OwnReport } from '../members/member-reports.ts';
+import { findMostUpToDateVoter } from '../driver/leadership.ts';
+import { type HighWaterMark, MemberReports, type MemberStatusReport } from '../members/member-reports.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { DriverStatus, NodeOptions } from '../node-options.ts';
 import type { NodeReport } from '../peers/node-report.ts';
 import type { PeerMessage } from '../peers/peers.ts';
-import { votersOf } from '../raft/core.ts';
+import { getVoters } from '../raft/core.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Message, PersistBatch } from '../raft/types.ts';
-import { Quarantine, type Weight } from './quarantine.ts';
+import { Quarantine, type RollbackClaimVerdict } from './quarantine.ts';
 import type { Timings } from '../clocks/timings.ts';
 import { WriteGate } from '../proposals/write-gate.ts';
 
-export interface DiskCareOptions {
+export interface DiskHealthMonitorOptions {
   readonly node: NodeOptions;
   readonly core: Raft;
   readonly timings: Timings;
   readonly memberships: MembershipHistory;
   readonly send: (to: NodeId, message: PeerMessage) => void;
-  readonly weigh: (accuser: NodeId) => Weight;
+  readonly verifyClaim: (claimant: NodeId) => RollbackClaimVerdict;
   /** Stops this node from voting and acknowledging entries. */
-  readonly takeNoPart: () => void;
+  readonly stopParticipating: () => void;
 }
 
 const unmeasured = { level: 'ok', freeBytes: 0, stopBytes: 0 } as const;
 
 /** Detects and handles full, stalled and rolled-back disks, both locally and from peers' status reports. */
-export class DiskCare {
-  readonly #options: DiskCareOptions;
+export class DiskHealthMonitor {
+  readonly #options: DiskHealthMonitorOptions;
   readonly quarantine: Quarantine;
-  readonly #stall: DiskStall;
+  readonly #stall: DiskStallDetector;
   readonly #reports: MemberReports;
   readonly #gate: WriteGate;
   readonly #durableTerm: DurableTerm;
 
-  constructor(options: DiskCareOptions) {
+  constructor(options: DiskHealthMonitorOptions) {
     this.#options = options;
     const { node, core, timings, memberships, send } = options;
     const { id, clock, store, stored, log, memory } = node;
     this.quarantine = new Quarantine({ ...node, ...options });
-    this.#stall = new DiskStall({ store, clock, timings, log });
+    this.#stall = new DiskStallDetector({ store, clock, timings, log });
     this.#durableTerm = new DurableTerm(stored.hardState.term);
     this.#reports = new MemberReports({
       id,
@@ -49,18 +49,18 @@ export class DiskCare {
       membership: () => memberships.current,
       contacts: node.members.map((contact) => contact.node),
       send,
-      own: () => this.#own(),
+      own: () => this.#buildLocalReport(),
       run: node.random(2 ** 47),
       memory,
       needed: () => node.machine.neededVersion?.() ?? 0,
       log,
-      onRolledBack: (why, by) => this.quarantine.rolledBack(why, by),
+      onRolledBack: (reason, by) => this.quarantine.handleRollbackClaim(reason, by),
     });
     this.#gate = new WriteGate({
       id,
       core,
       clock,
-      voters: () => votersOf(memberships.current),
+      voters: () => getVoters(memberships.current),
       reports: this.#reports,
       ownLevel: () => node.diskSpace?.().level ?? 'ok',
       transferLeader: (to) => core.transferLeader(to),
@@ -78,8 +78,8 @@ export class DiskCare {
   }
 
   /** Whether the disk has space for client writes and has not stalled recently. */
-  get isFit(): boolean {
-    return this.#stall.isCalm && !this.#gate.isFull;
+  get isHealthy(): boolean {
+    return this.#stall.isStable && !this.#gate.isFull;
   }
 
   /** Whether client writes are refused for lack of disk space. */
@@ -90,9 +90,9 @@ export class DiskCare {
   /** Runs the disk checks and transfers leadership if the disk is stalled. Call once per tick. */
   tick(): void {
     const { core } = this.#options;
-    this.#reports.maybeTell();
+    this.#reports.maybeBroadcast();
     this.quarantine.tick();
-    this.#stall.watch();
+    this.#stall.tick();
     this.#gate.tick();
     if (!this.#stall.isStalled) return;
     const target = this.successor();
@@ -102,17 +102,17 @@ export class DiskCare {
   /** Returns the best target for a leadership transfer, preferring voters with free disk space. */
   successor(): NodeId | undefined {
     const { core } = this.#options;
-    return mostAdvanced(core, (node) => this.#gate.hasRoom(node)) ?? mostAdvanced(core);
+    return findMostUpToDateVoter(core, (node) => this.#gate.hasRoom(node)) ?? findMostUpToDateVoter(core);
   }
 
   /** Returns a member's latest status report, or undefined if it is missing, stale or untrusted. */
-  reportOf(node: NodeId): OwnReport | undefined {
-    return this.#reports.isTrusted(node) ? this.#reports.of(node) : undefined;
+  getReport(node: NodeId): MemberStatusReport | undefined {
+    return this.#reports.isTrusted(node) ? this.#reports.get(node) : undefined;
   }
 
   /** Returns the random id of a node's current process, or undefined before its first report. */
-  runOf(node: NodeId): number | undefined {
-    return this.#reports.runOf(node);
+  getRunId(node: NodeId): number | undefined {
+    return this.#reports.getRunId(node);
   }
 
   /** Returns false if the node's disk was rolled back or its build is outdated. */
@@ -124,16 +124,16 @@ export class DiskCare {
     return this.#reports.greeting();
   }
 
-  told(from: NodeId, report: NodeReport): void {
-    this.#reports.told(from, report);
+  handleReport(from: NodeId, report: NodeReport): void {
+    this.#reports.handleReport(from, report);
   }
 
-  toldOutdated(from: NodeId, needed: number): void {
-    this.#reports.toldOutdated(from, needed);
+  handleOutdated(from: NodeId, needed: number): void {
+    this.#reports.handleOutdated(from, needed);
   }
 
-  accused(from: NodeId, known: Footprint): void {
-    this.#reports.accused(from, known);
+  handleRollbackClaim(from: NodeId, known: HighWaterMark): void {
+    this.#reports.handleRollbackClaim(from, known);
   }
 
   /** Records a batch that is about to be written. Call `written` once it is durable. */
@@ -151,7 +151,7 @@ export class DiskCare {
    */
   admits(from: NodeId, message: Message): boolean {
     if (!this.#reports.isTrusted(from)) return false;
-    if (message.type === 'heartbeat' && this.#isPastEnd(message)) return false;
+    if (message.type === 'heartbeat' && this.#isCommitBeyondLog(message)) return false;
     if (!this.#gate.isExhausted) return true;
     return message.type !== 'snapshot' && (message.type !== 'append' || message.entries.length === 0);
   }
@@ -169,17 +169,17 @@ export class DiskCare {
    * Detects a local disk rollback. A heartbeat's commit index never exceeds the index that this node has durably
    * acknowledged.
    */
-  #isPastEnd({ from, term, commit }: Extract<Message, { type: 'heartbeat' }>): boolean {
+  #isCommitBeyondLog({ from, term, commit }: Extract<Message, { type: 'heartbeat' }>): boolean {
     const { core } = this.#options;
     if (term < core.term || commit <= core.lastIndex) return false;
-    this.quarantine.rolledBack(
+    this.quarantine.handleRollbackClaim(
       `leader ${from} knows that this node acknowledged entry ${commit}, but its log ends at entry ${core.lastIndex} in term ${core.term}`,
       from,
     );
     return true;
   }
 
-  #own(): OwnReport {
+  #buildLocalReport(): MemberStatusReport {
     const { core, node } = this.#options;
     const { commit, stable, firstIndex } = core.status();
     const { level, freeBytes, stopBytes } = node.diskSpace?.() ?? unmeasured;

@@ -1,8 +1,8 @@
-import { stallCalmTimeouts } from '../limits.ts';
+import { stallRecoveryTimeouts } from '../limits.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { Clock, Timings } from '../clocks/timings.ts';
 
-export interface DiskStallOptions {
+export interface DiskStallDetectorOptions {
   readonly store: Pick<LogStore, 'stats'>;
   readonly clock: Clock;
   readonly timings: Timings;
@@ -14,14 +14,14 @@ export interface DiskStallOptions {
  * before its followers time out. It then delays campaigning, so that it does not regain leadership between two slow
  * writes.
  */
-export class DiskStall {
-  readonly #options: DiskStallOptions;
+export class DiskStallDetector {
+  readonly #options: DiskStallDetectorOptions;
   #isStalled = false;
   #stalledMs = Number.NEGATIVE_INFINITY;
   /** Number of stalls since the process started. */
   count = 0;
 
-  constructor(options: DiskStallOptions) {
+  constructor(options: DiskStallDetectorOptions) {
     this.#options = options;
   }
 
@@ -31,13 +31,13 @@ export class DiskStall {
   }
 
   /** Whether `stallRecoveryTimeouts` election timeouts have passed without a stall. */
-  get isCalm(): boolean {
+  get isStable(): boolean {
     const { clock } = this.#options;
-    return !this.#isStalled && clock.nowMs() - this.#stalledMs >= this.#timeoutMs * stallCalmTimeouts;
+    return !this.#isStalled && clock.nowMs() - this.#stalledMs >= this.#timeoutMs * stallRecoveryTimeouts;
   }
 
   /** Checks the age of the oldest pending write. Call once per tick. */
-  watch(): void {
+  tick(): void {
     const { store, clock, log } = this.#options;
     const { oldestPendingMs } = store.stats();
     const isStalled = oldestPendingMs > this.#timeoutMs / 2;

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { type DiskSpace, FreeSpace } from './free-space.ts';
+import { type DiskSpace, FreeSpaceMonitor } from './free-space.ts';
 
 const warnBytes = 1_000;
 const stopBytes = 400;
 
 /** Starts a monitor with fake free-space values. `next` advances time by one second. */
-async function watching(free: Record<string, number | Error>): Promise<{
-  readonly watch: FreeSpace;
+async function startMonitor(free: Record<string, number | Error>): Promise<{
+  readonly watch: FreeSpaceMonitor;
   readonly measured: DiskSpace['level'][];
   readonly events: string[];
   readonly next: () => Promise<DiskSpace['level']>;
@@ -15,7 +15,7 @@ async function watching(free: Record<string, number | Error>): Promise<{
   let timer: (() => void) | undefined;
   const measured: DiskSpace['level'][] = [];
   const events: string[] = [];
-  const watch = await FreeSpace.watch({
+  const watch = await FreeSpaceMonitor.watch({
     directories: Object.keys(free),
     warnBytes,
     stopBytes,
@@ -53,17 +53,17 @@ test.each([
   [99, 'exhausted'],
   [0, 'exhausted'],
 ] as const)('classifies %d free bytes as %s', async (free, level) => {
-  const { watch } = await watching({ a: free });
+  const { watch } = await startMonitor({ a: free });
   expect(watch.space).toEqual({ level, freeBytes: free, warnBytes, stopBytes });
 });
 
 test('uses the disk with the least free space', async () => {
-  expect((await watching({ a: 5_000, b: 399 })).watch.space).toMatchObject({ level: 'full', freeBytes: 399 });
+  expect((await startMonitor({ a: 5_000, b: 399 })).watch.space).toMatchObject({ level: 'full', freeBytes: 399 });
 });
 
 test('degrades immediately, but recovers only 10% above the threshold', async () => {
   const free = { a: 399 };
-  const { measured, events, next } = await watching(free);
+  const { measured, events, next } = await startMonitor(free);
   const levels: string[] = [];
   for (const bytes of [400, 439, 441, 399, 441, 1_000, 1_099, 1_101, 999]) {
     free.a = bytes;
@@ -76,7 +76,7 @@ test('degrades immediately, but recovers only 10% above the threshold', async ()
 
 test('keeps the last value and logs once if a measurement fails', async () => {
   const free: Record<string, number | Error> = { a: 399 };
-  const { watch, events, next } = await watching(free);
+  const { watch, events, next } = await startMonitor(free);
   free['a'] = new Error('EIO: i/o error, statfs');
   await next();
   await next();
@@ -87,7 +87,7 @@ test('keeps the last value and logs once if a measurement fails', async () => {
 });
 
 test('stops measuring after stop()', async () => {
-  const { watch, isWaiting } = await watching({ a: 5_000 });
+  const { watch, isWaiting } = await startMonitor({ a: 5_000 });
   expect(isWaiting()).toBe(true);
   watch.stop();
   expect(isWaiting()).toBe(false);

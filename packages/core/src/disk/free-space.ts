@@ -1,4 +1,4 @@
-import { diskLevelRise, exhaustedShare, freeSpaceCheckMs } from '../limits.ts';
+import { diskLevelHysteresisFactor, diskExhaustedRatio, freeSpaceCheckMs } from '../limits.ts';
 import type { DiskLevel } from '../peers/node-report.ts';
 import type { Clock } from '../clocks/timings.ts';
 
@@ -12,7 +12,7 @@ export interface DiskSpace {
   readonly stopBytes: number;
 }
 
-export interface FreeSpaceOptions {
+export interface FreeSpaceMonitorOptions {
   /** Directories to measure. The one with the least free space determines the level. */
   readonly directories: readonly string[];
   readonly warnBytes: number;
@@ -29,24 +29,24 @@ export interface FreeSpaceOptions {
  * Measures free disk space every second. The level recovers with hysteresis, so that temporary files do not toggle
  * writes off and on.
  */
-export class FreeSpace {
-  readonly #options: FreeSpaceOptions;
+export class FreeSpaceMonitor {
+  readonly #options: FreeSpaceMonitorOptions;
   #space: DiskSpace;
   #cancelTimer: () => void = () => undefined;
   #isStopped = false;
   #hasFailed = false;
 
-  private constructor(options: FreeSpaceOptions) {
+  private constructor(options: FreeSpaceMonitorOptions) {
     const { warnBytes, stopBytes } = options;
     this.#options = options;
     this.#space = { level: 'ok', freeBytes: Number.MAX_SAFE_INTEGER, warnBytes, stopBytes };
   }
 
   /** Starts a monitor and resolves after its first measurement. */
-  static async watch(options: FreeSpaceOptions): Promise<FreeSpace> {
-    const watching = new FreeSpace(options);
-    await watching.#measure();
-    return watching;
+  static async watch(options: FreeSpaceMonitorOptions): Promise<FreeSpaceMonitor> {
+    const monitor = new FreeSpaceMonitor(options);
+    await monitor.#measure();
+    return monitor;
   }
 
   /** The most recent measurement. */
@@ -63,7 +63,7 @@ export class FreeSpace {
     const { directories, freeBytes, clock, log } = this.#options;
     try {
       const free = await Promise.all(directories.map((directory) => freeBytes(directory)));
-      this.#measured(Math.min(...free));
+      this.#update(Math.min(...free));
       this.#hasFailed = false;
     } catch (cause) {
       // Keep the last value. If the disk has failed, the next write will detect it.
@@ -74,7 +74,7 @@ export class FreeSpace {
     if (!this.#isStopped) this.#cancelTimer = clock.setTimer(freeSpaceCheckMs, () => void this.#measure());
   }
 
-  #measured(freeBytes: number): void {
+  #update(freeBytes: number): void {
     const { level: before, warnBytes, stopBytes } = this.#space;
     const level = nextLevel(before, freeBytes, { warnBytes, stopBytes });
     this.#space = { level, freeBytes, warnBytes, stopBytes };
@@ -83,17 +83,17 @@ export class FreeSpace {
   }
 }
 
-type Marks = Pick<DiskSpace, 'warnBytes' | 'stopBytes'>;
+type Thresholds = Pick<DiskSpace, 'warnBytes' | 'stopBytes'>;
 
-function nextLevel(before: DiskLevel, freeBytes: number, marks: Marks): DiskLevel {
-  const fallen = levelOf(freeBytes, marks);
+function nextLevel(before: DiskLevel, freeBytes: number, thresholds: Thresholds): DiskLevel {
+  const fallen = classifyFreeSpace(freeBytes, thresholds);
   if (severity[fallen] > severity[before]) return fallen;
-  const risen = levelOf(freeBytes / diskLevelRise, marks);
+  const risen = classifyFreeSpace(freeBytes / diskLevelHysteresisFactor, thresholds);
   return severity[risen] < severity[before] ? risen : before;
 }
 
-function levelOf(freeBytes: number, { warnBytes, stopBytes }: Marks): DiskLevel {
-  if (freeBytes < stopBytes * exhaustedShare) return 'exhausted';
+function classifyFreeSpace(freeBytes: number, { warnBytes, stopBytes }: Thresholds): DiskLevel {
+  if (freeBytes < stopBytes * diskExhaustedRatio) return 'exhausted';
   if (freeBytes < stopBytes) return 'full';
   return freeBytes < warnBytes ? 'low' : 'ok';
 }

@@ -1,16 +1,16 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { reportMs } from '../limits.ts';
+import { statusReportIntervalMs } from '../limits.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 /**
  * Credibility of a peer's claim that the local disk was rolled back: `proven` if the peer has the cluster keys,
  * `refuted` if it contradicts the peer's earlier authenticated message, and `unproven` otherwise.
  */
-export type Weight = 'proven' | 'unproven' | 'refuted';
+export type RollbackClaimVerdict = 'proven' | 'unproven' | 'refuted';
 
 export interface QuarantineOptions extends Pick<NodeOptions, 'clock' | 'log' | 'quarantine' | 'onQuarantine'> {
-  readonly weigh: (accuser: NodeId) => Weight;
-  readonly takeNoPart: () => void;
+  readonly verifyClaim: (claimant: NodeId) => RollbackClaimVerdict;
+  readonly stopParticipating: () => void;
 }
 
 /**
@@ -23,38 +23,39 @@ export interface QuarantineOptions extends Pick<NodeOptions, 'clock' | 'log' | '
  */
 export class Quarantine {
   /** Reason for the quarantine, or undefined if the node is not quarantined. */
-  why: string | undefined;
+  reason: string | undefined;
   readonly #options: QuarantineOptions;
-  #suspicion: { readonly why: string; readonly untilMs: number } | undefined;
+  #unprovenClaim: { readonly reason: string; readonly untilMs: number } | undefined;
 
   constructor(options: QuarantineOptions) {
     this.#options = options;
-    this.why = options.quarantine;
+    this.reason = options.quarantine;
   }
 
   /** Whether the node is barred from voting and acknowledging, temporarily or permanently. */
-  get isSilenced(): boolean {
-    return this.why !== undefined || this.#suspicion !== undefined;
+  get isFenced(): boolean {
+    return this.reason !== undefined || this.#unprovenClaim !== undefined;
   }
 
-  rolledBack(why: string, by: NodeId): void {
-    if (this.why !== undefined) return;
-    const weight = this.#options.weigh(by);
-    if (weight === 'proven') this.#begin(why, true);
-    else if (weight === 'unproven') this.#suspicion ??= { why, untilMs: this.#options.clock.nowMs() + 2 * reportMs };
+  handleRollbackClaim(reason: string, by: NodeId): void {
+    if (this.reason !== undefined) return;
+    const verdict = this.#options.verifyClaim(by);
+    if (verdict === 'proven') this.#begin(reason, true);
+    else if (verdict === 'unproven')
+      this.#unprovenClaim ??= { reason, untilMs: this.#options.clock.nowMs() + 2 * statusReportIntervalMs };
   }
 
   /** Starts the quarantine once an unproven claim's wait has expired. Call once per tick. */
   tick(): void {
-    if (this.#suspicion === undefined || this.#suspicion.untilMs > this.#options.clock.nowMs()) return;
-    this.#begin(this.#suspicion.why, false);
+    if (this.#unprovenClaim === undefined || this.#unprovenClaim.untilMs > this.#options.clock.nowMs()) return;
+    this.#begin(this.#unprovenClaim.reason, false);
   }
 
-  #begin(why: string, isKept: boolean): void {
-    const { log, onQuarantine, takeNoPart } = this.#options;
-    this.why = why;
-    log('quarantined', { reason: why, isKept });
-    if (isKept) onQuarantine?.(why);
-    takeNoPart();
+  #begin(reason: string, isKept: boolean): void {
+    const { log, onQuarantine, stopParticipating } = this.#options;
+    this.reason = reason;
+    log('quarantined', { reason, isKeepAlive: isKept });
+    if (isKept) onQuarantine?.(reason);
+    stopParticipating();
   }
 }

@@ -1,70 +1,70 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { DiskCare } from '../disk/disk-care.ts';
+import type { DiskHealthMonitor } from '../disk/disk-care.ts';
 import type { MemberClocks } from '../clocks/member-clocks.ts';
-import type { LeaderRequests } from '../proposals/leader-requests.ts';
-import type { Introductions } from '../members/introductions.ts';
-import type { OwnMembership } from '../members/own-membership.ts';
+import type { LeaderRequestService } from '../proposals/leader-requests.ts';
+import type { RosterAnnouncer } from '../members/introductions.ts';
+import type { LocalMembership } from '../members/own-membership.ts';
 import type { PeerMessage } from '../peers/peers.ts';
-import type { Proposals } from '../proposals/proposals.ts';
+import type { ProposalQueue } from '../proposals/proposals.ts';
 import type { Message } from '../raft/types.ts';
-import type { Reads } from '../proposals/reads.ts';
-import type { StateCare } from '../state/state-care.ts';
+import type { ReadIndexQueue } from '../proposals/reads.ts';
+import type { StateHealthMonitor } from '../state/state-care.ts';
 
 /** Driver components that handle peer messages. */
-export interface Receivers {
+export interface PeerMessageHandlers {
   readonly raft: (from: NodeId, message: Message) => void;
   /** Called when a peer forwards a client request to this node. */
-  readonly asked: (from: NodeId) => void;
+  readonly onPeerRequest: (from: NodeId) => void;
   /** Whether a peer has proven on its current connection that it has the cluster's keys. */
-  readonly hasShownKeys: (from: NodeId) => boolean;
-  readonly proposals: Proposals;
-  readonly reads: Reads;
+  readonly hasProvenKeys: (from: NodeId) => boolean;
+  readonly proposals: ProposalQueue;
+  readonly reads: ReadIndexQueue;
   readonly clocks: MemberClocks;
-  readonly disk: DiskCare;
-  readonly state: StateCare;
-  readonly leaderRequests: LeaderRequests;
-  readonly membership: OwnMembership;
-  readonly introductions: Introductions;
+  readonly disk: DiskHealthMonitor;
+  readonly state: StateHealthMonitor;
+  readonly leaderRequests: LeaderRequestService;
+  readonly membership: LocalMembership;
+  readonly introductions: RosterAnnouncer;
 }
 
 /** Routes a peer message to its handler. */
-export function dispatch(to: Receivers, from: NodeId, message: PeerMessage): void {
+export function dispatchPeerMessage(handlers: PeerMessageHandlers, from: NodeId, message: PeerMessage): void {
   switch (message.kind) {
     case 'raft':
-      return to.raft(from, message.message);
+      return handlers.raft(from, message.message);
     case 'propose':
-      return to.proposals.receive(from, message.id, message.transactions);
+      return handlers.proposals.receive(from, message.id, message.transactions);
     case 'read-index':
-      to.asked(from);
-      return to.reads.receive(from, message.id);
+      handlers.onPeerRequest(from);
+      return handlers.reads.receive(from, message.id);
     case 'proposed':
-      return to.proposals.answered(message.id, message.outcome);
+      return handlers.proposals.handleResponse(message.id, message.outcome);
     case 'read-index-reply':
-      return to.reads.answered(message.id, message.outcome);
+      return handlers.reads.handleResponse(message.id, message.outcome);
     case 'clock-ask':
-      return to.clocks.answer(from, message.id);
+      return handlers.clocks.handleRequest(from, message.id);
     case 'clock':
-      return to.clocks.told(from, message.id, message.wallMs);
+      return handlers.clocks.handleResponse(from, message.id, message.wallMs);
     case 'report':
-      to.disk.told(from, message.report);
-      to.introductions.reported(from, message.report);
-      return to.state.told(from, message.report);
+      handlers.disk.handleReport(from, message.report);
+      handlers.introductions.handleReport(from, message.report);
+      return handlers.state.handleReport(from, message.report);
     case 'outdated':
-      return to.disk.toldOutdated(from, message.needed);
+      return handlers.disk.handleOutdated(from, message.needed);
     case 'rolled-back':
-      return to.disk.accused(from, message);
+      return handlers.disk.handleRollbackClaim(from, message);
     case 'roster':
-      return to.membership.introduced(from, message.roster, to.hasShownKeys(from));
+      return handlers.membership.handleRoster(from, message.roster, handlers.hasProvenKeys(from));
     case 'state-ask':
     case 'state-offer':
-      return to.state.receive(from, message);
+      return handlers.state.receive(from, message);
     case 'ask':
-      return to.leaderRequests.calls.receive(from, message.id, message.ask);
+      return handlers.leaderRequests.calls.receive(from, message.id, message.ask);
     case 'sealed':
       // `PeerMessenger` decrypts these messages before dispatch.
       return;
     case 'answer':
-      return to.leaderRequests.calls.answered(from, message.id, message.answer);
+      return handlers.leaderRequests.calls.handleResponse(from, message.id, message.answer);
     default:
       message satisfies never;
   }

@@ -1,12 +1,12 @@
-import { unfitTimeoutsMax } from '../limits.ts';
+import { campaignDelayTimeouts } from '../limits.ts';
 
 /** Local conditions that determine whether a node may campaign. */
-export interface Fitness {
+export interface CampaignConditions {
   readonly isSealed: boolean;
   readonly isLogEmpty: boolean;
   readonly isDiskStalled: boolean;
   /** Whether the disk has space for client writes and has not stalled recently. */
-  readonly isDiskFit: boolean;
+  readonly isDiskHealthy: boolean;
   readonly isInstalling: boolean;
   /** False once the node has learned of its removal. */
   readonly isMember: boolean;
@@ -17,12 +17,12 @@ export interface Fitness {
  * node that is sealed, or whose disk is full or stalled recently, would be a poor leader and first waits several
  * election timeouts. A sealed node with an empty log does not wait, because a new cluster has no unsealed nodes.
  */
-export class Electability {
-  readonly #fitness: () => Fitness;
+export class CampaignPolicy {
+  readonly #getConditions: () => CampaignConditions;
   #leaderlessTimeouts = 0;
 
-  constructor(fitness: () => Fitness) {
-    this.#fitness = fitness;
+  constructor(getConditions: () => CampaignConditions) {
+    this.#getConditions = getConditions;
   }
 
   leaderSeen(): void {
@@ -31,10 +31,17 @@ export class Electability {
 
   /** Returns whether the node may campaign now. Call once per election timeout. */
   isElectable(): boolean {
-    const { isSealed, isLogEmpty, isDiskStalled, isDiskFit, isInstalling, isMember } = this.#fitness();
+    const {
+      isSealed,
+      isLogEmpty,
+      isDiskStalled,
+      isDiskHealthy: isDiskFit,
+      isInstalling,
+      isMember,
+    } = this.#getConditions();
     if (isDiskStalled || isInstalling || !isMember) return false;
     if (isDiskFit && (!isSealed || isLogEmpty)) return true;
     this.#leaderlessTimeouts++;
-    return this.#leaderlessTimeouts >= unfitTimeoutsMax;
+    return this.#leaderlessTimeouts >= campaignDelayTimeouts;
   }
 }

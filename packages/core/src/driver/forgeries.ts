@@ -1,9 +1,9 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { forgeryLogMs } from '../limits.ts';
+import { forgeryLogIntervalMs } from '../limits.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 /** Counts and logs forged messages sent with a member's TLS key. They can indicate a stolen disk. */
-export class Forgeries {
+export class ForgeryCounter {
   count = 0;
   readonly #options: Pick<NodeOptions, 'clock' | 'log'>;
   readonly #loggedMs = new Map<string, number>();
@@ -13,13 +13,13 @@ export class Forgeries {
   }
 
   /** Counts a forgery. Logging is rate-limited per event and node. */
-  found(event: 'unproven-request' | 'impossible-message', from: NodeId, why: string): void {
+  record(event: 'unproven-request' | 'impossible-message', from: NodeId, reason: string): void {
     const { clock, log } = this.#options;
     this.count++;
     const nowMs = clock.nowMs();
     const name = `${event} ${from}`;
-    if (nowMs - (this.#loggedMs.get(name) ?? Number.NEGATIVE_INFINITY) < forgeryLogMs) return;
+    if (nowMs - (this.#loggedMs.get(name) ?? Number.NEGATIVE_INFINITY) < forgeryLogIntervalMs) return;
     this.#loggedMs.set(name, nowMs);
-    log(event, { node: from, why, count: this.count });
+    log(event, { node: from, why: reason, count: this.count });
   }
 }

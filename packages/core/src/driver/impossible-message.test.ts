@@ -1,10 +1,10 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { termLeapMax, termMax } from '../limits.ts';
-import { batch, hardState } from '../log/log-samples.fixture.ts';
+import { termIncreaseMax, termMax } from '../limits.ts';
+import { createBatch, createHardState } from '../log/log-samples.fixture.ts';
 import type { Entry, Message } from '../raft/types.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
-import { latestTerm, whyImpossible } from './impossible-message.ts';
+import { computeTermLimit, findProtocolViolation } from './impossible-message.ts';
 
 const [member, leader, self] = [NodeId(3), NodeId(2), NodeId(1)];
 const index = LogIndex(0);
@@ -33,11 +33,11 @@ const append = (prevTerm: number, terms: readonly number[]): Message => ({
 });
 
 const core = { term: Term(5), leader };
-const why = (from: NodeId, message: Message): string | undefined =>
-  whyImpossible({ from, to: self, message }, core, latestTerm(5));
+const validate = (from: NodeId, message: Message): string | undefined =>
+  findProtocolViolation({ from, to: self, message }, core, computeTermLimit(5));
 
 test.each<readonly [string, NodeId, Message]>([
-  ['an implausibly high term', leader, heartbeat(leader, 5 + termLeapMax + 1)],
+  ['an implausibly high term', leader, heartbeat(leader, 5 + termIncreaseMax + 1)],
   ['a second leader in the same term', member, heartbeat(member, 5)],
   ['a mismatched sender', member, heartbeat(leader, 5)],
   ['a mismatched recipient', leader, { ...heartbeat(leader, 5), to: member }],
@@ -45,23 +45,27 @@ test.each<readonly [string, NodeId, Message]>([
   ['entries with decreasing terms', leader, append(4, [5, 4])],
   ['entries with a term below prevTerm', leader, append(5, [4])],
 ])('rejects %s', (_, from, message) => {
-  expect(why(from, message)).toMatch(/^its |^it is |^node 2 leads/);
+  expect(validate(from, message)).toMatch(/^its |^it is |^node 2 leads/);
 });
 
 test.each<readonly [string, NodeId, Message]>([
-  ['the maximum term increase', leader, heartbeat(leader, 5 + termLeapMax)],
+  ['the maximum term increase', leader, heartbeat(leader, 5 + termIncreaseMax)],
   ['a new leader in the next term', member, heartbeat(member, 6)],
   ['entries of the current and earlier terms', leader, append(4, [4, 5, 5])],
 ])('accepts %s', (_, from, message) => {
-  expect(why(from, message)).toBeUndefined();
+  expect(validate(from, message)).toBeUndefined();
 });
 
 test('a new node accepts any term up to termMax', () => {
-  expect([latestTerm(0), latestTerm(1), latestTerm(termMax)]).toEqual([termMax, 1 + termLeapMax, termMax]);
+  expect([computeTermLimit(0), computeTermLimit(1), computeTermLimit(termMax)]).toEqual([
+    termMax,
+    1 + termIncreaseMax,
+    termMax,
+  ]);
 });
 
 describe('with a stolen TLS key', () => {
-  const said: readonly (readonly [string, (from: NodeId, term: number) => Message])[] = [
+  const forgedMessages: readonly (readonly [string, (from: NodeId, term: number) => Message])[] = [
     ['a heartbeat with the highest term', (from) => ({ ...heartbeat(from, highest), to: self })],
     ['a vote request with the highest term', (from) => ({ ...vote, from, term: Term(highest) })],
     ['a vote rejection with the highest term', (from) => ({ ...refusal, from, term: Term(highest) })],
@@ -77,7 +81,7 @@ describe('with a stolen TLS key', () => {
   const vote = { type: 'vote', to: self, lastIndex: index, lastTerm: Term(1), transfer: true } as const;
   const refusal = { type: 'vote-reply', to: self, rejected: true } as const;
 
-  test.each(said)('%s does not disrupt the cluster', (_, say) => {
+  test.each(forgedMessages)('%s does not disrupt the cluster', (_, forge) => {
     const nodes = new TestNodes(3);
     nodes.get(1).node.campaign();
     nodes.until(() => nodes.get(2).machine.applied.length > 0);
@@ -86,7 +90,7 @@ describe('with a stolen TLS key', () => {
     const events = { onMessages: () => undefined, onDisconnected: () => undefined };
     const { peers } = nodes.network.join(member, events, { read: (_id, _offset, _max, done) => done(undefined) });
     peers.setPeers([{ node: self, address: '1:1' }]);
-    peers.send(self, [{ kind: 'raft', message: say(member, term) }]);
+    peers.send(self, [{ kind: 'raft', message: forge(member, term) }]);
     nodes.time.pass(500);
     // An election must still be possible.
     nodes.get(2).node.campaign();
@@ -105,7 +109,7 @@ describe('with a stolen TLS key', () => {
 test('startup fails with recovery instructions if the stored term exceeds termMax', () => {
   const nodes = new TestNodes(3);
   const { log, machine } = nodes.get(1);
-  log.write([batch({ hardState: hardState(highest, 0, 0) })], () => undefined);
+  log.write([createBatch({ hardState: createHardState(highest, 0, 0) })], () => undefined);
   nodes.time.pass(10);
   const { image } = nodes.crash(1);
   expect(() => nodes.start(self, [self], { image, machine })).toThrow(

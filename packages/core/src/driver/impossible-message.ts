@@ -1,30 +1,31 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { termLeapMax, termMax } from '../limits.ts';
+import { termIncreaseMax, termMax } from '../limits.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Entry, Message } from '../raft/types.ts';
 
 /**
  * Returns the highest term that this process accepts. A new node (term 0) has no baseline and accepts up to `termMax`.
  */
-export function latestTerm(startTerm: number): number {
-  return startTerm === 0 ? termMax : Math.min(termMax, startTerm + termLeapMax);
+export function computeTermLimit(startTerm: number): number {
+  return startTerm === 0 ? termMax : Math.min(termMax, startTerm + termIncreaseMax);
 }
 
 /**
  * Returns the reason why no correct member could have sent a message, or undefined if it is plausible. Raft does not
  * tolerate Byzantine faults: one huge term or out-of-order entry would crash every recipient.
  */
-export function whyImpossible(
+export function findProtocolViolation(
   { from, to, message }: { readonly from: NodeId; readonly to: NodeId; readonly message: Message },
   core: Pick<Raft, 'term' | 'leader'>,
-  latest: number,
+  termLimit: number,
 ): string | undefined {
   const { term } = message;
   if (message.from !== from || message.to !== to) return `it is from node ${message.from} to node ${message.to}`;
-  if (term > latest) return `its term ${term} is implausibly far ahead of term ${core.term}`;
+  if (term > termLimit) return `its term ${term} is implausibly far ahead of term ${core.term}`;
   if (message.type !== 'append' && message.type !== 'heartbeat' && message.type !== 'snapshot') return undefined;
   if (term === core.term && core.leader !== 0 && core.leader !== from) return `node ${core.leader} leads term ${term}`;
-  if (message.type === 'snapshot' && message.meta.term > term) return `its snapshot has the future term ${message.meta.term}`;
+  if (message.type === 'snapshot' && message.meta.term > term)
+    return `its snapshot has the future term ${message.meta.term}`;
   if (message.type !== 'append') return undefined;
   const { prevTerm, entries } = message;
   return isInOrder(prevTerm, entries, term) ? undefined : 'its entry terms are out of order';

@@ -6,17 +6,17 @@ import type { Raft } from '../raft/raft.ts';
  * Tracks whether a new leader may append transactions and confirm reads. It must first apply all entries of earlier
  * terms and read a quorum's clocks. Only then are the log time and the keyring current.
  */
-export class Leadership {
+export class LeaderReadiness {
   readonly #core: Raft;
   readonly #appliedIndex: () => LogIndex;
   readonly #isTimeKnown: () => boolean;
   #term: Term = asTerm(0);
-  #beginsAt: LogIndex = asLogIndex(0);
+  #termStartIndex: LogIndex = asLogIndex(0);
 
-  constructor(core: Raft, of: { readonly appliedIndex: () => LogIndex; readonly isTimeKnown: () => boolean }) {
+  constructor(core: Raft, options: { readonly appliedIndex: () => LogIndex; readonly isTimeKnown: () => boolean }) {
     this.#core = core;
-    this.#appliedIndex = of.appliedIndex;
-    this.#isTimeKnown = of.isTimeKnown;
+    this.#appliedIndex = options.appliedIndex;
+    this.#isTimeKnown = options.isTimeKnown;
   }
 
   isLeader(): boolean {
@@ -31,17 +31,20 @@ export class Leadership {
     if (this.#core.role !== 'leader') return false;
     if (this.#core.term !== this.#term) {
       this.#term = this.#core.term;
-      this.#beginsAt = this.#core.lastIndex;
+      this.#termStartIndex = this.#core.lastIndex;
     }
-    return this.#appliedIndex() >= this.#beginsAt && this.#isTimeKnown();
+    return this.#appliedIndex() >= this.#termStartIndex && this.#isTimeKnown();
   }
 }
 
 /** Returns the recently active, eligible voter with the highest match index, excluding this node. */
-export function mostAdvanced(core: Raft, isFit: (node: NodeId) => boolean = () => true): NodeId | undefined {
+export function findMostUpToDateVoter(
+  core: Raft,
+  isEligible: (node: NodeId) => boolean = () => true,
+): NodeId | undefined {
   const { id, progress } = core.status();
-  const fit = progress.filter(
-    (peer) => peer.node !== id && !peer.isLearner && peer.isRecentlyActive && isFit(peer.node),
+  const eligible = progress.filter(
+    (peer) => peer.node !== id && !peer.isLearner && peer.isRecentlyActive && isEligible(peer.node),
   );
-  return fit.toSorted((a, b) => b.match - a.match)[0]?.node;
+  return eligible.toSorted((a, b) => b.match - a.match)[0]?.node;
 }

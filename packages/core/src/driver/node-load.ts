@@ -1,10 +1,10 @@
 import type { DriverStatus } from '../node-options.ts';
-import type { Proposals } from '../proposals/proposals.ts';
+import type { ProposalQueue } from '../proposals/proposals.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { ApplyFeed } from '../state/apply-feed.ts';
-import type { Compaction } from '../state/compaction.ts';
-import type { StateCare } from '../state/state-care.ts';
-import type { TurnLoop } from './turn-loop.ts';
+import type { EntryApplier } from '../state/apply-feed.ts';
+import type { LogCompactor } from '../state/compaction.ts';
+import type { StateHealthMonitor } from '../state/state-care.ts';
+import type { DriverLoop } from './turn-loop.ts';
 
 /** Subset of the node status that is cheap enough to read on every loop iteration. */
 export interface NodeLoad extends Pick<DriverStatus, 'raft' | 'proposalsWaiting'> {
@@ -12,26 +12,26 @@ export interface NodeLoad extends Pick<DriverStatus, 'raft' | 'proposalsWaiting'
   readonly hasMore: boolean;
 }
 
-export function loadOf({ core, proposals }: { readonly core: Raft; readonly proposals: Proposals }): NodeLoad {
+export function getNodeLoad({ core, proposals }: { readonly core: Raft; readonly proposals: ProposalQueue }): NodeLoad {
   return { raft: core.status(), proposalsWaiting: proposals.waitingCount, hasMore: core.hasReady() };
 }
 
-interface Counting {
-  readonly loop: Pick<TurnLoop, 'turnCount' | 'lateTickCount'>;
-  readonly feed: Pick<ApplyFeed, 'applied'>;
-  readonly proposals: Pick<Proposals, 'waitingCount' | 'forwardedTotal' | 'unknownCount'>;
-  readonly compaction: Pick<Compaction, 'count'>;
-  readonly state: Pick<StateCare, 'isRefetching' | 'refetchedCount'>;
+interface CounterSources {
+  readonly loop: Pick<DriverLoop, 'turnCount' | 'lateTickCount'>;
+  readonly feed: Pick<EntryApplier, 'applied'>;
+  readonly proposals: Pick<ProposalQueue, 'waitingCount' | 'forwardedTotal' | 'unknownCount'>;
+  readonly compaction: Pick<LogCompactor, 'count'>;
+  readonly state: Pick<StateHealthMonitor, 'isRefetching' | 'refetchedCount'>;
 }
 
 /** Collects the counters of the driver's components. */
-export function countsOf({
+export function collectDriverCounters({
   loop,
   feed,
   proposals,
   compaction,
   state,
-}: Counting): Pick<
+}: CounterSources): Pick<
   DriverStatus,
   | 'turns'
   | 'lateTicks'

@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { Append, PeerMessage, Peers } from '../peers/peers.ts';
-import { QuietCommits } from './quiet-commits.ts';
-import { QuietHeartbeats } from './quiet-heartbeats.ts';
+import type { AppendMessage, PeerMessage, PeerTransport } from '../peers/peers.ts';
+import { CommitUpdateTracker } from './quiet-commits.ts';
+import { HeartbeatFilter } from './quiet-heartbeats.ts';
 import type { Message } from '../raft/types.ts';
 
 type AppendReply = Extract<Message, { type: 'append-reply' }>;
@@ -17,14 +17,14 @@ export class Outbox {
   /** Last acknowledgement sent to each peer. */
   readonly #acknowledged = new Map<NodeId, AppendReply>();
   /** Duplicate acknowledgements deferred to the next frame. */
-  readonly #repeated = new Map<NodeId, PeerMessage>();
-  readonly #commits = new Map<NodeId, { readonly kind: 'raft'; readonly message: Append }>();
-  readonly #quietCommits = new QuietCommits();
-  readonly #heartbeats = new QuietHeartbeats();
+  readonly #deferredAcks = new Map<NodeId, PeerMessage>();
+  readonly #deferredCommits = new Map<NodeId, { readonly kind: 'raft'; readonly message: AppendMessage }>();
+  readonly #commitTracker = new CommitUpdateTracker();
+  readonly #heartbeats = new HeartbeatFilter();
 
   add(to: NodeId, message: PeerMessage): void {
-    if (message.kind === 'raft' && !this.#heartbeats.isWanted(to, message.message)) return;
-    this.#quietCommits.answered(to, message);
+    if (message.kind === 'raft' && !this.#heartbeats.shouldSend(to, message.message)) return;
+    this.#commitTracker.recordResponse(to, message);
     if (message.kind === 'raft' && message.message.type === 'append-reply') this.#addReply(to, message.message);
     else if (message.kind === 'raft' && message.message.type === 'append') this.#addAppend(to, message.message);
     else this.#push(to, message);
@@ -33,37 +33,39 @@ export class Outbox {
   /**
    * Sends the queued messages. Call once per loop iteration, and pass `all` on ticks to include every deferred message.
    */
-  flush(peers: Pick<Peers, 'send'>, what: 'news' | 'all'): void {
-    for (const [to, message] of this.#commits) if (what === 'all' || this.#waiting.has(to)) this.#push(to, message);
-    for (const [to, message] of this.#repeated) if (what === 'all' || this.#waiting.has(to)) this.#push(to, message);
+  flush(peers: Pick<PeerTransport, 'send'>, mode: 'news' | 'all'): void {
+    for (const [to, message] of this.#deferredCommits)
+      if (mode === 'all' || this.#waiting.has(to)) this.#push(to, message);
+    for (const [to, message] of this.#deferredAcks)
+      if (mode === 'all' || this.#waiting.has(to)) this.#push(to, message);
     for (const [to, messages] of this.#waiting) peers.send(to, messages);
     this.#waiting.clear();
   }
 
   clear(): void {
     this.#waiting.clear();
-    this.#repeated.clear();
-    this.#commits.clear();
+    this.#deferredAcks.clear();
+    this.#deferredCommits.clear();
   }
 
   /** Resets a peer's tracking state, because earlier messages may not have arrived. */
   disconnected(from: NodeId): void {
     this.#acknowledged.delete(from);
     this.#heartbeats.disconnected(from);
-    this.#quietCommits.disconnected(from);
-    this.#commits.delete(from);
+    this.#commitTracker.disconnected(from);
+    this.#deferredCommits.delete(from);
   }
 
   /** Records an incoming message. Call before the Raft core processes it. */
-  heard(from: NodeId, message: Message): void {
-    this.#heartbeats.heard(from, message);
+  recordReceived(from: NodeId, message: Message): void {
+    this.#heartbeats.recordReceived(from, message);
   }
 
-  #addAppend(to: NodeId, append: Append): void {
+  #addAppend(to: NodeId, append: AppendMessage): void {
     const message = { kind: 'raft', message: append } as const;
-    const mayWait = this.#quietCommits.mayWait(to, append);
-    this.#quietCommits.sent(to, append);
-    if (mayWait) this.#commits.set(to, message);
+    const canDefer = this.#commitTracker.canDefer(to, append);
+    this.#commitTracker.recordAppend(to, append);
+    if (canDefer) this.#deferredCommits.set(to, message);
     else this.#push(to, message);
   }
 
@@ -73,7 +75,7 @@ export class Outbox {
       this.#acknowledged.delete(to);
       this.#push(to, { kind: 'raft', message: reply });
     } else if (before?.term === reply.term && before.index === reply.index) {
-      this.#repeated.set(to, { kind: 'raft', message: reply });
+      this.#deferredAcks.set(to, { kind: 'raft', message: reply });
     } else {
       this.#acknowledged.set(to, reply);
       this.#push(to, { kind: 'raft', message: reply });
@@ -81,19 +83,19 @@ export class Outbox {
   }
 
   #push(to: NodeId, message: PeerMessage): void {
-    if (message.kind === 'raft' && message.message.type === 'append-reply') this.#repeated.delete(to);
+    if (message.kind === 'raft' && message.message.type === 'append-reply') this.#deferredAcks.delete(to);
     // A later append carries a commit index that is at least as high.
-    if (message.kind === 'raft' && message.message.type === 'append') this.#commits.delete(to);
+    if (message.kind === 'raft' && message.message.type === 'append') this.#deferredCommits.delete(to);
     const waiting = this.#waiting.get(to);
     const last = waiting?.at(-1);
     if (waiting === undefined) this.#waiting.set(to, [message]);
-    else if (last !== undefined && isSuperfluous(last, message)) waiting[waiting.length - 1] = message;
+    else if (last !== undefined && isSupersededBy(last, message)) waiting[waiting.length - 1] = message;
     else waiting.push(message);
   }
 }
 
 /** Returns whether `next` makes the immediately preceding `message` redundant. */
-function isSuperfluous(message: PeerMessage, next: PeerMessage): boolean {
+function isSupersededBy(message: PeerMessage, next: PeerMessage): boolean {
   if (message.kind !== 'raft' || next.kind !== 'raft' || message.message.term !== next.message.term) return false;
   const [before, after] = [message.message, next.message];
   if (before.type === 'append' && after.type === 'append') {

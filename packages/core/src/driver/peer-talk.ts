@@ -1,24 +1,24 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { NodeOptions } from '../node-options.ts';
-import type { PeerMessage, Peers } from '../peers/peers.ts';
+import type { PeerMessage, PeerTransport } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Member, Message } from '../raft/types.ts';
-import { type Reports, SealedMessages } from '../proposals/sealed-messages.ts';
-import type { Weight } from '../disk/quarantine.ts';
-import { dispatch, type Receivers } from './dispatch.ts';
-import { Forgeries } from './forgeries.ts';
-import { latestTerm, whyImpossible } from './impossible-message.ts';
+import { type PeerReportSource, EncryptedPeerChannel } from '../proposals/sealed-messages.ts';
+import type { RollbackClaimVerdict } from '../disk/quarantine.ts';
+import { dispatchPeerMessage, type PeerMessageHandlers } from './dispatch.ts';
+import { ForgeryCounter } from './forgeries.ts';
+import { computeTermLimit, findProtocolViolation } from './impossible-message.ts';
 import { Inbox } from './inbox.ts';
 import { Outbox } from './outbox.ts';
-import { whyUnproven } from './unproven-leader.ts';
+import { checkUnprovenLeaderMessage } from './unproven-leader.ts';
 
-export interface PeerTalkOptions extends Pick<NodeOptions, 'id' | 'machine' | 'clock' | 'log' | 'stored'> {
+export interface PeerMessengerOptions extends Pick<NodeOptions, 'id' | 'machine' | 'clock' | 'log' | 'stored'> {
   readonly core: () => Raft;
   /** Returns the current members. */
   readonly members: () => readonly Member[];
-  readonly peers: () => Peers;
-  readonly receivers: () => Receivers;
-  readonly reports: () => Reports;
+  readonly peers: () => PeerTransport;
+  readonly receivers: () => PeerMessageHandlers;
+  readonly reports: () => PeerReportSource;
   readonly enter: (run: () => void) => void;
 }
 
@@ -26,24 +26,24 @@ export interface PeerTalkOptions extends Pick<NodeOptions, 'id' | 'machine' | 'c
  * Sends and receives all peer messages. It batches them per loop iteration, and encrypts those that require the cluster
  * keys in addition to TLS.
  */
-export class PeerTalk {
+export class PeerMessenger {
   readonly outbox: Outbox = new Outbox();
   readonly inbox: Inbox = new Inbox();
-  readonly forgeries: Forgeries;
-  readonly #options: PeerTalkOptions;
-  readonly #sealed: SealedMessages;
-  readonly #latestTerm: number;
+  readonly forgeries: ForgeryCounter;
+  readonly #options: PeerMessengerOptions;
+  readonly #sealed: EncryptedPeerChannel;
+  readonly #termLimit: number;
 
-  constructor(options: PeerTalkOptions) {
+  constructor(options: PeerMessengerOptions) {
     this.#options = options;
-    this.#latestTerm = latestTerm(options.stored.hardState.term);
-    this.forgeries = new Forgeries(options);
-    this.#sealed = new SealedMessages({
+    this.#termLimit = computeTermLimit(options.stored.hardState.term);
+    this.forgeries = new ForgeryCounter(options);
+    this.#sealed = new EncryptedPeerChannel({
       ...options,
       forgeries: this.forgeries,
       send: (to, messages) => options.peers().send(to, messages),
-      hear: (from, message) => options.enter(() => dispatch(options.receivers(), from, message)),
-      sealedHere: (asked) => options.receivers().asked(asked),
+      deliverLocally: (from, message) => options.enter(() => dispatchPeerMessage(options.receivers(), from, message)),
+      onRequestWhileSealed: (requester) => options.receivers().onPeerRequest(requester),
     });
   }
 
@@ -57,10 +57,10 @@ export class PeerTalk {
     return this.#sealed.greeting(to);
   }
 
-  arrived(from: NodeId, messages: readonly PeerMessage[]): void {
-    const taken = this.inbox.take(messages);
+  receive(from: NodeId, messages: readonly PeerMessage[]): void {
+    const accepted = this.inbox.take(messages);
     this.#options.enter(() => {
-      for (const message of taken) this.#hear(from, message);
+      for (const message of accepted) this.#handleMessage(from, message);
     });
   }
 
@@ -68,20 +68,20 @@ export class PeerTalk {
    * Evaluates a peer's claim that the local disk was rolled back. An unproven claim is forged if that peer previously
    * confirmed the disk using the cluster keys.
    */
-  weigh(accuser: NodeId): Weight {
-    if (this.hasShownKeys(accuser)) return 'proven';
-    if (!this.#sealed.hasVouched(accuser)) return 'unproven';
-    this.forgeries.found(
+  verifyClaim(claimant: NodeId): RollbackClaimVerdict {
+    if (this.hasProvenKeys(claimant)) return 'proven';
+    if (!this.#sealed.hasVouched(claimant)) return 'unproven';
+    this.forgeries.record(
       'impossible-message',
-      accuser,
+      claimant,
       'its rollback claim contradicts its earlier authenticated confirmation',
     );
     return 'refuted';
   }
 
   /** Returns whether the peer has proven possession of the cluster keys on its current connection. */
-  hasShownKeys(node: NodeId): boolean {
-    return this.#sealed.hasShownKeys(node);
+  hasProvenKeys(node: NodeId): boolean {
+    return this.#sealed.hasProvenKeys(node);
   }
 
   disconnected(node: NodeId): void {
@@ -89,21 +89,21 @@ export class PeerTalk {
     this.#sealed.disconnected(node);
   }
 
-  #hear(from: NodeId, message: PeerMessage): void {
-    const opened = this.#sealed.opened(from, message);
+  #handleMessage(from: NodeId, message: PeerMessage): void {
+    const opened = this.#sealed.receive(from, message);
     if (opened === undefined) return;
-    const why = opened.kind === 'raft' ? this.#whyImpossible(from, opened.message) : undefined;
-    if (why === undefined) dispatch(this.#options.receivers(), from, opened);
-    else this.forgeries.found('impossible-message', from, why);
+    const reason = opened.kind === 'raft' ? this.#findViolation(from, opened.message) : undefined;
+    if (reason === undefined) dispatchPeerMessage(this.#options.receivers(), from, opened);
+    else this.forgeries.record('impossible-message', from, reason);
   }
 
-  #whyImpossible(from: NodeId, message: Message): string | undefined {
+  #findViolation(from: NodeId, message: Message): string | undefined {
     const { id: to, core, machine } = this.#options;
-    const why = whyImpossible({ from, to, message }, core(), this.#latestTerm);
-    if (why !== undefined || machine.memberSealer() === undefined || this.hasShownKeys(from)) return why;
-    return whyUnproven({ from, message }, core(), {
-      isFounding: (data) => machine.isFounding(data),
-      isGenuine: (entry) => machine.isGenuine(entry),
+    const reason = findProtocolViolation({ from, to, message }, core(), this.#termLimit);
+    if (reason !== undefined || machine.memberSealer() === undefined || this.hasProvenKeys(from)) return reason;
+    return checkUnprovenLeaderMessage({ from, message }, core(), {
+      isBootstrapEntry: (data) => machine.isBootstrapEntry(data),
+      isAuthentic: (entry) => machine.isAuthentic(entry),
       members: this.#options.members(),
     });
   }

@@ -1,8 +1,8 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { Append, PeerMessage } from '../peers/peers.ts';
+import type { AppendMessage, PeerMessage } from '../peers/peers.ts';
 
 /** Term, last entry index and commit index most recently sent to a peer. */
-interface Told {
+interface SentPosition {
   readonly term: number;
   readonly end: number;
   readonly commit: number;
@@ -12,8 +12,8 @@ interface Told {
  * Decides which commit index updates can be deferred. A peer needs one immediately only while it waits for its own
  * proposal or read index to commit. Other updates are piggybacked on the next frame.
  */
-export class QuietCommits {
-  readonly #told = new Map<NodeId, Told>();
+export class CommitUpdateTracker {
+  readonly #lastSent = new Map<NodeId, SentPosition>();
   /** Highest index whose commit each peer is waiting for. */
   readonly #awaited = new Map<NodeId, number>();
 
@@ -21,29 +21,31 @@ export class QuietCommits {
    * Records a proposal or read response that makes the peer wait for an index. Any deferred update is sent with that
    * response.
    */
-  answered(to: NodeId, message: PeerMessage): void {
+  recordResponse(to: NodeId, message: PeerMessage): void {
     if (message.kind !== 'proposed' && message.kind !== 'read-index-reply') return;
     if (message.outcome.kind === 'refused') return;
     const { index } = message.outcome;
-    if ((this.#told.get(to)?.commit ?? 0) < index) this.#awaited.set(to, Math.max(this.#awaited.get(to) ?? 0, index));
+    if ((this.#lastSent.get(to)?.commit ?? 0) < index)
+      this.#awaited.set(to, Math.max(this.#awaited.get(to) ?? 0, index));
   }
 
   /** Returns whether `append` only advances the commit index of a peer that is not waiting for it. */
-  mayWait(to: NodeId, append: Append): boolean {
+  canDefer(to: NodeId, append: AppendMessage): boolean {
     const { term, prevIndex, commit, entries } = append;
-    const told = this.#told.get(to);
-    if (entries.length > 0 || told?.term !== term || told.end !== prevIndex || told.commit >= commit) return false;
+    const lastSent = this.#lastSent.get(to);
+    if (entries.length > 0 || lastSent?.term !== term || lastSent.end !== prevIndex || lastSent.commit >= commit)
+      return false;
     return !this.#awaited.has(to);
   }
 
   /** Records an append, whether it is sent now or deferred. */
-  sent(to: NodeId, { term, prevIndex, commit, entries }: Append): void {
-    this.#told.set(to, { term, end: prevIndex + entries.length, commit });
+  recordAppend(to: NodeId, { term, prevIndex, commit, entries }: AppendMessage): void {
+    this.#lastSent.set(to, { term, end: prevIndex + entries.length, commit });
     if ((this.#awaited.get(to) ?? Number.POSITIVE_INFINITY) <= commit) this.#awaited.delete(to);
   }
 
   disconnected(from: NodeId): void {
-    this.#told.delete(from);
+    this.#lastSent.delete(from);
     this.#awaited.delete(from);
   }
 }

@@ -1,7 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { heartbeatsWithheldMax } from '../limits.ts';
-import { QuietHeartbeats } from './quiet-heartbeats.ts';
+import { suppressedHeartbeatsMax } from '../limits.ts';
+import { HeartbeatFilter } from './quiet-heartbeats.ts';
 import type { Message } from '../raft/types.ts';
 
 const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
@@ -19,77 +19,78 @@ function heartbeat(readPosition = 0, term = 3): Message {
   return { ...toPeer, term: Term(term), type: 'heartbeat', commit: LogIndex(0), readPosition };
 }
 
-function acknowledged(index: number, of: { rejected?: boolean; term?: number } = {}): Message {
-  const { rejected = false, term = 3 } = of;
+function appendReply(index: number, options: { rejected?: boolean; term?: number } = {}): Message {
+  const { rejected = false, term = 3 } = options;
   return { ...toLeader, term: Term(term), type: 'append-reply', index: LogIndex(index), rejected, ...noHints };
 }
 
-function echo(readPosition: number): Message {
+function heartbeatReply(readPosition: number): Message {
   return { ...toLeader, type: 'heartbeat-reply', readPosition };
 }
 
 /** Returns a filter whose peer has confirmed read position 0 and acknowledged entries. */
-function busy(): QuietHeartbeats {
-  const quiet = new QuietHeartbeats();
-  quiet.isWanted(n2, heartbeat());
-  quiet.heard(n2, echo(0));
-  quiet.isWanted(n2, entries());
-  quiet.heard(n2, acknowledged(1));
-  return quiet;
+function createActiveFilter(): HeartbeatFilter {
+  const filter = new HeartbeatFilter();
+  filter.shouldSend(n2, heartbeat());
+  filter.recordReceived(n2, heartbeatReply(0));
+  filter.shouldSend(n2, entries());
+  filter.recordReceived(n2, appendReply(1));
+  return filter;
 }
 
 test('suppresses one heartbeat after the peer acknowledges entries', () => {
-  const quiet = busy();
-  expect(quiet.isWanted(n2, heartbeat())).toBe(false);
-  expect(quiet.isWanted(n2, heartbeat())).toBe(true);
+  const filter = createActiveFilter();
+  expect(filter.shouldSend(n2, heartbeat())).toBe(false);
+  expect(filter.shouldSend(n2, heartbeat())).toBe(true);
 });
 
-const wanted: readonly (readonly [when: string, quiet: (quiet: QuietHeartbeats) => Message])[] = [
+const requiredCases: readonly (readonly [when: string, quiet: (filter: HeartbeatFilter) => Message])[] = [
   ['with a new read position', () => heartbeat(1)],
   ['in another term', () => heartbeat(0, 4)],
   [
     'after a disconnect',
-    (quiet) => {
-      quiet.disconnected(n2);
+    (filter) => {
+      filter.disconnected(n2);
       return heartbeat();
     },
   ],
 ];
-test.each(wanted)('a heartbeat %s is sent', (_when, prepare) => {
-  const quiet = busy();
-  expect(quiet.isWanted(n2, prepare(quiet))).toBe(true);
+test.each(requiredCases)('a heartbeat %s is sent', (_when, prepare) => {
+  const filter = createActiveFilter();
+  expect(filter.shouldSend(n2, prepare(filter))).toBe(true);
 });
 
 test('a heartbeat to another peer is sent', () => {
-  expect(busy().isWanted(n3, heartbeat())).toBe(true);
+  expect(createActiveFilter().shouldSend(n3, heartbeat())).toBe(true);
 });
 
 const unanswered: readonly (readonly [what: string, reply: Message | undefined])[] = [
   ['nothing', undefined],
-  ['a rejection', acknowledged(2, { rejected: true })],
-  ['a stale acknowledgement', acknowledged(1)],
-  ['an acknowledgement of another term', acknowledged(2, { term: 2 })],
+  ['a rejection', appendReply(2, { rejected: true })],
+  ['a stale acknowledgement', appendReply(1)],
+  ['an acknowledgement of another term', appendReply(2, { term: 2 })],
 ];
 test.each(unanswered)('sends a heartbeat to a peer that responds with %s', (_what, reply) => {
-  const quiet = busy();
-  expect(quiet.isWanted(n2, heartbeat())).toBe(false);
-  quiet.isWanted(n2, entries());
-  if (reply !== undefined) quiet.heard(n2, reply);
-  expect(quiet.isWanted(n2, heartbeat())).toBe(true);
+  const filter = createActiveFilter();
+  expect(filter.shouldSend(n2, heartbeat())).toBe(false);
+  filter.shouldSend(n2, entries());
+  if (reply !== undefined) filter.recordReceived(n2, reply);
+  expect(filter.shouldSend(n2, heartbeat())).toBe(true);
 });
 
 test('limits consecutive suppressed heartbeats', () => {
-  const quiet = busy();
-  const sent = Array.from({ length: heartbeatsWithheldMax + 2 }, (_, round) => {
-    const isSent = quiet.isWanted(n2, heartbeat());
-    quiet.isWanted(n2, entries());
-    quiet.heard(n2, acknowledged(round + 2));
+  const filter = createActiveFilter();
+  const sent = Array.from({ length: suppressedHeartbeatsMax + 2 }, (_, round) => {
+    const isSent = filter.shouldSend(n2, heartbeat());
+    filter.shouldSend(n2, entries());
+    filter.recordReceived(n2, appendReply(round + 2));
     return isSent;
   });
-  expect(sent).toEqual([...Array.from({ length: heartbeatsWithheldMax }, () => false), true, false]);
+  expect(sent).toEqual([...Array.from({ length: suppressedHeartbeatsMax }, () => false), true, false]);
 });
 
 test('passes all other message types', () => {
-  const quiet = busy();
-  for (const message of [entries(), acknowledged(9), echo(4)]) expect(quiet.isWanted(n2, message)).toBe(true);
+  const filter = createActiveFilter();
+  for (const message of [entries(), appendReply(9), heartbeatReply(4)])
+    expect(filter.shouldSend(n2, message)).toBe(true);
 });

@@ -1,17 +1,17 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { heartbeatsWithheldMax } from '../limits.ts';
+import { suppressedHeartbeatsMax } from '../limits.ts';
 import type { Message } from '../raft/types.ts';
 
 /** Replication activity with one peer in one term. */
-interface Line {
+interface PeerActivity {
   readonly term: number;
   /** Whether entries were sent since the last heartbeat was due. `isAcknowledged` covers the same interval. */
   isSent: boolean;
-  isAnswered: boolean;
+  isAcknowledged: boolean;
   acknowledged: number;
   /** The newest read position that the peer has echoed. */
   echoed: number;
-  withheld: number;
+  suppressed: number;
 }
 
 /**
@@ -19,40 +19,40 @@ interface Line {
  * response would only make the leader resend in-flight entries. ReadIndex heartbeats are always sent, and consecutive
  * suppressions are limited. Raft treats a suppressed heartbeat as lost.
  */
-export class QuietHeartbeats {
-  readonly #lines = new Map<NodeId, Line>();
+export class HeartbeatFilter {
+  readonly #activity = new Map<NodeId, PeerActivity>();
 
   /** Records an outgoing message and returns false if it is a redundant heartbeat. */
-  isWanted(to: NodeId, message: Message): boolean {
-    if (message.type === 'append' && message.entries.length > 0) this.#line(to, message.term).isSent = true;
+  shouldSend(to: NodeId, message: Message): boolean {
+    if (message.type === 'append' && message.entries.length > 0) this.#getActivity(to, message.term).isSent = true;
     if (message.type !== 'heartbeat') return true;
-    const line = this.#line(to, message.term);
-    const isKnown = line.isSent && line.isAnswered && message.readPosition <= line.echoed;
-    line.isSent = false;
-    line.isAnswered = false;
-    line.withheld = isKnown && line.withheld < heartbeatsWithheldMax ? line.withheld + 1 : 0;
-    return line.withheld === 0;
+    const activity = this.#getActivity(to, message.term);
+    const isRedundant = activity.isSent && activity.isAcknowledged && message.readPosition <= activity.echoed;
+    activity.isSent = false;
+    activity.isAcknowledged = false;
+    activity.suppressed = isRedundant && activity.suppressed < suppressedHeartbeatsMax ? activity.suppressed + 1 : 0;
+    return activity.suppressed === 0;
   }
 
-  heard(from: NodeId, message: Message): void {
-    const line = this.#lines.get(from);
-    if (line === undefined || line.term !== message.term) return;
-    if (message.type === 'heartbeat-reply') line.echoed = Math.max(line.echoed, message.readPosition);
-    if (message.type !== 'append-reply' || message.rejected || message.index <= line.acknowledged) return;
-    line.acknowledged = message.index;
-    line.isAnswered = true;
+  recordReceived(from: NodeId, message: Message): void {
+    const activity = this.#activity.get(from);
+    if (activity === undefined || activity.term !== message.term) return;
+    if (message.type === 'heartbeat-reply') activity.echoed = Math.max(activity.echoed, message.readPosition);
+    if (message.type !== 'append-reply' || message.rejected || message.index <= activity.acknowledged) return;
+    activity.acknowledged = message.index;
+    activity.isAcknowledged = true;
   }
 
   disconnected(from: NodeId): void {
-    this.#lines.delete(from);
+    this.#activity.delete(from);
   }
 
-  #line(node: NodeId, term: number): Line {
-    const known = this.#lines.get(node);
+  #getActivity(node: NodeId, term: number): PeerActivity {
+    const known = this.#activity.get(node);
     if (known?.term === term) return known;
     // Starting `echoed` at -1 ensures that the first heartbeat is sent.
-    const line = { term, isSent: false, isAnswered: false, acknowledged: 0, echoed: -1, withheld: 0 };
-    this.#lines.set(node, line);
-    return line;
+    const activity = { term, isSent: false, isAcknowledged: false, acknowledged: 0, echoed: -1, withheld: 0 };
+    this.#activity.set(node, activity);
+    return activity;
   }
 }

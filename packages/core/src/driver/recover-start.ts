@@ -2,12 +2,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { termMax } from '../limits.ts';
 import type { StoredLog } from '../log/log-store.ts';
-import { withRoster } from '../members/founding.ts';
+import { backfillRoster } from '../members/founding.ts';
 import type { StateMachine } from '../port.ts';
 import type { HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 
 /** Initial state of a node. `stored` describes the log after `firstWrite` is durable. */
-export interface Start {
+export interface StartupState {
   /** Applied index of the state machine. For a corrupt state, this is the log's snapshot index. */
   readonly stateApplied: LogIndex;
   readonly stored: StoredLog;
@@ -22,14 +22,15 @@ export interface Start {
  *
  * @throws {LockstepError} `damaged` if a crash cannot explain a mismatch. Such a node must not vote.
  */
-export function recoverStart(stored: StoredLog, machine: StateMachine, bootstrap: Membership): Start {
-  requireTerm(stored);
+export function recoverStartupState(stored: StoredLog, machine: StateMachine, bootstrap: Membership): StartupState {
+  requireValidTerm(stored);
   const installed = machine.installedSnapshot?.();
-  const firstWrite = installed === undefined || logHolds(stored, installed) ? undefined : resetTo(installed, stored);
-  const log = firstWrite === undefined || installed === undefined ? stored : afterReset(stored, installed);
+  const firstWrite =
+    installed === undefined || isSnapshotInLog(stored, installed) ? undefined : buildResetBatch(installed, stored);
+  const log = firstWrite === undefined || installed === undefined ? stored : buildResetLog(stored, installed);
   // A corrupt state is replaced before it applies entries, so ignore its applied index.
-  const isDamaged = machine.isDamaged?.() ?? false;
-  const applied = isDamaged ? log.snapshot.index : machine.appliedIndex();
+  const isCorrupt = machine.isCorrupt?.() ?? false;
+  const applied = isCorrupt ? log.snapshot.index : machine.appliedIndex();
   if (applied > log.lastIndex) {
     throw new LockstepError(
       'damaged',
@@ -44,8 +45,8 @@ export function recoverStart(stored: StoredLog, machine: StateMachine, bootstrap
   }
   const isNew = log.membership.voters.length === 0 && log.appliedMembershipIndex === 0;
   const membership = isNew
-    ? { ...bootstrap, ...kept(log.membership) }
-    : withRoster(log.membership, log.appliedMembershipIndex, bootstrap);
+    ? { ...bootstrap, ...pickRoster(log.membership) }
+    : backfillRoster(log.membership, log.appliedMembershipIndex, bootstrap);
   return {
     stateApplied: LogIndex(applied),
     stored: { ...log, membership },
@@ -58,7 +59,7 @@ export function recoverStart(stored: StoredLog, machine: StateMachine, bootstrap
  * Rejects a stored term above `termMax`. Earlier builds accepted forged terms that were too high for any further
  * election.
  */
-function requireTerm({ hardState: { term } }: StoredLog): void {
+function requireValidTerm({ hardState: { term } }: StoredLog): void {
   if (term <= termMax) return;
   throw new LockstepError(
     'damaged',
@@ -67,19 +68,19 @@ function requireTerm({ hardState: { term } }: StoredLog): void {
 }
 
 /** Preserves the roster of a joining node that a forced recovery excluded before it learned the membership. */
-function kept({ roster }: Membership): Pick<Membership, 'roster'> {
+function pickRoster({ roster }: Membership): Pick<Membership, 'roster'> {
   return roster === undefined ? {} : { roster };
 }
 
 /** Returns whether the log contains the snapshot's last entry, or has committed or compacted past it. */
-function logHolds(stored: StoredLog, snapshot: SnapshotMeta): boolean {
+function isSnapshotInLog(stored: StoredLog, snapshot: SnapshotMeta): boolean {
   if (snapshot.index <= stored.snapshot.index || snapshot.index <= stored.hardState.commit) return true;
   if (snapshot.index > stored.lastIndex) return false;
   const run = stored.termRuns.findLast((candidate) => candidate.firstIndex <= snapshot.index);
   return run?.term === snapshot.term;
 }
 
-function resetTo(snapshot: SnapshotMeta, stored: StoredLog): PersistBatch {
+function buildResetBatch(snapshot: SnapshotMeta, stored: StoredLog): PersistBatch {
   return {
     sequence: 0,
     hardState: hardStateAt(snapshot, stored),
@@ -97,7 +98,7 @@ function hardStateAt(snapshot: SnapshotMeta, stored: StoredLog): HardState {
   return { term: snapshot.term, vote: NodeId(0), commit: snapshot.index };
 }
 
-function afterReset(stored: StoredLog, snapshot: SnapshotMeta): StoredLog {
+function buildResetLog(stored: StoredLog, snapshot: SnapshotMeta): StoredLog {
   return {
     hardState: hardStateAt(snapshot, stored),
     snapshot,

@@ -1,7 +1,7 @@
 import type { Ready, Role } from '../raft/types.ts';
 
 /** Logs this node's leadership changes and counts the elections that it starts. */
-export class RoleWatch {
+export class RoleTracker {
   readonly #log: (event: 'leader' | 'not-leader', fields: { readonly term: number }) => void;
   #role: Role = 'follower';
   electionsStarted = 0;
@@ -10,7 +10,7 @@ export class RoleWatch {
     this.#log = log;
   }
 
-  note({ role, term }: Ready): void {
+  observe({ role, term }: Ready): void {
     if (role === this.#role) return;
     if (role === 'candidate') this.electionsStarted++;
     if (role === 'leader') this.#log('leader', { term });

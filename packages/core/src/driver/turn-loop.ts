@@ -1,7 +1,7 @@
 import { lateTicksMax } from '../limits.ts';
 import type { Clock } from '../clocks/timings.ts';
 
-export interface TurnLoopOptions {
+export interface DriverLoopOptions {
   readonly clock: Clock;
   readonly tickMs: number;
   /** Schedules a loop iteration after pending I/O. */
@@ -15,9 +15,9 @@ export interface TurnLoopOptions {
  * Serializes all of a node's work into loop iterations (turns). A late timer produces only one tick, so that a paused
  * process reads its pending messages before any election timeout expires.
  */
-export class TurnLoop {
-  readonly #options: TurnLoopOptions;
-  #entered: (() => void)[] = [];
+export class DriverLoop {
+  readonly #options: DriverLoopOptions;
+  #queue: (() => void)[] = [];
   #isScheduled = false;
   #isStopped = false;
   #isTickDue = false;
@@ -26,7 +26,7 @@ export class TurnLoop {
   turnCount = 0;
   lateTickCount = 0;
 
-  constructor(options: TurnLoopOptions) {
+  constructor(options: DriverLoopOptions) {
     this.#options = options;
     this.#lastTimerMs = options.clock.nowMs();
   }
@@ -43,7 +43,7 @@ export class TurnLoop {
   /** Queues `run` for the start of the next iteration, in FIFO order. */
   enter(run: () => void): void {
     if (this.#isStopped) return;
-    this.#entered.push(run);
+    this.#queue.push(run);
     this.wake();
   }
 
@@ -56,7 +56,7 @@ export class TurnLoop {
 
   stop(): void {
     this.#isStopped = true;
-    this.#entered = [];
+    this.#queue = [];
     this.#cancelTimer();
   }
 
@@ -65,9 +65,9 @@ export class TurnLoop {
     if (this.#isStopped) return;
     this.turnCount++;
     try {
-      const entered = this.#entered;
-      this.#entered = [];
-      for (const run of entered) run();
+      const queued = this.#queue;
+      this.#queue = [];
+      for (const run of queued) run();
       const isTick = this.#isTickDue;
       this.#isTickDue = false;
       this.#options.turn(isTick);

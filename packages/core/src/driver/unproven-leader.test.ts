@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { encodeMembershipChange } from '../raft/membership-codec.ts';
 import { encodeMembers } from '../raft/roster-codec.ts';
 import type { Member, MembershipStep } from '../raft/types.ts';
-import { whyUnproven } from './unproven-leader.ts';
+import { checkUnprovenLeaderMessage } from './unproven-leader.ts';
 
-const [leader, self, newcomer] = [NodeId(2), NodeId(1), NodeId(3)];
+const [leader, self, joiningNode] = [NodeId(2), NodeId(1), NodeId(3)];
 const member = (node: NodeId, incarnation: number, pin = 'pin'): Member => ({
   node,
   name: `node-${node}`,
@@ -16,21 +16,25 @@ const member = (node: NodeId, incarnation: number, pin = 'pin'): Member => ({
   incarnation,
 });
 
-function whyChange(steps: readonly MembershipStep[], told: readonly Member[]): string | undefined {
-  const data = encodeMembershipChange({ transition: 'auto', steps, context: encodeMembers(told) });
+function validateChange(steps: readonly MembershipStep[], updated: readonly Member[]): string | undefined {
+  const data = encodeMembershipChange({ transition: 'auto', steps, context: encodeMembers(updated) });
   const entry = { index: LogIndex(8), term: Term(5), type: 'membership', data } as const;
-  const place = { prevIndex: LogIndex(7), prevTerm: Term(5), commit: LogIndex(7) };
-  const message = { type: 'append', from: leader, to: self, term: Term(5), ...place, entries: [entry] } as const;
+  const position = { prevIndex: LogIndex(7), prevTerm: Term(5), commit: LogIndex(7) };
+  const message = { type: 'append', from: leader, to: self, term: Term(5), ...position, entries: [entry] } as const;
   const core = { holds: () => false, lastIndex: LogIndex(7) };
-  const members = [member(self, 11), member(leader, 22), member(newcomer, 0)];
-  return whyUnproven({ from: leader, message }, core, { isFounding: () => false, isGenuine: () => false, members });
+  const members = [member(self, 11), member(leader, 22), member(joiningNode, 0)];
+  return checkUnprovenLeaderMessage({ from: leader, message }, core, {
+    isBootstrapEntry: () => false,
+    isAuthentic: () => false,
+    members,
+  });
 }
 
 test('a sealed leader may record a new incarnation, but make no other member change', () => {
-  const update = [{ kind: 'update', node: newcomer }] as const;
-  expect(whyChange(update, [member(newcomer, 33)])).toBeUndefined();
+  const update = [{ kind: 'update', node: joiningNode }] as const;
+  expect(validateChange(update, [member(joiningNode, 33)])).toBeUndefined();
   const refused = /^its entry 8 is of type membership, and node 2 leads without having proven the cluster keys/;
-  expect(whyChange(update, [member(newcomer, 33, 'another key')])).toMatch(refused);
-  expect(whyChange([{ kind: 'update', node: self }], [member(self, 99)])).toMatch(refused);
-  expect(whyChange([{ kind: 'remove', node: newcomer }], [member(newcomer, 33)])).toMatch(refused);
+  expect(validateChange(update, [member(joiningNode, 33, 'another key')])).toMatch(refused);
+  expect(validateChange([{ kind: 'update', node: self }], [member(self, 99)])).toMatch(refused);
+  expect(validateChange([{ kind: 'remove', node: joiningNode }], [member(joiningNode, 33)])).toMatch(refused);
 });

@@ -14,28 +14,28 @@ import type { Entry, Member, Message } from '../raft/types.ts';
  * leader only appends a no-op, completes pending changes and replicates earlier entries. Earlier transactions can be
  * authenticated; other entries wait for proof of the keys.
  */
-export function whyUnproven(
+export function checkUnprovenLeaderMessage(
   { from, message }: { readonly from: NodeId; readonly message: Message },
-  core: Pick<Raft, 'holds' | 'lastIndex'>,
-  known: Pick<StateMachine, 'isFounding' | 'isGenuine'> & { readonly members: readonly Member[] },
+  core: Pick<Raft, 'hasEntry' | 'lastIndex'>,
+  known: Pick<StateMachine, 'isBootstrapEntry' | 'isAuthentic'> & { readonly members: readonly Member[] },
 ): string | undefined {
-  const unseal = `, and node ${from} leads without having proven the cluster keys: see docs/operations/disk.md`;
+  const hint = `, and node ${from} leads without having proven the cluster keys: see docs/operations/disk.md`;
   // A node with an empty log has no data to lose and no other way to join.
   if (core.lastIndex === 0) return undefined;
-  if (message.type === 'snapshot') return `it contains a snapshot${unseal}`;
+  if (message.type === 'snapshot') return `it contains a snapshot${hint}`;
   if (message.type !== 'append') return undefined;
-  const unknown = message.entries.find((entry) => !core.holds(entry) && !isHarmless(entry, known));
-  return unknown === undefined ? undefined : `its entry ${unknown.index} is of type ${unknown.type}${unseal}`;
+  const unknown = message.entries.find((entry) => !core.hasEntry(entry) && !isHarmless(entry, known));
+  return unknown === undefined ? undefined : `its entry ${unknown.index} is of type ${unknown.type}${hint}`;
 }
 
-function isHarmless(entry: Entry, known: Parameters<typeof whyUnproven>[2]): boolean {
+function isHarmless(entry: Entry, known: Parameters<typeof checkUnprovenLeaderMessage>[2]): boolean {
   switch (entry.type) {
     case 'noop':
       return true;
     case 'transactions':
-      return known.isGenuine(entry);
+      return known.isAuthentic(entry);
     case 'control':
-      return known.isFounding(entry.data);
+      return known.isBootstrapEntry(entry.data);
     case 'membership':
       return isHarmlessChange(entry.data, known.members);
     default:
@@ -49,22 +49,23 @@ function isHarmlessChange(data: Uint8Array, members: readonly Member[]): boolean
     const { steps, context } = decodeMembershipChange(data);
     if (context.length === 0) return steps.length === 0;
     return (
-      steps.every(({ kind }) => kind === 'update') && decodeMembers(context).every((told) => isNewDisk(told, members))
+      steps.every(({ kind }) => kind === 'update') &&
+      decodeMembers(context).every((updated) => isFirstIncarnation(updated, members))
     );
   } catch {
     return false;
   }
 }
 
-function isNewDisk(told: Member, members: readonly Member[]): boolean {
-  const before = members.find(({ node }) => node === told.node);
+function isFirstIncarnation(updated: Member, members: readonly Member[]): boolean {
+  const before = members.find(({ node }) => node === updated.node);
   if (before === undefined || before.incarnation !== 0) return false;
   const { name, peerAddress, apiAddress, grpcAddress, pin } = before;
   return (
-    told.name === name &&
-    told.peerAddress === peerAddress &&
-    told.apiAddress === apiAddress &&
-    told.grpcAddress === grpcAddress &&
-    told.pin === pin
+    updated.name === name &&
+    updated.peerAddress === peerAddress &&
+    updated.apiAddress === apiAddress &&
+    updated.grpcAddress === grpcAddress &&
+    updated.pin === pin
   );
 }

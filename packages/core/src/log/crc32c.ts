@@ -8,11 +8,18 @@ export function crc32c(bytes: Uint8Array, from: number, until: number): number {
   for (; at + 4 <= until; at += 4) {
     // Slicing-by-4 is three times as fast as a byte-wise loop, which matters because a full scan reads up to 64 MiB.
     crc ^=
-      (byte(bytes, at) | (byte(bytes, at + 1) << 8) | (byte(bytes, at + 2) << 16) | (byte(bytes, at + 3) << 24)) >>> 0;
+      (readByte(bytes, at) |
+        (readByte(bytes, at + 1) << 8) |
+        (readByte(bytes, at + 2) << 16) |
+        (readByte(bytes, at + 3) << 24)) >>>
+      0;
     crc =
-      look(768 + (crc & 255)) ^ look(512 + ((crc >>> 8) & 255)) ^ look(256 + ((crc >>> 16) & 255)) ^ look(crc >>> 24);
+      lookup(768 + (crc & 255)) ^
+      lookup(512 + ((crc >>> 8) & 255)) ^
+      lookup(256 + ((crc >>> 16) & 255)) ^
+      lookup(crc >>> 24);
   }
-  for (; at < until; at++) crc = look((crc ^ byte(bytes, at)) & 255) ^ (crc >>> 8);
+  for (; at < until; at++) crc = lookup((crc ^ readByte(bytes, at)) & 255) ^ (crc >>> 8);
   return (crc ^ 0xffff_ffff) >>> 0;
 }
 
@@ -20,14 +27,14 @@ export function crc32c(bytes: Uint8Array, from: number, until: number): number {
  * Reverses LevelDB's CRC masking (a rotation and an offset), which makes it safe to checksum data that contains
  * checksums.
  */
-export function unmasked(masked: number): number {
+export function unmaskCrc(masked: number): number {
   const rotated = (masked - 0xa282_ead8) >>> 0;
   return ((rotated >>> 17) | (rotated << 15)) >>> 0;
 }
 
-const tables = castagnoliTables();
+const tables = buildCastagnoliTables();
 
-function castagnoliTables(): Uint32Array {
+function buildCastagnoliTables(): Uint32Array {
   const table = new Uint32Array(4 * 256);
   for (let value = 0; value < 256; value++) {
     let crc = value;
@@ -41,10 +48,10 @@ function castagnoliTables(): Uint32Array {
   return table;
 }
 
-function look(at: number): number {
+function lookup(at: number): number {
   return tables[at] ?? 0;
 }
 
-function byte(bytes: Uint8Array, at: number): number {
+function readByte(bytes: Uint8Array, at: number): number {
   return bytes[at] ?? 0;
 }

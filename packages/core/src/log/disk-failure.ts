@@ -2,13 +2,13 @@
  * Error codes for a full, over-quota or failing disk. EROFS is included because a failed file system is remounted
  * read-only.
  */
-const codes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG', 'EIO', 'EROFS'];
+const diskErrorCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG', 'EIO', 'EROFS'];
 
 /**
  * Matches disk errors from LevelDB, which reports only the path and the strerror(3) text of glibc or musl. A truncated
  * table gives "Invalid argument".
  */
-const wordsOfLevelDb =
+const levelDbDiskErrorPattern =
   /^IO error: .*: (?:No space left on device|(?:Disk q|Q)uota exceeded|File too large|(?:Input\/output|I\/O) error|Read-only file system|Invalid argument)$/i;
 
 /**
@@ -18,6 +18,8 @@ const wordsOfLevelDb =
 export function isDiskFailure(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   return (
-    ('code' in error && codes.includes(error.code)) || wordsOfLevelDb.test(error.message) || isDiskFailure(error.cause)
+    ('code' in error && diskErrorCodes.includes(error.code)) ||
+    levelDbDiskErrorPattern.test(error.message) ||
+    isDiskFailure(error.cause)
   );
 }

@@ -3,21 +3,21 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { afterEach, describe, expect, test } from 'vitest';
-import { termLeapMax } from '../limits.ts';
+import { termIncreaseMax } from '../limits.ts';
 import { encodeMembershipChange } from '../raft/membership-codec.ts';
 import { encodeMembers } from '../raft/roster-codec.ts';
 import type { Entry, Membership } from '../raft/types.ts';
-import { forceLevelLog, type ForceOptions, type ForcePlan } from './force-level-log.ts';
+import { forceSingleNodeMembership, type ForceMembershipOptions, type ForceMembershipPlan } from './force-level-log.ts';
 import { openLevelLog } from './level-log.ts';
 import {
-  batch,
-  entries,
-  hardState,
-  read,
+  createBatch,
+  createEntries,
+  createHardState,
+  readRange,
   saveMembership,
   threeVoters,
-  withLearner,
-  write,
+  membershipWithLearner,
+  writeBatches,
 } from './log-samples.fixture.ts';
 
 const clusterId = 'c1';
@@ -43,23 +43,36 @@ const open = (directory: string): ReturnType<typeof openLevelLog> =>
   });
 
 /** Creates a log of nine entries (five committed) followed by `more`, and returns its directory. */
-async function written(membership = threeVoters, more: readonly Entry[] = []): Promise<string> {
+async function createLog(membership = threeVoters, more: readonly Entry[] = []): Promise<string> {
   const directory = newDirectory();
   const { store } = await open(directory);
-  await write(store, batch({ entries: [...entries(1, 9, 4), ...more], hardState: hardState(6, 2, 5) }));
+  await writeBatches(
+    store,
+    createBatch({ entries: [...createEntries(1, 9, 4), ...more], hardState: createHardState(6, 2, 5) }),
+  );
   if (membership !== threeVoters) await saveMembership(store, membership, 5);
   await store.close();
   return directory;
 }
 
-const word = Buffer.from('by force');
+const controlData = Buffer.from('by force');
 
-const force = (directory: string, more: Partial<ForceOptions> = {}): ReturnType<typeof forceLevelLog> =>
-  forceLevelLog({ directory, clusterId, node, founders: [], decide: () => Promise.resolve(word), ...more });
+const force = (
+  directory: string,
+  more: Partial<ForceMembershipOptions> = {},
+): ReturnType<typeof forceSingleNodeMembership> =>
+  forceSingleNodeMembership({
+    directory,
+    clusterId,
+    node,
+    initialMembers: [],
+    decide: () => Promise.resolve(controlData),
+    ...more,
+  });
 
 /** Returns the recovery plan without modifying the log. */
-async function told(directory: string, more: Partial<ForceOptions> = {}): Promise<ForcePlan> {
-  let found: ForcePlan | undefined;
+async function dryRun(directory: string, more: Partial<ForceMembershipOptions> = {}): Promise<ForceMembershipPlan> {
+  let found: ForceMembershipPlan | undefined;
   await force(directory, {
     ...more,
     decide: (plan) => {
@@ -70,13 +83,13 @@ async function told(directory: string, more: Partial<ForceOptions> = {}): Promis
   return found ?? expect.unreachable();
 }
 
-interface Found {
+interface LogSummary {
   readonly membership: Membership;
   readonly hardState: unknown;
   readonly last: number;
 }
 
-async function readSummary(directory: string): Promise<Found> {
+async function readSummary(directory: string): Promise<LogSummary> {
   const { stored, store } = await open(directory);
   await store.close();
   return { membership: stored.membership, hardState: stored.hardState, last: stored.lastIndex };
@@ -85,14 +98,14 @@ async function readSummary(directory: string): Promise<Found> {
 describe('forcing the membership fails', () => {
   test('if the log is missing or belongs to another node or cluster', async () => {
     await expect(force(newDirectory())).rejects.toMatchObject({ code: 'not-initialized' });
-    const directory = await written();
+    const directory = await createLog();
     await expect(force(directory, { node: NodeId(2) })).rejects.toMatchObject({ code: 'failed-precondition' });
     await expect(force(directory, { clusterId: 'c2' })).rejects.toMatchObject({ code: 'failed-precondition' });
     expect((await readSummary(directory)).membership).toEqual(threeVoters);
   });
 
   test('while the node runs', async () => {
-    const directory = await written();
+    const directory = await createLog();
     const { store } = await open(directory);
     await expect(force(directory)).rejects.toMatchObject({
       code: 'failed-precondition',
@@ -103,24 +116,28 @@ describe('forcing the membership fails', () => {
 
   test('if the node is the only voter, was removed or is not a member', async () => {
     const alone = { ...threeVoters, voters: [node] };
-    await expect(force(await written(alone))).rejects.toThrow('node 1 is its cluster’s only voter');
+    await expect(force(await createLog(alone))).rejects.toThrow('node 1 is its cluster’s only voter');
     const others = { ...threeVoters, voters: [NodeId(2), NodeId(3)] };
-    await expect(force(await written(others))).rejects.toThrow('does not know of its cluster yet');
-    const { roster } = withLearner;
+    await expect(force(await createLog(others))).rejects.toThrow('does not know of its cluster yet');
+    const { roster } = membershipWithLearner;
     if (roster === undefined) return expect.unreachable();
-    const gone = { ...threeVoters, roster: { ...roster, removed: [{ node, pin: '' }] } };
-    return expect(force(await written(gone))).rejects.toThrow('node 1 was removed from its cluster');
+    const afterRemoval = { ...threeVoters, roster: { ...roster, removed: [{ node, pin: '' }] } };
+    return expect(force(await createLog(afterRemoval))).rejects.toThrow('node 1 was removed from its cluster');
   });
 
   test('without changing the log if the decide callback throws', async () => {
-    const directory = await written(withLearner);
+    const directory = await createLog(membershipWithLearner);
     const decide = (): Promise<never> => Promise.reject(new Error('not now'));
     await expect(force(directory, { decide })).rejects.toThrow('not now');
-    expect(await readSummary(directory)).toEqual({ membership: withLearner, hardState: hardState(6, 2, 5), last: 9 });
+    expect(await readSummary(directory)).toEqual({
+      membership: membershipWithLearner,
+      hardState: createHardState(6, 2, 5),
+      last: 9,
+    });
   });
 
   test('if a table file is corrupt', async () => {
-    const directory = await written();
+    const directory = await createLog();
     await readSummary(directory);
     const table = readdirSync(directory).find((name) => name.endsWith('.ldb')) ?? '';
     truncateSync(join(directory, table), statSync(join(directory, table)).size - 1);
@@ -130,19 +147,23 @@ describe('forcing the membership fails', () => {
 
 describe('forcing the membership', () => {
   test('reports what would be lost and changes nothing in a dry run', async () => {
-    const directory = await written(withLearner);
-    const { forced } = await told(directory);
-    expect(forced).toMatchObject({ lastIndex: 9, lastTerm: 4, commit: 5, before: withLearner });
+    const directory = await createLog(membershipWithLearner);
+    const { forced } = await dryRun(directory);
+    expect(forced).toMatchObject({ lastIndex: 9, lastTerm: 4, commit: 5, before: membershipWithLearner });
     expect(forced.leftBehind.map(({ node: left, name }) => [left, name])).toEqual([
       [2, ''],
       [3, ''],
       [4, 'four'],
     ]);
-    expect(await readSummary(directory)).toEqual({ membership: withLearner, hardState: hardState(6, 2, 5), last: 9 });
+    expect(await readSummary(directory)).toEqual({
+      membership: membershipWithLearner,
+      hardState: createHardState(6, 2, 5),
+      last: 9,
+    });
   });
 
   test('leaves one voter in the next epoch, keeps all entries and appends a control entry', async () => {
-    const directory = await written(withLearner);
+    const directory = await createLog(membershipWithLearner);
     await force(directory);
     const { stored, store } = await open(directory);
     expect(stored).toMatchObject({
@@ -152,17 +173,17 @@ describe('forcing the membership', () => {
       membership: { voters: [1], votersOutgoing: [], learners: [], roster: { index: 10, epoch: 2 } },
     });
     expect(stored.membership.roster?.removed.map(({ node: left }) => left)).toEqual([2, 3, 4, 5]);
-    const [ninth, last] = await read(store, { from: 9, until: 11 });
+    const [ninth, last] = await readRange(store, { from: 9, until: 11 });
     expect(ninth).toMatchObject({ index: 9, term: 4 });
-    expect(last).toEqual({ index: 10, term: 7, type: 'control', data: Uint8Array.from(word) });
+    expect(last).toEqual({ index: 10, term: 7, type: 'control', data: Uint8Array.from(controlData) });
     await store.close();
     await expect(force(directory)).rejects.toThrow('only voter');
   });
 
   test('takes addresses and key pins from the configuration if the log has no roster', async () => {
-    const founders = [1, 2, 3].map((id) => ({ node: NodeId(id), address: `n${id}:1`, pin: `pin${id}` }));
-    const directory = await written();
-    await force(directory, { founders });
+    const initialMembers = [1, 2, 3].map((id) => ({ node: NodeId(id), address: `n${id}:1`, pin: `pin${id}` }));
+    const directory = await createLog();
+    await force(directory, { initialMembers });
     const { roster } = (await readSummary(directory)).membership;
     expect(roster?.members).toMatchObject([{ node: 1, peerAddress: 'n1:1', pin: 'pin1' }]);
     expect(roster?.removed).toEqual([
@@ -173,24 +194,24 @@ describe('forcing the membership', () => {
 
   test('removes nodes of unapplied membership changes and reports the control entries', async () => {
     const nine = { name: 'nine', peerAddress: 'n9:1', apiAddress: '', grpcAddress: '', pin: 'pin9', incarnation: 9 };
-    const coming = encodeMembershipChange({
+    const addLearner = encodeMembershipChange({
       transition: 'auto',
       steps: [{ kind: 'add-learner', node: NodeId(9) }],
       context: encodeMembers([{ node: NodeId(9), ...nine }]),
     });
     const at = (index: number): Pick<Entry, 'index' | 'term'> => ({ index: LogIndex(index), term: Term(5) });
     const more: readonly Entry[] = [
-      { ...at(10), type: 'control', data: word },
-      { ...at(11), type: 'membership', data: coming },
+      { ...at(10), type: 'control', data: controlData },
+      { ...at(11), type: 'membership', data: addLearner },
     ];
-    const { forced, controls } = await told(await written(withLearner, more));
+    const { forced, controls } = await dryRun(await createLog(membershipWithLearner, more));
     expect(forced.leftBehind.at(-1)).toEqual({ node: 9, ...nine });
-    expect(controls).toEqual([{ ...at(10), type: 'control', data: Uint8Array.from(word) }]);
+    expect(controls).toEqual([{ ...at(10), type: 'control', data: Uint8Array.from(controlData) }]);
   });
 });
 
 test('a torn write of a forced membership leaves either the old or the new membership', async () => {
-  const before = await written(withLearner);
+  const before = await createLog(membershipWithLearner);
   const [old, directory] = [await readSummary(before), newDirectory()];
   cpSync(before, directory, { recursive: true });
   await force(directory);
@@ -217,12 +238,15 @@ test('a torn write of a forced membership leaves either the old or the new membe
 test('replaces a term that cannot be incremented with one that no election has reached', async () => {
   const directory = newDirectory();
   const { store } = await open(directory);
-  const absurd = Number.MAX_SAFE_INTEGER;
-  await write(store, batch({ entries: entries(1, 9, 4), hardState: hardState(absurd, 2, 5) }));
+  const maxTerm = Number.MAX_SAFE_INTEGER;
+  await writeBatches(
+    store,
+    createBatch({ entries: createEntries(1, 9, 4), hardState: createHardState(maxTerm, 2, 5) }),
+  );
   await store.close();
-  expect((await told(directory)).forced.impossibleTerm).toBe(absurd);
+  expect((await dryRun(directory)).forced.impossibleTerm).toBe(maxTerm);
   await force(directory);
   const after = await readSummary(directory);
   expect(after).toMatchObject({ membership: { voters: [1] }, last: 10 });
-  expect(after.hardState).toEqual(hardState(4 + termLeapMax, 1, 10));
+  expect(after.hardState).toEqual(createHardState(4 + termIncreaseMax, 1, 10));
 });

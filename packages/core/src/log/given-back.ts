@@ -7,26 +7,26 @@ import { EntryKey } from './log-records.ts';
  * LevelDB compacts a level only when it is full, and each level is ten times larger than the last, so a 100 MB log can
  * retain gigabytes of deleted data. Compacting a fully deleted range reads it but rewrites nothing.
  */
-export class GivenBack {
+export class SpaceReclaimer {
   readonly #database: LogDatabase;
   readonly #bytesMin: number;
   /** Size that triggers the next compaction: at least twice the size left by the previous one. */
-  #dueBytes: number;
+  #thresholdBytes: number;
   #running: Promise<void> | undefined;
 
   constructor(database: LogDatabase, bytesMin: number) {
     this.#database = database;
     this.#bytesMin = bytesMin;
-    this.#dueBytes = bytesMin;
+    this.#thresholdBytes = bytesMin;
   }
 
   /**
    * Compacts the deleted records through index `last` if their size has reached the threshold. Returns at once if a
    * compaction is running. Rejects if LevelDB fails.
    */
-  async deleted(last: number): Promise<void> {
+  async reclaimThrough(last: number): Promise<void> {
     if (this.#running !== undefined) return;
-    this.#running = this.#giveBack(last);
+    this.#running = this.#reclaim(last);
     try {
       await this.#running;
     } finally {
@@ -35,26 +35,26 @@ export class GivenBack {
   }
 
   /** Resolves when no compaction is running. */
-  async settled(): Promise<void> {
+  async waitUntilIdle(): Promise<void> {
     await this.#running?.catch(() => undefined);
   }
 
-  async #giveBack(last: number): Promise<void> {
+  async #reclaim(last: number): Promise<void> {
     const database = this.#database;
-    if (!isSized(database)) return;
-    const [from, until] = [new EntryKey().of(0), new EntryKey().of(last)];
-    if ((await database.approximateSize(from, until)) < this.#dueBytes) return;
+    if (!supportsCompaction(database)) return;
+    const [from, until] = [new EntryKey().encode(0), new EntryKey().encode(last)];
+    if ((await database.approximateSize(from, until)) < this.#thresholdBytes) return;
     await database.compactRange(from, until);
-    this.#dueBytes = Math.max(this.#bytesMin, 2 * (await database.approximateSize(from, until)));
+    this.#thresholdBytes = Math.max(this.#bytesMin, 2 * (await database.approximateSize(from, until)));
   }
 }
 
 /** Checks for the compaction methods, which the `level` types omit because browser databases lack them. */
-function isSized(database: LogDatabase): database is LogDatabase & Sized {
+function supportsCompaction(database: LogDatabase): database is LogDatabase & CompactableDatabase {
   return 'compactRange' in database && 'approximateSize' in database;
 }
 
-interface Sized {
+interface CompactableDatabase {
   readonly approximateSize: (from: Uint8Array, until: Uint8Array) => Promise<number>;
   readonly compactRange: (from: Uint8Array, until: Uint8Array) => Promise<void>;
 }

@@ -5,17 +5,17 @@ import { NodeId } from '@lockstep/contract/ids';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type OpenedLog, openLevelLog } from './level-log.ts';
-import { checkTable } from './scan-table.ts';
+import { verifyLevelDbTable } from './scan-table.ts';
 import {
-  batch,
-  compact,
-  entries,
-  entry,
-  hardState,
-  read,
-  snapshotAt,
+  createBatch,
+  compactLog,
+  createEntries,
+  createEntry,
+  createHardState,
+  readRange,
+  createSnapshotMeta,
   threeVoters,
-  write,
+  writeBatches,
 } from './log-samples.fixture.ts';
 
 /*
@@ -23,13 +23,13 @@ import {
  * index, unmodified and without gaps.
  */
 
-const written = 14;
-const compacted = 3;
+const entryCount = 14;
+const compactedIndex = 3;
 
 interface Image {
   readonly directory: string;
   /** Last index recorded in the marker file. Entries up to this index must survive. */
-  readonly floor: number;
+  readonly markerIndex: number;
 }
 
 let root: string;
@@ -39,13 +39,13 @@ let reopened: Image;
 
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'level-damage-'));
-  crashed = await imageOf('crashed', { isClosed: false });
-  closed = await imageOf('closed', { isClosed: true });
+  crashed = await createImage('crashed', { isClosed: false });
+  closed = await createImage('closed', { isClosed: true });
   // On open, LevelDB flushes its write-ahead log to a table.
   const directory = join(root, 'reopened');
   await cp(closed.directory, directory, { recursive: true });
   await (await openIn(directory)).store.close();
-  reopened = { directory, floor: closed.floor };
+  reopened = { directory, markerIndex: closed.markerIndex };
 });
 afterAll(() => rm(root, { recursive: true, force: true }));
 
@@ -60,26 +60,29 @@ function openIn(directory: string): Promise<OpenedLog> {
 }
 
 /** Creates a disk image with individually written entries of 30 to 900 bytes, two terms and one compaction. */
-async function imageOf(name: string, { isClosed }: { readonly isClosed: boolean }): Promise<Image> {
+async function createImage(name: string, { isClosed }: { readonly isClosed: boolean }): Promise<Image> {
   const directory = join(root, `${name}-live`);
   const { store } = await openIn(directory);
-  await write(store, batch({ hardState: hardState(2, 2, 0) }));
-  for (let index = 1; index <= written; index++) {
-    await write(store, batch({ entries: [sample(index)], hardState: hardState(2, 2, index - 1) }));
-    if (index === compacted + 2) await compact(store, snapshotAt(compacted, 1));
+  await writeBatches(store, createBatch({ hardState: createHardState(2, 2, 0) }));
+  for (let index = 1; index <= entryCount; index++) {
+    await writeBatches(
+      store,
+      createBatch({ entries: [createSampleEntry(index)], hardState: createHardState(2, 2, index - 1) }),
+    );
+    if (index === compactedIndex + 2) await compactLog(store, createSnapshotMeta(compactedIndex, 1));
   }
   if (isClosed) await store.close();
   const image = join(root, name);
   await cp(directory, image, { recursive: true });
   if (!isClosed) await store.close();
-  return { directory: image, floor: await markedIndex(image) };
+  return { directory: image, markerIndex: await readMarkerIndex(image) };
 }
 
-function sample(index: number): ReturnType<typeof entry> {
-  return entry(index, index > 8 ? 2 : 1, 30 + ((index * 313) % 870));
+function createSampleEntry(index: number): ReturnType<typeof createEntry> {
+  return createEntry(index, index > 8 ? 2 : 1, 30 + ((index * 313) % 870));
 }
 
-async function markedIndex(directory: string): Promise<number> {
+async function readMarkerIndex(directory: string): Promise<number> {
   const bytes = await readFile(join(directory, 'MARKER'));
   return Math.max(...[32, 4096 + 32].map((at) => (at < bytes.length ? Number(bytes.readBigUInt64LE(at)) : 0)));
 }
@@ -91,7 +94,7 @@ type Fault =
   | { readonly kind: 'remove' };
 
 /** Applies a fault to a file. `fault.place` is the offset as a fraction of the file's length. */
-async function damage(file: string, fault: Fault): Promise<void> {
+async function injectFault(file: string, fault: Fault): Promise<void> {
   if (fault.kind === 'remove') return rm(file);
   const { size } = await stat(file);
   const at = Math.min(size - 1, Math.floor(fault.place * size));
@@ -104,7 +107,7 @@ async function damage(file: string, fault: Fault): Promise<void> {
 }
 
 /** Lists the database files, except LevelDB's info logs and lock file. */
-async function filesOf(directory: string): Promise<readonly string[]> {
+async function listDataFiles(directory: string): Promise<readonly string[]> {
   return (await readdir(directory))
     .filter((name) => name !== 'LOG' && name !== 'LOG.old' && name !== 'LOCK')
     .toSorted();
@@ -116,23 +119,28 @@ let copies = 0;
  * Opens a corrupted copy of the image. Returns the last index, or undefined if the corruption is detected. Fails the
  * test on any other error or on wrong contents.
  */
-async function lastAfter(image: Image, harm: (directory: string) => Promise<void>): Promise<number | undefined> {
+async function openAfterFault(
+  image: Image,
+  corrupt: (directory: string) => Promise<void>,
+): Promise<number | undefined> {
   const copy = join(root, `copy-${copies++}`);
   await cp(image.directory, copy, { recursive: true });
-  await harm(copy);
+  await corrupt(copy);
   try {
     const { stored, store } = await openIn(copy);
     try {
-      expect(stored.snapshot.index).toBe(compacted);
+      expect(stored.snapshot.index).toBe(compactedIndex);
       expect(stored.hardState.term).toBe(2);
       expect(stored.hardState.vote).toBe(2);
-      if (stored.lastIndex > compacted) {
-        const found = await read(store, { from: compacted + 1, until: stored.lastIndex + 1 });
+      if (stored.lastIndex > compactedIndex) {
+        const found = await readRange(store, { from: compactedIndex + 1, until: stored.lastIndex + 1 });
         expect(found).toEqual(
-          Array.from({ length: stored.lastIndex - compacted }, (_, at) => sample(compacted + 1 + at)),
+          Array.from({ length: stored.lastIndex - compactedIndex }, (_, at) =>
+            createSampleEntry(compactedIndex + 1 + at),
+          ),
         );
       }
-      expect(stored.lastIndex).toBeGreaterThanOrEqual(image.floor);
+      expect(stored.lastIndex).toBeGreaterThanOrEqual(image.markerIndex);
       return stored.lastIndex;
     } finally {
       await store.close();
@@ -145,14 +153,18 @@ async function lastAfter(image: Image, harm: (directory: string) => Promise<void
   }
 }
 
-const place = fc.double({ min: 0, max: 1, noNaN: true, noDefaultInfinity: true });
+const position = fc.double({ min: 0, max: 1, noNaN: true, noDefaultInfinity: true });
 const anyFault: fc.Arbitrary<Fault> = fc.oneof(
-  { weight: 4, arbitrary: fc.record({ kind: fc.constant('flip' as const), place, bit: fc.nat(7) }) },
+  { weight: 4, arbitrary: fc.record({ kind: fc.constant('flip' as const), place: position, bit: fc.nat(7) }) },
   {
     weight: 2,
-    arbitrary: fc.record({ kind: fc.constant('zeros' as const), place, bytes: fc.integer({ min: 1, max: 4096 }) }),
+    arbitrary: fc.record({
+      kind: fc.constant('zeros' as const),
+      place: position,
+      bytes: fc.integer({ min: 1, max: 4096 }),
+    }),
   },
-  { weight: 2, arbitrary: fc.record({ kind: fc.constant('cut' as const), place }) },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('cut' as const), place: position }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('remove' as const) }) },
 );
 
@@ -162,14 +174,14 @@ describe.each([
   ['with its entries in a table', () => reopened],
 ])('a log %s', (_name, image) => {
   test('opens with all entries if there is no fault', async () => {
-    expect(await lastAfter(image(), async () => undefined)).toBe(written);
+    expect(await openAfterFault(image(), async () => undefined)).toBe(entryCount);
   });
 
   test('is rejected or intact up to its marker after any single file fault', async () => {
-    const files = await filesOf(image().directory);
+    const files = await listDataFiles(image().directory);
     await fc.assert(
       fc.asyncProperty(fc.nat(files.length - 1), anyFault, async (file, fault) => {
-        await lastAfter(image(), (copy) => damage(join(copy, files[file] ?? ''), fault));
+        await openAfterFault(image(), (copy) => injectFault(join(copy, files[file] ?? ''), fault));
       }),
       { numRuns: 40 },
     );
@@ -177,7 +189,7 @@ describe.each([
 });
 
 /** Returns the offsets of the records in a LevelDB write-ahead log, followed by the file's length. */
-async function recordOffsets(file: string): Promise<readonly number[]> {
+async function readRecordOffsets(file: string): Promise<readonly number[]> {
   const bytes = await readFile(file);
   const offsets: number[] = [];
   for (let at = 0; at + 7 <= bytes.length; at += 7 + bytes.readUInt16LE(at + 4)) offsets.push(at);
@@ -189,23 +201,23 @@ describe('at every record of a closed log', () => {
     join(directory, (await readdir(directory)).find((name) => name.endsWith('.log')) ?? 'none');
 
   test('a flipped bit in the header or body never silently loses an entry', async () => {
-    const offsets = await recordOffsets(await logFile(closed.directory));
-    expect(offsets.length).toBeGreaterThan(written);
+    const offsets = await readRecordOffsets(await logFile(closed.directory));
+    expect(offsets.length).toBeGreaterThan(entryCount);
     for (const offset of offsets.slice(0, -1)) {
       for (const within of [0, 6, 20]) {
-        const last = await lastAfter(closed, async (copy) => flip(await logFile(copy), offset + within));
+        const last = await openAfterFault(closed, async (copy) => flip(await logFile(copy), offset + within));
         // The last record may contain only a commit index or the deletion of compacted entries.
-        if (last !== undefined) expect(last, `record at ${offset}, byte ${within}`).toBe(written);
+        if (last !== undefined) expect(last, `record at ${offset}, byte ${within}`).toBe(entryCount);
       }
     }
   });
 
   test('truncation is detected unless it removes no entry', async () => {
-    const offsets = await recordOffsets(await logFile(closed.directory));
+    const offsets = await readRecordOffsets(await logFile(closed.directory));
     for (const offset of offsets.slice(0, -1)) {
       for (const within of [0, 9]) {
-        const last = await lastAfter(closed, async (copy) => truncate(await logFile(copy), offset + within));
-        if (last !== undefined) expect(last, `cut at ${offset} + ${within}`).toBe(written);
+        const last = await openAfterFault(closed, async (copy) => truncate(await logFile(copy), offset + within));
+        if (last !== undefined) expect(last, `cut at ${offset} + ${within}`).toBe(entryCount);
       }
     }
   });
@@ -223,7 +235,7 @@ async function flip(file: string, at: number): Promise<void> {
 test('rejects a log that lost part of an acknowledged write', async () => {
   const directory = join(root, 'together');
   const { store } = await openIn(directory);
-  await write(store, batch({ hardState: hardState(2, 2, 0), entries: entries(1, 5, 2) }));
+  await writeBatches(store, createBatch({ hardState: createHardState(2, 2, 0), entries: createEntries(1, 5, 2) }));
   const image = join(root, 'together-crashed');
   await cp(directory, image, { recursive: true });
   await store.close();
@@ -239,16 +251,16 @@ test('rejects a log that lost part of an acknowledged write', async () => {
 });
 
 test('detects a flipped bit in any byte of a table except the footer padding', async () => {
-  const name = (await filesOf(reopened.directory)).find((file) => file.endsWith('.ldb')) ?? 'none';
+  const name = (await listDataFiles(reopened.directory)).find((file) => file.endsWith('.ldb')) ?? 'none';
   const bytes = await readFile(join(reopened.directory, name));
-  checkTable(name, bytes, bytes.length);
-  const survivors: number[] = [];
+  verifyLevelDbTable(name, bytes, bytes.length);
+  const undetected: number[] = [];
   for (let at = 0; at < bytes.length; at++) {
     const original = bytes[at] ?? 0;
     bytes[at] = original ^ (1 << (at % 8));
     try {
-      checkTable(name, bytes, bytes.length);
-      survivors.push(at);
+      verifyLevelDbTable(name, bytes, bytes.length);
+      undetected.push(at);
     } catch (error) {
       expect(error).toMatchObject({ code: 'damaged' });
     }
@@ -256,5 +268,5 @@ test('detects a flipped bit in any byte of a table except the footer padding', a
   }
   // In the footer, two block handles of at least two bytes each precede the padding.
   const handlesBytesMin = 4;
-  expect(survivors.every((at) => at >= bytes.length - 48 + handlesBytesMin && at < bytes.length - 8)).toBe(true);
+  expect(undetected.every((at) => at >= bytes.length - 48 + handlesBytesMin && at < bytes.length - 8)).toBe(true);
 });

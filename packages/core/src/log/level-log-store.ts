@@ -1,29 +1,29 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
-import { deletesPerBatchMax, markerIntervalMs, waitingCallsMax } from './limits.ts';
-import type { GivenBack } from './given-back.ts';
+import { deletesPerBatchMax, markerIntervalMs, queuedStoreCallsMax } from './limits.ts';
+import type { SpaceReclaimer } from './given-back.ts';
 import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
-import { encodeHardState, encodeMeta, EntryKey, hardStateKey, type LogMeta, metaKey } from './log-records.ts';
+import { encodeHardState, encodeLogMeta, EntryKey, hardStateKey, type LogMeta, metaKey } from './log-records.ts';
 import type { LogStore, LogStoreStats } from './log-store.ts';
-import type { Mark, Marker } from './marker.ts';
-import { RecordLog, type RecordSize, type WriteBatch } from './record-log.ts';
+import type { LogMarkerState, LogMarkerFile } from './marker.ts';
+import { RecordLog, type RecordSizeLimits, type WriteBatch } from './record-log.ts';
 
-interface Opened {
+interface LevelLogParts {
   readonly database: LogDatabase;
-  readonly marker: Marker;
+  readonly marker: LogMarkerFile;
   readonly meta: LogMeta;
   readonly recovered: RecoveredLog;
-  readonly recordSize: RecordSize;
-  readonly givenBack: GivenBack;
+  readonly recordSize: RecordSizeLimits;
+  readonly reclaimer: SpaceReclaimer;
   readonly onFatal: (error: Error) => void;
   readonly now: () => number;
   readonly onSync: (ms: number) => void;
 }
 
-interface Call {
+interface QueuedCall {
   readonly kind: 'change' | 'read' | 'upkeep';
-  readonly askedMs: number;
+  readonly enqueuedMs: number;
   /** Performs the operation and resolves to a function that invokes the caller's callback. */
   readonly run: () => Promise<() => void>;
 }
@@ -38,14 +38,14 @@ type ReadRange = Parameters<LogStore['read']>[0];
  */
 export class LevelLog implements LogStore {
   readonly #database: LogDatabase;
-  readonly #marker: Marker;
+  readonly #marker: LogMarkerFile;
   readonly #onFatal: (error: Error) => void;
   readonly #now: () => number;
   readonly #onSync: (ms: number) => void;
   readonly #key = new EntryKey();
   readonly #log: RecordLog;
-  readonly #givenBack: GivenBack;
-  readonly #calls: Call[] = [];
+  readonly #reclaimer: SpaceReclaimer;
+  readonly #calls: QueuedCall[] = [];
   /** Number of queued calls, excluding internal maintenance. */
   #waiting = 0;
   #running: Promise<void> | undefined;
@@ -56,7 +56,7 @@ export class LevelLog implements LogStore {
   /** Last index known to be synced to disk. The marker file never records a higher one. */
   #syncedIndex: number;
   /** Start indexes of compacted records that have not been deleted yet. */
-  readonly #leftovers: number[] = [];
+  readonly #pendingDeletes: number[] = [];
 
   #markedMs: number;
   #markerTimer: NodeJS.Timeout | undefined;
@@ -64,7 +64,7 @@ export class LevelLog implements LogStore {
   #writes = 0;
   #syncs = 0;
 
-  constructor(opened: Opened) {
+  constructor(opened: LevelLogParts) {
     const { recovered } = opened;
     this.#database = opened.database;
     this.#marker = opened.marker;
@@ -72,15 +72,15 @@ export class LevelLog implements LogStore {
     this.#now = opened.now;
     this.#onSync = opened.onSync;
     this.#meta = opened.meta;
-    this.#givenBack = opened.givenBack;
+    this.#reclaimer = opened.reclaimer;
     this.#hardState = recovered.stored.hardState;
     const { database, recordSize: size } = opened;
     this.#log = new RecordLog({ database, recovered, chain: opened.meta.chain, size });
     // LevelDB rewrites what it recovers into a synced table before `open` returns.
     this.#syncedIndex = this.#log.lastIndex;
     this.#markedMs = opened.now();
-    this.#forgetLater(recovered.leftovers);
-    this.#markLater();
+    this.#scheduleDeletes(recovered.pendingDeletes);
+    this.#scheduleMarkerWrite();
   }
 
   write(batches: readonly PersistBatch[], done: () => void): void {
@@ -91,12 +91,13 @@ export class LevelLog implements LogStore {
       this.#log.flush(operations);
       const { mark } = this.#marker;
       // Lower the marker before truncating, or the next open would reject a valid log as too short.
-      if (this.#log.lastIndex < mark.lastIndex) await this.#mark({ ...mark, lastIndex: LogIndex(this.#log.lastIndex) });
+      if (this.#log.lastIndex < mark.lastIndex)
+        await this.#writeMarker({ ...mark, lastIndex: LogIndex(this.#log.lastIndex) });
       await this.#commit(operations, mustSync);
       // Save the vote in the marker file before it is sent. Otherwise, losing the tail of LevelDB's log could let the
       // node vote twice.
-      if (mustSync && this.#isVoteUnmarked()) await this.#mark(this.#floor());
-      this.#markLater();
+      if (mustSync && this.#isVoteUnmarked()) await this.#writeMarker(this.#getDurableState());
+      this.#scheduleMarkerWrite();
       return done;
     });
   }
@@ -117,8 +118,8 @@ export class LevelLog implements LogStore {
           ? this.#meta
           : { membership: snapshot.membership, appliedMembershipIndex: snapshot.index };
         this.#meta = { ...this.#meta, snapshot, chain, membership, appliedMembershipIndex };
-        await this.#commit(this.#database.batch().put(metaKey, encodeMeta(this.#meta)), true);
-        this.#forgetLater(dropped);
+        await this.#commit(this.#database.batch().put(metaKey, encodeLogMeta(this.#meta)), true);
+        this.#scheduleDeletes(dropped);
       }
       return done;
     });
@@ -127,7 +128,7 @@ export class LevelLog implements LogStore {
   saveMembership(membership: Membership, index: LogIndex, done: () => void): void {
     this.#enqueue('change', async () => {
       this.#meta = { ...this.#meta, membership, appliedMembershipIndex: index };
-      await this.#commit(this.#database.batch().put(metaKey, encodeMeta(this.#meta)), true);
+      await this.#commit(this.#database.batch().put(metaKey, encodeLogMeta(this.#meta)), true);
       return done;
     });
   }
@@ -135,7 +136,7 @@ export class LevelLog implements LogStore {
   stats(): LogStoreStats {
     // Maintenance writes count too, because a stalled one blocks all later calls.
     const oldest = this.#calls.find((call) => call.kind !== 'read');
-    const oldestPendingMs = oldest === undefined ? 0 : this.#now() - oldest.askedMs;
+    const oldestPendingMs = oldest === undefined ? 0 : this.#now() - oldest.enqueuedMs;
     return { lastSyncMs: this.#lastSyncMs, oldestPendingMs, writes: this.#writes, syncs: this.#syncs };
   }
 
@@ -144,22 +145,22 @@ export class LevelLog implements LogStore {
     if (this.#state === 'open') this.#state = 'closing';
     clearTimeout(this.#markerTimer);
     await this.#running;
-    await this.#givenBack.settled();
+    await this.#reclaimer.waitUntilIdle();
     try {
-      if (this.#state === 'closing' && this.#isFloorUnmarked()) await this.#mark(this.#floor());
+      if (this.#state === 'closing' && this.#isMarkerStale()) await this.#writeMarker(this.#getDurableState());
     } finally {
       await this.#marker.close();
       await this.#database.close();
     }
   }
 
-  #enqueue(kind: Call['kind'], run: Call['run']): void {
+  #enqueue(kind: QueuedCall['kind'], run: QueuedCall['run']): void {
     if (this.#state !== 'open') return;
     if (kind !== 'upkeep') {
-      assert(this.#waiting < waitingCallsMax, `at most ${waitingCallsMax} calls may wait in the log store`);
+      assert(this.#waiting < queuedStoreCallsMax, `at most ${queuedStoreCallsMax} calls may wait in the log store`);
       this.#waiting++;
     }
-    this.#calls.push({ kind, askedMs: this.#now(), run });
+    this.#calls.push({ kind, enqueuedMs: this.#now(), run });
     this.#running ??= this.#drain();
   }
 
@@ -168,10 +169,10 @@ export class LevelLog implements LogStore {
     await Promise.resolve();
     try {
       for (let call = this.#calls[0]; call !== undefined; call = this.#calls[0]) {
-        const answer = await call.run();
+        const callback = await call.run();
         this.#calls.shift();
         if (call.kind !== 'upkeep') this.#waiting--;
-        answer();
+        callback();
       }
     } catch (cause) {
       this.#poison(cause);
@@ -200,7 +201,7 @@ export class LevelLog implements LogStore {
   }
 
   #add(operations: WriteBatch, batch: PersistBatch): void {
-    if (batch.snapshot !== undefined) this.#beginAfter(operations, batch.snapshot);
+    if (batch.snapshot !== undefined) this.#resetToSnapshot(operations, batch.snapshot);
     if (batch.truncateFrom !== undefined) this.#log.truncate(operations, batch.truncateFrom);
     for (const entry of batch.entries) this.#log.append(entry);
     if (batch.hardState === undefined) return;
@@ -208,36 +209,36 @@ export class LevelLog implements LogStore {
     operations.put(hardStateKey, encodeHardState(batch.hardState));
   }
 
-  #beginAfter(operations: WriteBatch, snapshot: SnapshotMeta): void {
-    this.#forgetLater(this.#log.beginAfter(operations, snapshot));
+  #resetToSnapshot(operations: WriteBatch, snapshot: SnapshotMeta): void {
+    this.#scheduleDeletes(this.#log.resetToSnapshot(operations, snapshot));
     const { identity } = this.#meta;
     const { membership, index } = snapshot;
     this.#meta = { identity, snapshot, chain: 0, membership, appliedMembershipIndex: index };
-    operations.put(metaKey, encodeMeta(this.#meta));
+    operations.put(metaKey, encodeLogMeta(this.#meta));
   }
 
-  #forgetLater(starts: readonly number[]): void {
+  #scheduleDeletes(starts: readonly number[]): void {
     if (starts.length === 0) return;
-    const isBegun = this.#leftovers.length > 0;
-    for (const start of starts) this.#leftovers.push(start);
-    if (!isBegun) this.#enqueue('upkeep', () => this.#forgetSome());
+    const isScheduled = this.#pendingDeletes.length > 0;
+    for (const start of starts) this.#pendingDeletes.push(start);
+    if (!isScheduled) this.#enqueue('upkeep', () => this.#deleteNextBatch());
   }
 
   /**
    * Deletes one batch of compacted records and queues the next. The write is synced because unsynced pages may reach
    * the disk out of order.
    */
-  async #forgetSome(): Promise<() => void> {
+  async #deleteNextBatch(): Promise<() => void> {
     const operations = this.#database.batch();
-    for (const start of this.#leftovers.slice(0, deletesPerBatchMax)) operations.del(this.#key.of(start));
+    for (const start of this.#pendingDeletes.slice(0, deletesPerBatchMax)) operations.del(this.#key.encode(start));
     await this.#commit(operations, true);
-    const last = this.#leftovers.splice(0, deletesPerBatchMax).at(-1);
-    if (this.#leftovers.length > 0) this.#enqueue('upkeep', () => this.#forgetSome());
-    else if (last !== undefined) this.#givenBack.deleted(last).catch((cause: unknown) => this.#poison(cause));
-    return noAnswer;
+    const last = this.#pendingDeletes.splice(0, deletesPerBatchMax).at(-1);
+    if (this.#pendingDeletes.length > 0) this.#enqueue('upkeep', () => this.#deleteNextBatch());
+    else if (last !== undefined) this.#reclaimer.reclaimThrough(last).catch((cause: unknown) => this.#poison(cause));
+    return noop;
   }
 
-  #floor(): Mark {
+  #getDurableState(): LogMarkerState {
     const { term, vote } = this.#hardState;
     return { term, vote, lastIndex: LogIndex(this.#syncedIndex) };
   }
@@ -247,11 +248,11 @@ export class LevelLog implements LogStore {
     return mark.term !== this.#hardState.term || mark.vote !== this.#hardState.vote;
   }
 
-  #isFloorUnmarked(): boolean {
+  #isMarkerStale(): boolean {
     return this.#isVoteUnmarked() || this.#marker.mark.lastIndex !== this.#syncedIndex;
   }
 
-  async #mark(mark: Mark): Promise<void> {
+  async #writeMarker(mark: LogMarkerState): Promise<void> {
     await this.#marker.write(mark);
     this.#markedMs = this.#now();
   }
@@ -260,17 +261,17 @@ export class LevelLog implements LogStore {
    * Schedules a marker update, at most once per `markerIntervalMs`. The timer lets the marker catch up even if no more
    * writes arrive.
    */
-  #markLater(): void {
-    if (this.#markerTimer !== undefined || !this.#isFloorUnmarked()) return;
+  #scheduleMarkerWrite(): void {
+    if (this.#markerTimer !== undefined || !this.#isMarkerStale()) return;
     const waitMs = Math.max(0, markerIntervalMs - (this.#now() - this.#markedMs));
     this.#markerTimer = setTimeout(() => {
       this.#markerTimer = undefined;
       this.#enqueue('upkeep', async () => {
-        await this.#mark(this.#floor());
-        return noAnswer;
+        await this.#writeMarker(this.#getDurableState());
+        return noop;
       });
     }, waitMs);
   }
 }
 
-function noAnswer(): void {}
+function noop(): void {}

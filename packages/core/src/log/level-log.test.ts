@@ -5,19 +5,19 @@ import { join } from 'node:path';
 import { NodeId } from '@lockstep/contract/ids';
 import { Level } from 'level';
 import { afterEach, describe, expect, test } from 'vitest';
-import { defaultLayout, type LevelLogOptions, type OpenedLog, openLevelLog } from './level-log.ts';
+import { defaultLogLayout, type LevelLogOptions, type OpenedLog, openLevelLog } from './level-log.ts';
 import { entryBytesMax, markerIntervalMs } from './limits.ts';
 import {
-  batch,
-  compact,
-  entries,
-  entry,
-  hardState,
-  read,
-  shape,
-  snapshotAt,
+  createBatch,
+  compactLog,
+  createEntries,
+  createEntry,
+  createHardState,
+  readRange,
+  summarizeLog,
+  createSnapshotMeta,
   threeVoters,
-  write,
+  writeBatches,
 } from './log-samples.fixture.ts';
 import type { LogStore } from './log-store.ts';
 
@@ -46,7 +46,7 @@ async function openIn(directory: string, options: Partial<LevelLogOptions> = {})
 }
 
 /** Copies the directory to capture the state that a process crash would leave. */
-async function crashImage(directory: string): Promise<string> {
+async function takeCrashImage(directory: string): Promise<string> {
   const copy = await newDirectory();
   await cp(directory, copy, { recursive: true });
   return copy;
@@ -57,7 +57,7 @@ async function newestLogFile(directory: string): Promise<string> {
   return join(directory, names.toSorted().at(-1) ?? 'none');
 }
 
-async function bytesIn(directory: string): Promise<number> {
+async function getDirectorySize(directory: string): Promise<number> {
   let bytes = 0;
   for (const name of await readdir(directory)) {
     // LevelDB may delete files concurrently.
@@ -77,12 +77,13 @@ async function flipBit(file: string, offset: number): Promise<void> {
 }
 
 /** Creates a crash image with `count` individually written 700-byte entries, in term 1 with a vote for node 2. */
-async function imageOf(count: number): Promise<string> {
+async function createImage(count: number): Promise<string> {
   const directory = await newDirectory();
   const { store } = await openIn(directory);
-  await write(store, batch({ hardState: hardState(1, 2, 0) }));
-  for (let index = 1; index <= count; index++) await write(store, batch({ entries: [entry(index, 1, 700)] }));
-  return crashImage(directory);
+  await writeBatches(store, createBatch({ hardState: createHardState(1, 2, 0) }));
+  for (let index = 1; index <= count; index++)
+    await writeBatches(store, createBatch({ entries: [createEntry(index, 1, 700)] }));
+  return takeCrashImage(directory);
 }
 
 async function changeDatabase(
@@ -104,7 +105,7 @@ function entryKey(index: number): Buffer {
 
 describe('corruption detection', () => {
   test('reports the file and offset of a flipped bit in the middle of the write-ahead log', async () => {
-    const image = await imageOf(100);
+    const image = await createImage(100);
     const file = await newestLogFile(image);
     await flipBit(file, 35_000);
     await expect(openIn(image)).rejects.toMatchObject({
@@ -118,9 +119,9 @@ describe('corruption detection', () => {
   });
 
   test('detects a flipped bit anywhere before the last record', async () => {
-    const image = await imageOf(12);
+    const image = await createImage(12);
     // Use an older marker, because on a slow machine the current one may already cover the last record.
-    await cp(join(await imageOf(11), 'MARKER'), join(image, 'MARKER'));
+    await cp(join(await createImage(11), 'MARKER'), join(image, 'MARKER'));
     const file = await newestLogFile(image);
     const original = await readFile(file);
     const lastRecord = original.length - 700 - 60;
@@ -128,14 +129,14 @@ describe('corruption detection', () => {
       const changed = Buffer.from(original);
       changed[offset] = (changed[offset] ?? 0) ^ (1 << (offset % 8));
       await writeFile(file, changed);
-      const attempt = openIn(await crashImage(image));
+      const attempt = openIn(await takeCrashImage(image));
       if (offset < lastRecord) await expect(attempt, `offset ${offset}`).rejects.toMatchObject({ code: 'damaged' });
       else expect((await attempt).stored.lastIndex).toBe(11);
     }
   });
 
   test('does not treat a zeroed page in the middle as padding', async () => {
-    const image = await imageOf(60);
+    const image = await createImage(60);
     const file = await newestLogFile(image);
     const bytes = await readFile(file);
     bytes.fill(0, 8192, 12_288);
@@ -144,7 +145,7 @@ describe('corruption detection', () => {
   });
 
   test('detects a missing write by its sequence number', async () => {
-    const image = await imageOf(6);
+    const image = await createImage(6);
     const file = await newestLogFile(image);
     const bytes = await readFile(file);
     // Every record from the third on has this size; all are in the first block.
@@ -157,7 +158,8 @@ describe('corruption detection', () => {
   test('detects a lost synced tail with the marker file', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
-    for (let index = 1; index <= 5; index++) await write(store, batch({ entries: [entry(index, 1, 700)] }));
+    for (let index = 1; index <= 5; index++)
+      await writeBatches(store, createBatch({ entries: [createEntry(index, 1, 700)] }));
     await store.close();
     const file = await newestLogFile(directory);
     await truncate(file, (await stat(file)).size - 1500);
@@ -169,21 +171,21 @@ describe('corruption detection', () => {
   test('detects a lost vote even before the marker interval has elapsed', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
-    await write(store, batch({ hardState: hardState(4, 0, 0) }));
+    await writeBatches(store, createBatch({ hardState: createHardState(4, 0, 0) }));
     const before = (await stat(await newestLogFile(directory))).size;
-    await write(store, batch({ hardState: hardState(4, 3, 0) }));
-    const image = await crashImage(directory);
+    await writeBatches(store, createBatch({ hardState: createHardState(4, 3, 0) }));
+    const image = await takeCrashImage(directory);
     await truncate(await newestLogFile(image), before);
     await expect(openIn(image)).rejects.toThrow('hard state is corrupt: it lost a vote for node 3 in term 4');
-    const emptied = await crashImage(directory);
+    const emptied = await takeCrashImage(directory);
     await truncate(await newestLogFile(emptied), 0);
     await expect(openIn(emptied)).rejects.toThrow(/it is empty, but a marker file exists/);
   });
 
   test('detects missing, modified and moved entries, and entries from another log', async () => {
-    const image = await imageOf(9);
+    const image = await createImage(9);
     const after = async (change: (database: Level<Buffer, Buffer>) => Promise<void>): Promise<string> => {
-      const copy = await crashImage(image);
+      const copy = await takeCrashImage(image);
       await changeDatabase(copy, change);
       return openIn(copy).then(
         () => 'opened',
@@ -203,13 +205,13 @@ describe('corruption detection', () => {
     expect(await after(async (database) => database.put(entryKey(5), await database.get(entryKey(4))))).toBe(
       'log entry 5 is corrupt: checksum mismatch',
     );
-    const elsewhere = await newDirectory();
-    const { store } = await openIn(elsewhere);
-    await write(store, batch({ entries: entries(1, 4) }));
-    await write(store, batch({ entries: entries(5, 5) }));
+    const otherDirectory = await newDirectory();
+    const { store } = await openIn(otherDirectory);
+    await writeBatches(store, createBatch({ entries: createEntries(1, 4) }));
+    await writeBatches(store, createBatch({ entries: createEntries(5, 5) }));
     await store.close();
     let foreign: Buffer = Buffer.alloc(0);
-    await changeDatabase(elsewhere, async (database) => {
+    await changeDatabase(otherDirectory, async (database) => {
       foreign = await database.get(entryKey(5));
     });
     expect(await after((database) => database.put(entryKey(5), foreign))).toBe(
@@ -218,25 +220,25 @@ describe('corruption detection', () => {
   });
 
   test('detects a commit index past the end, and a missing marker or metadata', async () => {
-    const image = await imageOf(3);
+    const image = await createImage(3);
     const committed = await newDirectory();
     const { store } = await openIn(committed);
-    await write(store, batch({ hardState: hardState(1, 0, 4) }));
-    await expect(openIn(await crashImage(committed))).rejects.toThrow(
+    await writeBatches(store, createBatch({ hardState: createHardState(1, 0, 4) }));
+    await expect(openIn(await takeCrashImage(committed))).rejects.toThrow(
       'it ends at 0, but entries up to 4 were committed',
     );
 
-    const noMarker = await crashImage(image);
+    const noMarker = await takeCrashImage(image);
     await rm(join(noMarker, 'MARKER'));
     await expect(openIn(noMarker)).rejects.toThrow(/its marker file is missing/);
 
-    const badMarker = await crashImage(image);
+    const badMarker = await takeCrashImage(image);
     await flipBit(join(badMarker, 'MARKER'), 20);
     await flipBit(join(badMarker, 'MARKER'), 4096 + 20);
     await expect(openIn(badMarker)).rejects.toThrow(/neither of its slots can be read/);
 
     for (const key of ['h', 'm']) {
-      const copy = await crashImage(image);
+      const copy = await takeCrashImage(image);
       await changeDatabase(copy, (database) => database.del(Buffer.from(key)));
       await expect(openIn(copy)).rejects.toThrow('its meta record or its hard state is missing');
     }
@@ -248,24 +250,24 @@ describe('corruption detection', () => {
 
 describe('recovery without corruption', () => {
   test('accepts a file truncated within its last record', async () => {
-    const image = await imageOf(50);
+    const image = await createImage(50);
     const file = await newestLogFile(image);
     await truncate(file, (await stat(file)).size - 300);
     // A torn write was never synced, so the marker cannot cover it.
-    await cp(join(await imageOf(49), 'MARKER'), join(image, 'MARKER'));
+    await cp(join(await createImage(49), 'MARKER'), join(image, 'MARKER'));
     const { stored, store } = await openIn(image);
     expect(stored.lastIndex).toBe(49);
-    await write(store, batch({ entries: [entry(50, 1)] }));
-    expect(shape((await openIn(await crashImage(image))).stored).last).toBe(50);
+    await writeBatches(store, createBatch({ entries: [createEntry(50, 1)] }));
+    expect(summarizeLog((await openIn(await takeCrashImage(image))).stored).last).toBe(50);
   });
 
   test('accepts a torn write whose fragments only partly reached the disk', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
-    await write(store, batch({ entries: [entry(1, 1)] }));
+    await writeBatches(store, createBatch({ entries: [createEntry(1, 1)] }));
     const marker = await readFile(join(directory, 'MARKER'));
-    await write(store, batch({ entries: [entry(2, 1, 200_000)] }));
-    const image = await crashImage(directory);
+    await writeBatches(store, createBatch({ entries: [createEntry(2, 1, 200_000)] }));
+    const image = await takeCrashImage(directory);
     await writeFile(join(image, 'MARKER'), marker);
     const file = await newestLogFile(image);
     const bytes = await readFile(file);
@@ -277,7 +279,7 @@ describe('recovery without corruption', () => {
   test('accepts a write whose header crosses a block boundary at any offset', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
-    await write(store, batch({ entries: [entry(1, 1)] }));
+    await writeBatches(store, createBatch({ entries: [createEntry(1, 1)] }));
     // Bytes added to each entry: fragment header, batch header, operation tag, key, two lengths and entry header.
     const overhead = 7 + 12 + 1 + 1 + 9 + 3 + 17;
     const block = 32 * 1024;
@@ -285,15 +287,15 @@ describe('recovery without corruption', () => {
     for (let left = 0; left <= 20; left++) {
       const { size } = await stat(await newestLogFile(directory));
       const bytes = block - (size % block) - left - overhead;
-      await write(store, batch({ entries: [entry(++index, 1, bytes)] }));
+      await writeBatches(store, createBatch({ entries: [createEntry(++index, 1, bytes)] }));
       expect((await stat(await newestLogFile(directory))).size % block).toBe((block - left) % block);
-      await write(store, batch({ entries: [entry(++index, 1, 50)] }));
+      await writeBatches(store, createBatch({ entries: [createEntry(++index, 1, 50)] }));
     }
-    expect((await openIn(await crashImage(directory))).stored.lastIndex).toBe(index);
+    expect((await openIn(await takeCrashImage(directory))).stored.lastIndex).toBe(index);
   });
 
   test('accepts a marker file with one unreadable slot', async () => {
-    const image = await imageOf(3);
+    const image = await createImage(3);
     await flipBit(join(image, 'MARKER'), 20);
     expect((await openIn(image)).stored.lastIndex).toBe(3);
   });
@@ -301,43 +303,47 @@ describe('recovery without corruption', () => {
   test('accepts a log that Raft truncated below the marker index', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory, { now: () => 0 });
-    await write(store, batch({ entries: entries(1, 40), hardState: hardState(1, 1, 3) }));
-    await write(
+    await writeBatches(store, createBatch({ entries: createEntries(1, 40), hardState: createHardState(1, 1, 3) }));
+    await writeBatches(
       store,
-      batch({ truncateFrom: entry(5, 2).index, entries: entries(5, 6, 2), hardState: hardState(2, 0, 3) }),
+      createBatch({
+        truncateFrom: createEntry(5, 2).index,
+        entries: createEntries(5, 6, 2),
+        hardState: createHardState(2, 0, 3),
+      }),
     );
-    expect((await openIn(await crashImage(directory))).stored.lastIndex).toBe(6);
+    expect((await openIn(await takeCrashImage(directory))).stored.lastIndex).toBe(6);
   });
 
   test('deletes compacted entries left behind by a crash', async () => {
     const directory = await newDirectory();
-    const { store } = await openIn(directory, { layout: { ...defaultLayout, recordEntriesMax: 1 } });
-    await write(store, batch({ entries: entries(1, 2000), hardState: hardState(1, 0, 2000) }));
-    await compact(store, snapshotAt(1990, 1));
-    const image = await crashImage(directory);
+    const { store } = await openIn(directory, { layout: { ...defaultLogLayout, recordEntriesMax: 1 } });
+    await writeBatches(store, createBatch({ entries: createEntries(1, 2000), hardState: createHardState(1, 0, 2000) }));
+    await compactLog(store, createSnapshotMeta(1990, 1));
+    const image = await takeCrashImage(directory);
     const { stored, store: reopened } = await openIn(image);
-    expect(shape(stored)).toMatchObject({ first: 1991, last: 2000 });
-    while ((await entryKeys(image)).some((index) => index < 1991)) {
-      await write(reopened, batch({ hardState: hardState(1, 0, 2000) }));
+    expect(summarizeLog(stored)).toMatchObject({ first: 1991, last: 2000 });
+    while ((await listEntryKeys(image)).some((index) => index < 1991)) {
+      await writeBatches(reopened, createBatch({ hardState: createHardState(1, 0, 2000) }));
     }
-    expect((await openIn(await crashImage(image))).stored.firstIndex).toBe(1991);
+    expect((await openIn(await takeCrashImage(image))).stored.firstIndex).toBe(1991);
   });
 
   test('updates the marker after writes stop', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
-    await write(store, batch({ entries: entries(1, 3) }));
-    const markedIndex = async (): Promise<number> => {
+    await writeBatches(store, createBatch({ entries: createEntries(1, 3) }));
+    const readMarkerIndex = async (): Promise<number> => {
       const bytes = await readFile(join(directory, 'MARKER'));
       return Math.max(...[32, 4096 + 32].map((at) => (at < bytes.length ? Number(bytes.readBigUInt64LE(at)) : 0)));
     };
-    await expect.poll(markedIndex, { timeout: 50 * markerIntervalMs, interval: 5 }).toBe(3);
+    await expect.poll(readMarkerIndex, { timeout: 50 * markerIntervalMs, interval: 5 }).toBe(3);
   });
 });
 
 /** Lists the indexes of all record keys, using a copy of the database. */
-async function entryKeys(directory: string): Promise<readonly number[]> {
-  const copy = await crashImage(directory);
+async function listEntryKeys(directory: string): Promise<readonly number[]> {
+  const copy = await takeCrashImage(directory);
   const found: number[] = [];
   await changeDatabase(copy, async (database) => {
     for (const key of await database.keys({ gte: entryKey(0), lt: Buffer.from('m') }).all()) {
@@ -349,15 +355,21 @@ async function entryKeys(directory: string): Promise<readonly number[]> {
 
 test('compaction reclaims disk space and keeps later entries', async () => {
   const directory = await newDirectory();
-  const layout = { ...defaultLayout, writeBufferBytes: 1_000_000, giveBackBytesMin: 4_000_000 };
+  const layout = { ...defaultLogLayout, writeBufferBytes: 1_000_000, reclaimBytesMin: 4_000_000 };
   const { store } = await openIn(directory, { layout });
   const last = 1_000;
   for (let index = 1; index <= last; index++)
-    await write(store, batch({ hardState: hardState(1, 2, index - 1), entries: [entry(index, 1, 16_000)] }));
-  await expect.poll(() => bytesIn(directory)).toBeGreaterThan(15_000_000);
-  await compact(store, snapshotAt(last - 2, 1));
-  await expect.poll(() => bytesIn(directory), { timeout: 20_000 }).toBeLessThan(2_000_000);
-  expect(await read(store, { from: last - 1, until: last + 1 })).toMatchObject([{ index: last - 1 }, { index: last }]);
+    await writeBatches(
+      store,
+      createBatch({ hardState: createHardState(1, 2, index - 1), entries: [createEntry(index, 1, 16_000)] }),
+    );
+  await expect.poll(() => getDirectorySize(directory)).toBeGreaterThan(15_000_000);
+  await compactLog(store, createSnapshotMeta(last - 2, 1));
+  await expect.poll(() => getDirectorySize(directory), { timeout: 20_000 }).toBeLessThan(2_000_000);
+  expect(await readRange(store, { from: last - 1, until: last + 1 })).toMatchObject([
+    { index: last - 1 },
+    { index: last },
+  ]);
   await store.close();
   expect((await openIn(directory)).stored).toMatchObject({ firstIndex: last - 1, lastIndex: last });
 });
@@ -385,10 +397,12 @@ describe('a directory belongs to one node and one process', () => {
 test('an entry at the size limit is written, one byte more is fatal', async () => {
   const fatal: Error[] = [];
   const { store } = await openIn(await newDirectory(), { onFatal: (error) => fatal.push(error) });
-  await write(store, batch({ entries: [entry(1, 1, entryBytesMax)] }));
+  await writeBatches(store, createBatch({ entries: [createEntry(1, 1, entryBytesMax)] }));
   expect(fatal).toEqual([]);
   await new Promise<void>((resolve) => {
-    store.write([batch({ entries: [entry(2, 1, entryBytesMax + 1)] })], () => expect.unreachable('answered'));
+    store.write([createBatch({ entries: [createEntry(2, 1, entryBytesMax + 1)] })], () =>
+      expect.unreachable('answered'),
+    );
     void store.close().then(resolve);
   });
   expect(fatal.map((error) => error.message)).toEqual([expect.stringContaining('log entry 2 is over 4194304 bytes')]);
@@ -419,50 +433,54 @@ test('a failed write calls onFatal once, stops acknowledgements and loses no ack
 test.each([
   [
     'a gap',
-    (store: LogStore) => void write(store, batch({ entries: entries(4, 4) })),
+    (store: LogStore) => void writeBatches(store, createBatch({ entries: createEntries(4, 4) })),
     /entry 4 appended where the log expects 3/,
   ],
-  ['a decreasing term', (store: LogStore) => void write(store, batch({ entries: entries(3, 3, 0) })), /term 0, below/],
+  [
+    'a decreasing term',
+    (store: LogStore) => void writeBatches(store, createBatch({ entries: createEntries(3, 3, 0) })),
+    /term 0, below/,
+  ],
   [
     'a truncation before the first index',
-    (store: LogStore) => void write(store, batch({ truncateFrom: entry(1, 1).index })),
+    (store: LogStore) => void writeBatches(store, createBatch({ truncateFrom: createEntry(1, 1).index })),
     /can't be truncated at 1/,
   ],
   [
     'a compaction with the wrong term',
-    (store: LogStore) => void compact(store, snapshotAt(2, 9)),
+    (store: LogStore) => void compactLog(store, createSnapshotMeta(2, 9)),
     /names term 9, not 1/,
   ],
   [
     'a compaction past the end',
-    (store: LogStore) => void compact(store, snapshotAt(9, 1)),
+    (store: LogStore) => void compactLog(store, createSnapshotMeta(9, 1)),
     /entry 9 is not in the log/,
   ],
   [
     'an entry that changed on the disk',
-    (store: LogStore) => void read(store, { from: 2, until: 3 }),
+    (store: LogStore) => void readRange(store, { from: 2, until: 3 }),
     /entry 1 is corrupt: checksum mismatch/,
   ],
 ])('%s is fatal and changes nothing', async (_name, act, message) => {
   const directory = await newDirectory();
   const { store: first } = await openIn(directory);
-  await write(first, batch({ entries: entries(1, 2), hardState: hardState(1, 0, 2) }));
-  await compact(first, snapshotAt(1, 1));
+  await writeBatches(first, createBatch({ entries: createEntries(1, 2), hardState: createHardState(1, 0, 2) }));
+  await compactLog(first, createSnapshotMeta(1, 1));
   const fatal: string[] = [];
   await first.close();
   const { store } = await openIn(directory, { onFatal: (error) => fatal.push(error.message) });
-  if (String(message).includes('checksum')) await corruptBehind(directory);
+  if (String(message).includes('checksum')) await corruptTableEntry(directory);
   act(store);
   await expect.poll(() => fatal).toEqual([expect.stringMatching(message)]);
-  store.write([batch({ entries: entries(3, 3) })], () => expect.unreachable('answered'));
+  store.write([createBatch({ entries: createEntries(3, 3) })], () => expect.unreachable('answered'));
   await store.close();
 });
 
 /** Corrupts entry 2 in a table file while the log is open. LevelDB returns the corrupt value without an error. */
-async function corruptBehind(directory: string): Promise<void> {
+async function corruptTableEntry(directory: string): Promise<void> {
   for (const name of await readdir(directory)) {
     if (!name.endsWith('.ldb')) continue;
-    const at = (await readFile(join(directory, name))).indexOf(Buffer.from(entry(2, 1).data));
+    const at = (await readFile(join(directory, name))).indexOf(Buffer.from(createEntry(2, 1).data));
     if (at >= 0) await flipBit(join(directory, name), at + 3);
   }
 }

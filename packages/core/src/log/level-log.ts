@@ -5,24 +5,24 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { Level } from 'level';
 import type { HardState, Membership } from '../raft/types.ts';
 import { LevelLog } from './level-log-store.ts';
-import { innermostMessage, isCorruption } from './leveldb-error.ts';
-import { GivenBack } from './given-back.ts';
+import { getRootCauseMessage, isLevelDbCorruption } from './leveldb-error.ts';
+import { SpaceReclaimer } from './given-back.ts';
 import {
   blockBytes,
   blockCacheBytes,
-  giveBackBytesMin,
+  reclaimBytesMin,
   recordBytesMax,
   recordEntriesMax,
   writeBufferBytes,
 } from './limits.ts';
 import { type LogDatabase, recoverLog } from './log-recovery.ts';
 import {
-  damaged,
+  createCorruptionError,
   decodeHardState,
-  decodeMeta,
+  decodeLogMeta,
   encodeHardState,
-  encodeMeta,
-  formatOf,
+  encodeLogMeta,
+  readLogFormat,
   hardStateKey,
   logFormat,
   type LogIdentity,
@@ -30,7 +30,7 @@ import {
   metaKey,
 } from './log-records.ts';
 import type { LogStore, StoredLog } from './log-store.ts';
-import { type Mark, Marker } from './marker.ts';
+import { type LogMarkerState, LogMarkerFile } from './marker.ts';
 import { scanLevelDb } from './scan-leveldb.ts';
 import { syncDirectory } from './sync-directory.ts';
 
@@ -66,17 +66,17 @@ export interface LogLayout {
   readonly blockCacheBytes: number;
   readonly blockBytes: number;
   /** Minimum size of deleted records on disk before their space is reclaimed. */
-  readonly giveBackBytesMin: number;
+  readonly reclaimBytesMin: number;
 }
 
-export const defaultLayout: LogLayout = {
+export const defaultLogLayout: LogLayout = {
   recordEntriesMax,
   // Entries are encrypted and do not compress.
   compression: false,
   writeBufferBytes,
   blockCacheBytes,
   blockBytes,
-  giveBackBytesMin,
+  reclaimBytesMin,
 };
 
 export interface OpenedLog {
@@ -99,38 +99,38 @@ export async function openLevelLog(options: LevelLogOptions): Promise<OpenedLog>
   const { directory } = options;
   await mkdir(directory, { recursive: true, mode: 0o700 });
   try {
-    return await openChecked(options);
+    return await validateAndOpen(options);
   } catch (error) {
-    throw withAdvice(error, directory);
+    throw addCorruptionAdvice(error, directory);
   }
 }
 
-async function openChecked(options: LevelLogOptions): Promise<OpenedLog> {
+async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
   const {
     directory,
     onFatal,
     now = () => performance.now(),
-    layout = defaultLayout,
+    layout = defaultLogLayout,
     onSync = () => undefined,
   } = options;
   // A crash may lose unsynced writes at the end of an older write-ahead log. The checksum chain and the marker detect
   // any loss that matters.
   await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
-  const database = await openDatabase(directory, layout);
-  let marker: Marker | undefined;
+  const database = await openLogDatabase(directory, layout);
+  let marker: LogMarkerFile | undefined;
   try {
-    marker = await Marker.open(directory);
-    const head = (await readHead(database)) ?? (await format(database, { options, marker }));
-    requireIdentity(head.meta.identity, options);
-    const recovered = await recoverLog(database, { ...head, mark: marker?.mark ?? untouched });
+    marker = await LogMarkerFile.open(directory);
+    const header = (await readLogHeader(database)) ?? (await formatLog(database, { options, marker }));
+    requireLogIdentity(header.meta.identity, options);
+    const recovered = await recoverLog(database, { ...header, mark: marker?.mark ?? initialMarkerState });
     // Upgrade the format number before writing records that an older build would report as corrupt.
-    if (head.format !== logFormat) await database.put(metaKey, encodeMeta(head.meta), { sync: true });
-    marker ??= await firstMarker(directory, recovered.stored);
+    if (header.format !== logFormat) await database.put(metaKey, encodeLogMeta(header.meta), { sync: true });
+    marker ??= await createInitialMarker(directory, recovered.stored);
     const recordSize = { entriesMax: layout.recordEntriesMax, bytesMax: recordBytesMax };
-    const givenBack = new GivenBack(database, layout.giveBackBytesMin);
-    const parts = { database, recordSize, marker, meta: head.meta, recovered, givenBack };
+    const reclaimer = new SpaceReclaimer(database, layout.reclaimBytesMin);
+    const parts = { database, recordSize, marker, meta: header.meta, recovered, reclaimer };
     const store = new LevelLog({ ...parts, onFatal, now, onSync });
-    return { stored: recovered.stored, store, identity: head.meta.identity };
+    return { stored: recovered.stored, store, identity: header.meta.identity };
   } catch (error) {
     await marker?.close();
     await database.close();
@@ -142,24 +142,26 @@ async function openChecked(options: LevelLogOptions): Promise<OpenedLog> {
  * Adds recovery instructions to a corruption error, and returns other errors unchanged. A node with a corrupt log must
  * rejoin, because it may have lost a vote or an acknowledged entry.
  */
-export function withAdvice(error: unknown, directory: string): unknown {
-  const isLevelDbs = !(error instanceof LockstepError) && isCorruption(error);
-  const found = isLevelDbs ? damaged(`log in ${directory}`, innermostMessage(error), error) : error;
+export function addCorruptionAdvice(error: unknown, directory: string): unknown {
+  const isLevelDbError = !(error instanceof LockstepError) && isLevelDbCorruption(error);
+  const found = isLevelDbError
+    ? createCorruptionError(`log in ${directory}`, getRootCauseMessage(error), error)
+    : error;
   if (!(found instanceof LockstepError) || found.code !== 'damaged') return found;
   const advice =
     'this node must not vote with it: remove it from the cluster and let it join again, with an empty directory';
   return new LockstepError('damaged', `${found.message}; ${advice}`, { cause: found });
 }
 
-interface LogHead {
+interface LogHeader {
   readonly meta: LogMeta;
   readonly hardState: HardState;
   readonly format: number | undefined;
 }
 
-const untouched: Mark = { term: Term(0), vote: NodeId(0), lastIndex: LogIndex(0) };
+const initialMarkerState: LogMarkerState = { term: Term(0), vote: NodeId(0), lastIndex: LogIndex(0) };
 
-export async function openDatabase(directory: string, layout: LogLayout = defaultLayout): Promise<LogDatabase> {
+export async function openLogDatabase(directory: string, layout: LogLayout = defaultLogLayout): Promise<LogDatabase> {
   const database = new Level<Uint8Array, Uint8Array>(directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
@@ -171,37 +173,37 @@ export async function openDatabase(directory: string, layout: LogLayout = defaul
   try {
     await database.open();
   } catch (cause) {
-    const code = isCorruption(cause) ? 'damaged' : 'failed-precondition';
-    throw new LockstepError(code, `log in ${directory} can't be opened: ${innermostMessage(cause)}`, { cause });
+    const code = isLevelDbCorruption(cause) ? 'damaged' : 'failed-precondition';
+    throw new LockstepError(code, `log in ${directory} can't be opened: ${getRootCauseMessage(cause)}`, { cause });
   }
   return database;
 }
 
 /** Reads the log's metadata and hard state. Returns undefined if the database is empty. */
-export async function readHead(database: LogDatabase): Promise<LogHead | undefined> {
+export async function readLogHeader(database: LogDatabase): Promise<LogHeader | undefined> {
   const [meta, hardState] = await database.getMany([metaKey, hardStateKey]);
   if (meta !== undefined && hardState !== undefined) {
-    return { meta: decodeMeta(meta), hardState: decodeHardState(hardState), format: formatOf(meta) };
+    return { meta: decodeLogMeta(meta), hardState: decodeHardState(hardState), format: readLogFormat(meta) };
   }
   const [anyKey] = await database.keys({ limit: 1 }).all();
-  if (anyKey !== undefined) throw damaged('log', 'its meta record or its hard state is missing');
+  if (anyKey !== undefined) throw createCorruptionError('log', 'its meta record or its hard state is missing');
   return undefined;
 }
 
-async function format(
+async function formatLog(
   database: LogDatabase,
-  place: { readonly options: LevelLogOptions; readonly marker: Marker | undefined },
-): Promise<LogHead> {
-  const { directory, clusterId, node, format: fresh } = place.options;
-  if (place.marker !== undefined)
-    throw damaged(`log in ${directory}`, 'it is empty, but a marker file exists');
+  context: { readonly options: LevelLogOptions; readonly marker: LogMarkerFile | undefined },
+): Promise<LogHeader> {
+  const { directory, clusterId, node, format: fresh } = context.options;
+  if (context.marker !== undefined)
+    throw createCorruptionError(`log in ${directory}`, 'it is empty, but a marker file exists');
   if (fresh === undefined) throw new LockstepError('not-initialized', `directory ${directory} holds no log`);
   const { incarnation, membership } = fresh;
   const snapshot = { id: '', index: LogIndex(0), term: Term(0), membership };
   const identity = { clusterId, node, incarnation };
   const meta = { identity, snapshot, chain: 0, membership, appliedMembershipIndex: LogIndex(0) };
   const hardState = { term: Term(0), vote: NodeId(0), commit: LogIndex(0) };
-  const batch = database.batch().put(metaKey, encodeMeta(meta)).put(hardStateKey, encodeHardState(hardState));
+  const batch = database.batch().put(metaKey, encodeLogMeta(meta)).put(hardStateKey, encodeHardState(hardState));
   await batch.write({ sync: true });
   await syncDirectory(directory);
   await syncDirectory(dirname(directory));
@@ -212,13 +214,13 @@ async function format(
  * Creates the marker file as the last step of formatting. Throws if the log has already been written to, since its
  * marker must then have been lost.
  */
-function firstMarker(directory: string, stored: StoredLog): Promise<Marker> {
+function createInitialMarker(directory: string, stored: StoredLog): Promise<LogMarkerFile> {
   if (stored.lastIndex > 0 || stored.hardState.term > 0)
-    throw damaged(`log in ${directory}`, 'its marker file is missing');
-  return Marker.create(directory, untouched);
+    throw createCorruptionError(`log in ${directory}`, 'its marker file is missing');
+  return LogMarkerFile.create(directory, initialMarkerState);
 }
 
-export function requireIdentity(
+export function requireLogIdentity(
   found: LogIdentity,
   options: Pick<LevelLogOptions, 'directory' | 'clusterId' | 'node'>,
 ): void {

@@ -2,13 +2,13 @@
  * Returns true if the error or any of its causes has LevelDB's corruption code. A full disk or a held lock does not
  * count.
  */
-export function isCorruption(error: unknown): boolean {
+export function isLevelDbCorruption(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
-  return ('code' in error && error.code === 'LEVEL_CORRUPTION') || isCorruption(error.cause);
+  return ('code' in error && error.code === 'LEVEL_CORRUPTION') || isLevelDbCorruption(error.cause);
 }
 
 /** Returns the message of the innermost cause, which is LevelDB's own error text. */
-export function innermostMessage(error: unknown): string {
+export function getRootCauseMessage(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  return error.cause === undefined ? error.message : innermostMessage(error.cause);
+  return error.cause === undefined ? error.message : getRootCauseMessage(error.cause);
 }

@@ -17,13 +17,13 @@ const newTable = 7;
 const previousLogNumber = 9;
 
 /** Replays a manifest's edits and returns the live tables. Throws if an edit is malformed. */
-export function liveTables(file: string, edits: readonly Uint8Array[]): LiveTables {
+export function listLiveTables(file: string, edits: readonly Uint8Array[]): LiveTables {
   const live = new Map<number, number>();
-  for (const edit of edits) applyEdit(live, new FieldReader(file, edit));
+  for (const edit of edits) applyEdit(live, new LevelDbFieldReader(file, edit));
   return live;
 }
 
-function applyEdit(live: Map<number, number>, fields: FieldReader): void {
+function applyEdit(live: Map<number, number>, fields: LevelDbFieldReader): void {
   while (!fields.isAtEnd) {
     const tag = fields.varint();
     switch (tag) {
@@ -53,13 +53,13 @@ function applyEdit(live: Map<number, number>, fields: FieldReader): void {
         break;
       }
       default:
-        throw fields.refusal(`has an edit with the unknown field ${tag}`);
+        throw fields.createError(`has an edit with the unknown field ${tag}`);
     }
   }
 }
 
 /** Reads LevelDB's varints and length-prefixed strings. */
-export class FieldReader {
+export class LevelDbFieldReader {
   readonly #file: string;
   readonly #bytes: Uint8Array;
   #at: number;
@@ -87,7 +87,7 @@ export class FieldReader {
       value += (byte & 127) * scale;
       if (byte < 128) return value;
     }
-    throw this.refusal('has an unterminated varint');
+    throw this.createError('has an unterminated varint');
   }
 
   /** Skips a length-prefixed string. */
@@ -97,10 +97,10 @@ export class FieldReader {
 
   skip(length: number): void {
     this.#at += length;
-    if (this.#at > this.#bytes.length) throw this.refusal('has a truncated field');
+    if (this.#at > this.#bytes.length) throw this.createError('has a truncated field');
   }
 
-  refusal(how: string): LockstepError {
-    return new LockstepError('damaged', `${this.#file} is corrupt: it ${how}`);
+  createError(detail: string): LockstepError {
+    return new LockstepError('damaged', `${this.#file} is corrupt: it ${detail}`);
   }
 }

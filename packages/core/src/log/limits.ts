@@ -9,7 +9,7 @@ export const tailBytesMax: number = 8 * MiB;
 /**
  * Maximum queued calls in a log store. The driver has one write and a few reads in flight, so exceeding this is a bug.
  */
-export const waitingCallsMax = 1024;
+export const queuedStoreCallsMax = 1024;
 
 /** Maximum size of one entry. It must fit in a peer frame together with its header. */
 export const entryBytesMax: number = 4 * MiB;
@@ -43,7 +43,7 @@ export const deletesPerBatchMax = 512;
 /**
  * Size of deleted records at which their disk space is reclaimed: four times the log's growth between two compactions.
  */
-export const giveBackBytesMin: number = 256 * MiB;
+export const reclaimBytesMin: number = 256 * MiB;
 
 /** Records read per LevelDB iterator call. Balances the cost of thread switches against reading too far ahead. */
 export const readChunkRecords = 64;

@@ -51,158 +51,161 @@ export interface LogMeta {
 export class EntryKey {
   readonly bytes: Buffer = Buffer.alloc(entryKeyBytes, 'l');
 
-  of(index: number): Uint8Array {
+  encode(index: number): Uint8Array {
     this.bytes.writeUInt32BE(Math.floor(index / 0x1_0000_0000), 1);
     this.bytes.writeUInt32BE(index % 0x1_0000_0000, 5);
     return this.bytes;
   }
 }
 
-export function indexOfKey(key: Uint8Array): LogIndex {
+export function decodeEntryKey(key: Uint8Array): LogIndex {
   const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
-  if (key.length !== entryKeyBytes) throw damaged('log entry key', `is ${key.length} bytes, not ${entryKeyBytes}`);
+  if (key.length !== entryKeyBytes)
+    throw createCorruptionError('log entry key', `is ${key.length} bytes, not ${entryKeyBytes}`);
   const index = view.getUint32(1) * 0x1_0000_0000 + view.getUint32(5);
-  if (!Number.isSafeInteger(index)) throw damaged('log entry key', 'holds an index that is not a safe integer');
+  if (!Number.isSafeInteger(index))
+    throw createCorruptionError('log entry key', 'holds an index that is not a safe integer');
   return LogIndex(index);
 }
 
 export function encodeHardState(state: HardState): Uint8Array {
   const value = Buffer.alloc(hardStateBytes);
-  writeU53(value, state.term, 4);
-  writeU53(value, state.vote, 12);
-  writeU53(value, state.commit, 20);
-  return sealed(hardStateKey, value);
+  writeUint53(value, state.term, 4);
+  writeUint53(value, state.vote, 12);
+  writeUint53(value, state.commit, 20);
+  return writeChecksum(hardStateKey, value);
 }
 
 export function decodeHardState(value: Uint8Array): HardState {
-  const bytes = opened(hardStateKey, value, 'hard state');
-  if (bytes.length !== hardStateBytes) throw damaged('hard state', `is ${bytes.length} bytes, not ${hardStateBytes}`);
+  const bytes = verifyChecksum(hardStateKey, value, 'hard state');
+  if (bytes.length !== hardStateBytes)
+    throw createCorruptionError('hard state', `is ${bytes.length} bytes, not ${hardStateBytes}`);
   return {
-    term: Term(readU53(bytes, 4, 'hard state')),
-    vote: NodeId(readU53(bytes, 12, 'hard state')),
-    commit: LogIndex(readU53(bytes, 20, 'hard state')),
+    term: Term(readUint53(bytes, 4, 'hard state')),
+    vote: NodeId(readUint53(bytes, 12, 'hard state')),
+    commit: LogIndex(readUint53(bytes, 20, 'hard state')),
   };
 }
 
-export function encodeMeta(meta: LogMeta): Uint8Array {
+export function encodeLogMeta(meta: LogMeta): Uint8Array {
   const { membership, snapshot } = meta;
   const json = Buffer.from(
     JSON.stringify({
       ...meta,
-      membership: storedMembership(membership),
-      snapshot: { ...snapshot, membership: storedMembership(snapshot.membership) },
+      membership: serializeMembership(membership),
+      snapshot: { ...snapshot, membership: serializeMembership(snapshot.membership) },
     }),
   );
   const value = Buffer.alloc(5 + json.length);
   value.writeUInt8(logFormat, 4);
   value.set(json, 5);
   // Verify that the value can be decoded before it is written.
-  decodeMeta(sealed(metaKey, value));
+  decodeLogMeta(writeChecksum(metaKey, value));
   return value;
 }
 
 /** Returns the format version of an encoded metadata record. */
-export function formatOf(value: Uint8Array): number | undefined {
+export function readLogFormat(value: Uint8Array): number | undefined {
   return value[4];
 }
 
-export function decodeMeta(value: Uint8Array): LogMeta {
-  const bytes = opened(metaKey, value, 'log meta');
-  const format = formatOf(bytes);
+export function decodeLogMeta(value: Uint8Array): LogMeta {
+  const bytes = verifyChecksum(metaKey, value, 'log meta');
+  const format = readLogFormat(bytes);
   if (format === undefined || format < logFormatMin || format > logFormat) {
     throw new LockstepError(
       'failed-precondition',
       `log has format ${format}; this build supports ${logFormatMin} to ${logFormat}`,
     );
   }
-  const fields = fieldsOf(JSON.parse(bytes.toString('utf8', 5)), 'log meta');
-  const identity = fieldsOf(fields['identity'], 'identity');
+  const fields = parseObject(JSON.parse(bytes.toString('utf8', 5)), 'log meta');
+  const identity = parseObject(fields['identity'], 'identity');
   return {
     identity: {
-      clusterId: textOf(identity['clusterId'], 'cluster id', clusterIdBytesMax),
-      node: NodeId(numberOf(identity['node'], 'node')),
-      incarnation: numberOf(identity['incarnation'], 'incarnation'),
+      clusterId: parseString(identity['clusterId'], 'cluster id', clusterIdBytesMax),
+      node: NodeId(parseInteger(identity['node'], 'node')),
+      incarnation: parseInteger(identity['incarnation'], 'incarnation'),
     },
-    snapshot: snapshotOf(fields['snapshot']),
-    chain: numberOf(fields['chain'], 'chain'),
-    membership: membershipOf(fields['membership']),
-    appliedMembershipIndex: LogIndex(numberOf(fields['appliedMembershipIndex'], 'membership index')),
+    snapshot: parseSnapshotMeta(fields['snapshot']),
+    chain: parseInteger(fields['chain'], 'chain'),
+    membership: parseMembership(fields['membership']),
+    appliedMembershipIndex: LogIndex(parseInteger(fields['appliedMembershipIndex'], 'membership index')),
   };
 }
 
 /** Creates the error that prevents a node from starting, and thus voting, with a corrupt log. */
-export function damaged(what: string, how: string, cause?: unknown): LockstepError {
-  return new LockstepError('damaged', `${what} is corrupt: ${how}`, { cause });
+export function createCorruptionError(subject: string, detail: string, cause?: unknown): LockstepError {
+  return new LockstepError('damaged', `${subject} is corrupt: ${detail}`, { cause });
 }
 
-function snapshotOf(value: unknown): SnapshotMeta {
-  const fields = fieldsOf(value, 'snapshot');
+function parseSnapshotMeta(value: unknown): SnapshotMeta {
+  const fields = parseObject(value, 'snapshot');
   return {
-    id: textOf(fields['id'], 'snapshot id', snapshotIdBytesMax),
-    index: LogIndex(numberOf(fields['index'], 'snapshot index')),
-    term: Term(numberOf(fields['term'], 'snapshot term')),
-    membership: membershipOf(fields['membership']),
+    id: parseString(fields['id'], 'snapshot id', snapshotIdBytesMax),
+    index: LogIndex(parseInteger(fields['index'], 'snapshot index')),
+    term: Term(parseInteger(fields['term'], 'snapshot term')),
+    membership: parseMembership(fields['membership']),
   };
 }
 
-function membershipOf(value: unknown): Membership {
-  const fields = fieldsOf(value, 'membership');
+function parseMembership(value: unknown): Membership {
+  const fields = parseObject(value, 'membership');
   const nodes = (name: string): readonly NodeId[] => {
     const list = fields[name];
     if (!Array.isArray(list) || list.length > storedMembersMax)
-      throw damaged('log meta', `${name} is not an array or is too long`);
-    return list.map((node: unknown) => NodeId(numberOf(node, name)));
+      throw createCorruptionError('log meta', `${name} is not an array or is too long`);
+    return list.map((node: unknown) => NodeId(parseInteger(node, name)));
   };
-  if (typeof fields['autoLeave'] !== 'boolean') throw damaged('log meta', 'autoLeave is missing');
+  if (typeof fields['autoLeave'] !== 'boolean') throw createCorruptionError('log meta', 'autoLeave is missing');
   return {
     voters: nodes('voters'),
     votersOutgoing: nodes('votersOutgoing'),
     learners: nodes('learners'),
     learnersNext: nodes('learnersNext'),
     autoLeave: fields['autoLeave'],
-    ...(fields['roster'] === undefined ? {} : { roster: rosterOf(fields['roster']) }),
+    ...(fields['roster'] === undefined ? {} : { roster: parseRoster(fields['roster']) }),
   };
 }
 
-function storedMembership({ roster, ...membership }: Membership): object {
+function serializeMembership({ roster, ...membership }: Membership): object {
   return roster === undefined
     ? membership
     : { ...membership, roster: Buffer.from(encodeRoster(roster)).toString('base64') };
 }
 
-function rosterOf(value: unknown): Roster {
-  if (typeof value !== 'string') throw damaged('log meta', 'roster is not a string');
+function parseRoster(value: unknown): Roster {
+  if (typeof value !== 'string') throw createCorruptionError('log meta', 'roster is not a string');
   return decodeRoster(Buffer.from(value, 'base64'));
 }
 
-function fieldsOf(value: unknown, what: string): { readonly [name: string]: unknown } {
-  if (typeof value !== 'object' || value === null) throw damaged('log meta', `${what} is missing`);
+function parseObject(value: unknown, subject: string): { readonly [name: string]: unknown } {
+  if (typeof value !== 'object' || value === null) throw createCorruptionError('log meta', `${subject} is missing`);
   return Object.fromEntries(Object.entries(value));
 }
 
-function numberOf(value: unknown, what: string): number {
+function parseInteger(value: unknown, subject: string): number {
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 0) {
-    throw damaged('log meta', `${what} is not a safe integer`);
+    throw createCorruptionError('log meta', `${subject} is not a safe integer`);
   }
   return value;
 }
 
-function textOf(value: unknown, what: string, bytesMax: number): string {
+function parseString(value: unknown, subject: string, bytesMax: number): string {
   if (typeof value !== 'string' || Buffer.byteLength(value) > bytesMax) {
-    throw damaged('log meta', `${what} is not a string of at most ${bytesMax} bytes`);
+    throw createCorruptionError('log meta', `${subject} is not a string of at most ${bytesMax} bytes`);
   }
   return value;
 }
 
-function sealed(key: Uint8Array, value: Buffer): Uint8Array {
+function writeChecksum(key: Uint8Array, value: Buffer): Uint8Array {
   value.writeUInt32LE(crc32(value.subarray(4), crc32(key)), 0);
   return value;
 }
 
-function opened(key: Uint8Array, value: Uint8Array, what: string): Buffer {
+function verifyChecksum(key: Uint8Array, value: Uint8Array, subject: string): Buffer {
   const bytes = asBuffer(value);
   if (bytes.length < 4 || crc32(bytes.subarray(4), crc32(key)) !== bytes.readUInt32LE(0)) {
-    throw damaged(what, 'checksum mismatch');
+    throw createCorruptionError(subject, 'checksum mismatch');
   }
   return bytes;
 }
@@ -211,13 +214,13 @@ export function asBuffer(value: Uint8Array): Buffer {
   return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
 }
 
-export function writeU53(buffer: Buffer, value: number, at: number): void {
+export function writeUint53(buffer: Buffer, value: number, at: number): void {
   buffer.writeUInt32LE(value % 0x1_0000_0000, at);
   buffer.writeUInt32LE(Math.floor(value / 0x1_0000_0000), at + 4);
 }
 
-export function readU53(buffer: Buffer, at: number, what: string): number {
+export function readUint53(buffer: Buffer, at: number, subject: string): number {
   const value = buffer.readUInt32LE(at + 4) * 0x1_0000_0000 + buffer.readUInt32LE(at);
-  if (!Number.isSafeInteger(value)) throw damaged(what, 'holds a number that is not a safe integer');
+  if (!Number.isSafeInteger(value)) throw createCorruptionError(subject, 'holds a number that is not a safe integer');
   return value;
 }

@@ -3,9 +3,9 @@ import type { Level } from 'level';
 import type { Entry, HardState } from '../raft/types.ts';
 import { recoveryReadBytes, recoveryReadRecords, tailBytesMax } from './limits.ts';
 import { decodeRecord } from './entry-records.ts';
-import { damaged, EntryKey, indexOfKey, type LogMeta } from './log-records.ts';
+import { createCorruptionError, EntryKey, decodeEntryKey, type LogMeta } from './log-records.ts';
 import type { StoredLog } from './log-store.ts';
-import type { Mark } from './marker.ts';
+import type { LogMarkerState } from './marker.ts';
 
 export type LogDatabase = Level<Uint8Array, Uint8Array>;
 
@@ -18,7 +18,7 @@ export interface RecoveredLog {
   /** First index of each record, ascending. The first record may include compacted entries. */
   readonly starts: readonly number[];
   /** Start indexes of compacted records that were not yet deleted when the process exited. */
-  readonly leftovers: readonly number[];
+  readonly pendingDeletes: readonly number[];
 }
 
 /**
@@ -28,16 +28,19 @@ export interface RecoveredLog {
  */
 export async function recoverLog(
   database: LogDatabase,
-  found: { readonly meta: LogMeta; readonly hardState: HardState; readonly mark: Mark },
+  found: { readonly meta: LogMeta; readonly hardState: HardState; readonly mark: LogMarkerState },
 ): Promise<RecoveredLog> {
   const { meta, hardState, mark } = found;
   const scan = new LogScan(meta);
-  const from = await firstStart(database, meta.snapshot.index);
-  await eachRecord(database, from, (key, value) => scan.take(indexOfKey(key), value));
+  const from = await findFirstRecord(database, meta.snapshot.index);
+  await forEachRecord(database, from, (key, value) => scan.addRecord(decodeEntryKey(key), value));
   if (hardState.commit > scan.lastIndex) {
-    throw damaged('log', `it ends at ${scan.lastIndex}, but entries up to ${hardState.commit} were committed`);
+    throw createCorruptionError(
+      'log',
+      `it ends at ${scan.lastIndex}, but entries up to ${hardState.commit} were committed`,
+    );
   }
-  requireMark(scan.lastIndex, hardState, mark);
+  validateAgainstMarker(scan.lastIndex, hardState, mark);
   const commit = LogIndex(Math.max(hardState.commit, meta.snapshot.index));
   return {
     stored: {
@@ -53,7 +56,7 @@ export async function recoverLog(
     lastChecksum: scan.lastChecksum,
     lastTerm: scan.lastTerm,
     starts: scan.starts,
-    leftovers: await startsBefore(database, from),
+    pendingDeletes: await listRecordsBefore(database, from),
   };
 }
 
@@ -63,10 +66,10 @@ export async function recoverLog(
 export async function readEntries(
   database: LogDatabase,
   through: LogIndex,
-  take: (entry: Entry) => void,
+  visit: (entry: Entry) => void,
 ): Promise<void> {
-  await eachRecord(database, await firstStart(database, through), (key, value) => {
-    for (const entry of decodeRecord(indexOfKey(key), value).entries) if (entry.index > through) take(entry);
+  await forEachRecord(database, await findFirstRecord(database, through), (key, value) => {
+    for (const entry of decodeRecord(decodeEntryKey(key), value).entries) if (entry.index > through) visit(entry);
   });
 }
 
@@ -87,13 +90,14 @@ class LogScan {
     this.lastChecksum = meta.chain;
   }
 
-  take(first: LogIndex, value: Uint8Array): void {
+  addRecord(first: LogIndex, value: Uint8Array): void {
     const isFirst = this.starts.length === 0;
     if (isFirst ? first > this.lastIndex + 1 : first !== this.lastIndex + 1) {
-      throw damaged('log', `entry ${first} follows entry ${this.lastIndex}: those between are missing`);
+      throw createCorruptionError('log', `entry ${first} follows entry ${this.lastIndex}: those between are missing`);
     }
     const { entries, checksum, chain } = decodeRecord(first, value);
-    if (chain !== this.lastChecksum) throw damaged('log', `entry ${first} does not belong to the log before it`);
+    if (chain !== this.lastChecksum)
+      throw createCorruptionError('log', `entry ${first} does not belong to the log before it`);
     this.starts.push(first);
     this.lastChecksum = checksum;
     for (const entry of entries) if (entry.index > this.lastIndex) this.#append(entry);
@@ -102,19 +106,19 @@ class LogScan {
   #append(entry: Entry): void {
     const { index, term } = entry;
     if (term < this.lastTerm) {
-      throw damaged('log', `entry ${index} has term ${term}, below its predecessor's ${this.lastTerm}`);
+      throw createCorruptionError('log', `entry ${index} has term ${term}, below its predecessor's ${this.lastTerm}`);
     }
     if (this.termRuns.at(-1)?.term !== term) this.termRuns.push({ firstIndex: index, term });
     this.lastIndex = index;
     this.lastTerm = term;
-    this.#remember(entry);
+    this.#addToTail(entry);
   }
 
   tail(): readonly Entry[] {
     return this.#tail.slice(this.#tailStart);
   }
 
-  #remember(entry: Entry): void {
+  #addToTail(entry: Entry): void {
     this.#tail.push(entry);
     this.#tailBytes += entry.data.length;
     while (this.#tailBytes > tailBytesMax) {
@@ -127,30 +131,30 @@ class LogScan {
   }
 }
 
-function requireMark(lastIndex: number, hardState: HardState, mark: Mark): void {
+function validateAgainstMarker(lastIndex: number, hardState: HardState, mark: LogMarkerState): void {
   if (lastIndex < mark.lastIndex) {
-    throw damaged(
+    throw createCorruptionError(
       'log',
       `it ends at ${lastIndex}, but entries up to ${mark.lastIndex} were durable: a synced tail is lost`,
     );
   }
   if (hardState.term < mark.term) {
-    throw damaged('hard state', `its term is ${hardState.term}, but ${mark.term} was durable`);
+    throw createCorruptionError('hard state', `its term is ${hardState.term}, but ${mark.term} was durable`);
   }
   if (hardState.term === mark.term && mark.vote !== 0 && hardState.vote !== mark.vote) {
-    throw damaged('hard state', `it lost a vote for node ${mark.vote} in term ${mark.term}`);
+    throw createCorruptionError('hard state', `it lost a vote for node ${mark.vote} in term ${mark.term}`);
   }
 }
 
-async function eachRecord(
+async function forEachRecord(
   database: LogDatabase,
   from: number,
-  take: (key: Uint8Array, value: Uint8Array) => void,
+  visit: (key: Uint8Array, value: Uint8Array) => void,
 ): Promise<void> {
-  const gte = keyOf(from);
+  const gte = encodeKey(from);
   const iterator = database.iterator({
     gte,
-    lt: afterEntries,
+    lt: entryKeysEnd,
     highWaterMarkBytes: recoveryReadBytes,
     fillCache: false,
   });
@@ -158,7 +162,7 @@ async function eachRecord(
     for (;;) {
       const page = await iterator.nextv(recoveryReadRecords);
       if (page.length === 0) return;
-      for (const [key, value] of page) take(key, value);
+      for (const [key, value] of page) visit(key, value);
     }
   } finally {
     await iterator.close();
@@ -166,27 +170,27 @@ async function eachRecord(
 }
 
 /** Exclusive upper bound of the entry keys, which all start with `l`. */
-const afterEntries: Uint8Array = Buffer.from('m');
+const entryKeysEnd: Uint8Array = Buffer.from('m');
 
 /**
  * Returns the start index of the record that contains entry `through + 1`. A compaction may end in the middle of a
  * record.
  */
-async function firstStart(database: LogDatabase, through: number): Promise<number> {
+async function findFirstRecord(database: LogDatabase, through: number): Promise<number> {
   const next = through + 1;
   const [found] = await database
-    .iterator({ gte: keyOf(0), lte: keyOf(next), reverse: true, limit: 1, fillCache: false })
+    .iterator({ gte: encodeKey(0), lte: encodeKey(next), reverse: true, limit: 1, fillCache: false })
     .all();
   if (found === undefined) return next;
-  const start = indexOfKey(found[0]);
+  const start = decodeEntryKey(found[0]);
   return start + decodeRecord(start, found[1]).entries.length > next ? start : next;
 }
 
-async function startsBefore(database: LogDatabase, start: number): Promise<readonly number[]> {
-  const keys = await database.keys({ gte: keyOf(0), lt: keyOf(start) }).all();
-  return keys.map(indexOfKey);
+async function listRecordsBefore(database: LogDatabase, start: number): Promise<readonly number[]> {
+  const keys = await database.keys({ gte: encodeKey(0), lt: encodeKey(start) }).all();
+  return keys.map(decodeEntryKey);
 }
 
-function keyOf(index: number): Uint8Array {
-  return Uint8Array.from(new EntryKey().of(index));
+function encodeKey(index: number): Uint8Array {
+  return Uint8Array.from(new EntryKey().encode(index));
 }

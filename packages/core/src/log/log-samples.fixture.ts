@@ -13,7 +13,7 @@ export const threeVoters: Membership = {
 };
 
 /** Three voters, with node 4 as a learner and node 5 removed. */
-export const withLearner: Membership = {
+export const membershipWithLearner: Membership = {
   ...threeVoters,
   learners: [NodeId(4)],
   roster: {
@@ -34,7 +34,7 @@ export const withLearner: Membership = {
   },
 };
 
-export function entry(index: number, term: number, bytes = 20): Entry {
+export function createEntry(index: number, term: number, bytes = 20): Entry {
   return {
     index: LogIndex(index),
     term: Term(term),
@@ -44,19 +44,19 @@ export function entry(index: number, term: number, bytes = 20): Entry {
 }
 
 /** Creates the entries from index `from` to `through`, inclusive, in one term. */
-export function entries(from: number, through: number, term = 1): readonly Entry[] {
-  return Array.from({ length: through - from + 1 }, (_, offset) => entry(from + offset, term));
+export function createEntries(from: number, through: number, term = 1): readonly Entry[] {
+  return Array.from({ length: through - from + 1 }, (_, offset) => createEntry(from + offset, term));
 }
 
-export function hardState(term: number, vote: number, commit: number): HardState {
+export function createHardState(term: number, vote: number, commit: number): HardState {
   return { term: Term(term), vote: NodeId(vote), commit: LogIndex(commit) };
 }
 
-export function snapshotAt(index: number, term: number, membership: Membership = threeVoters): SnapshotMeta {
+export function createSnapshotMeta(index: number, term: number, membership: Membership = threeVoters): SnapshotMeta {
   return { id: `snapshot-${index}`, index: LogIndex(index), term: Term(term), membership };
 }
 
-export function batch(parts: Partial<PersistBatch>): PersistBatch {
+export function createBatch(parts: Partial<PersistBatch>): PersistBatch {
   return {
     sequence: 1,
     hardState: undefined,
@@ -68,11 +68,11 @@ export function batch(parts: Partial<PersistBatch>): PersistBatch {
   };
 }
 
-export function write(store: LogStore, ...batches: readonly PersistBatch[]): Promise<void> {
+export function writeBatches(store: LogStore, ...batches: readonly PersistBatch[]): Promise<void> {
   return new Promise((resolve) => store.write(batches, resolve));
 }
 
-export function compact(store: LogStore, snapshot: SnapshotMeta): Promise<void> {
+export function compactLog(store: LogStore, snapshot: SnapshotMeta): Promise<void> {
   return new Promise((resolve) => store.compact(snapshot, resolve));
 }
 
@@ -80,7 +80,7 @@ export function saveMembership(store: LogStore, membership: Membership, index: n
   return new Promise((resolve) => store.saveMembership(membership, LogIndex(index), resolve));
 }
 
-export function read(
+export function readRange(
   store: LogStore,
   range: { readonly from: number; readonly until: number; readonly bytesMax?: number },
 ): Promise<readonly Entry[] | 'compacted'> {
@@ -89,7 +89,7 @@ export function read(
 }
 
 /** Summarizes a stored log as `index:term` pairs for concise assertions. */
-export function shape(stored: StoredLog): { first: number; last: number; runs: string; tail: string } {
+export function summarizeLog(stored: StoredLog): { first: number; last: number; runs: string; tail: string } {
   return {
     first: stored.firstIndex,
     last: stored.lastIndex,

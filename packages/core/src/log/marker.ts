@@ -3,11 +3,11 @@ import { type FileHandle, open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import { damaged } from './log-records.ts';
+import { createCorruptionError } from './log-records.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 /** A lower bound on the term, vote and last index that the log must contain after any crash. */
-export interface Mark {
+export interface LogMarkerState {
   readonly term: Term;
   readonly vote: NodeId;
   readonly lastIndex: LogIndex;
@@ -21,26 +21,26 @@ export interface Mark {
  * Slot layout: magic:u32 crc32:u32 sequence:u64 term:u64 vote:u64 lastIndex:u64
  */
 /** Name of the marker file in the log directory. */
-export const markerName = 'MARKER';
+export const markerFileName = 'MARKER';
 const slotBytes = 40;
 const slotOffsets = [0, 4096] as const;
 const magic = 0x4c_4b_4d_31;
 
 /** An open marker file. The caller must not write to it concurrently. */
-export class Marker {
+export class LogMarkerFile {
   readonly #file: FileHandle;
   #sequence: number;
-  #mark: Mark;
+  #mark: LogMarkerState;
 
-  private constructor(file: FileHandle, newest: { readonly sequence: number; readonly mark: Mark }) {
+  private constructor(file: FileHandle, newest: { readonly sequence: number; readonly mark: LogMarkerState }) {
     this.#file = file;
     this.#sequence = newest.sequence;
     this.#mark = newest.mark;
   }
 
   /** Opens the marker file, or returns undefined if it does not exist. Throws if both slots are corrupt. */
-  static async open(directory: string): Promise<Marker | undefined> {
-    const file = await openIfThere(join(directory, markerName));
+  static async open(directory: string): Promise<LogMarkerFile | undefined> {
+    const file = await openIfExists(join(directory, markerFileName));
     if (file === undefined) return undefined;
     const bytes = Buffer.alloc(slotOffsets[1] + slotBytes);
     await file.read(bytes, 0, bytes.length, 0);
@@ -48,31 +48,31 @@ export class Marker {
     const newest = slots.reduce((a, b) => (a === undefined || (b !== undefined && b.sequence > a.sequence) ? b : a));
     if (newest === undefined) {
       await file.close();
-      throw damaged(`marker file in ${directory}`, 'neither of its slots can be read');
+      throw createCorruptionError(`marker file in ${directory}`, 'neither of its slots can be read');
     }
-    return new Marker(file, newest);
+    return new LogMarkerFile(file, newest);
   }
 
   /** Creates the marker file and syncs both the file and its directory. */
-  static async create(directory: string, mark: Mark): Promise<Marker> {
+  static async create(directory: string, mark: LogMarkerState): Promise<LogMarkerFile> {
     // Write a temporary file and rename it, so that a crash leaves either no marker or a valid one.
-    const unfinished = join(directory, `${markerName}.new`);
+    const temporaryPath = join(directory, `${markerFileName}.new`);
     const flags = constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC | constants.O_DSYNC;
-    const file = await open(unfinished, flags, 0o600);
-    const marker = new Marker(file, { sequence: 0, mark });
+    const file = await open(temporaryPath, flags, 0o600);
+    const marker = new LogMarkerFile(file, { sequence: 0, mark });
     await marker.write(mark);
     await file.sync();
-    await rename(unfinished, join(directory, markerName));
+    await rename(temporaryPath, join(directory, markerFileName));
     await syncDirectory(directory);
     return marker;
   }
 
-  get mark(): Mark {
+  get mark(): LogMarkerState {
     return this.#mark;
   }
 
   /** Writes the state to the older slot and resolves when it is durable. */
-  async write(mark: Mark): Promise<void> {
+  async write(mark: LogMarkerState): Promise<void> {
     const sequence = this.#sequence + 1;
     const slot = encodeSlot(sequence, mark);
     const { bytesWritten } = await this.#file.write(slot, 0, slot.length, slotOffsets[sequence % 2 === 0 ? 0 : 1]);
@@ -87,7 +87,7 @@ export class Marker {
   }
 }
 
-async function openIfThere(path: string): Promise<FileHandle | undefined> {
+async function openIfExists(path: string): Promise<FileHandle | undefined> {
   try {
     return await open(path, constants.O_RDWR | constants.O_DSYNC);
   } catch (cause) {
@@ -96,7 +96,7 @@ async function openIfThere(path: string): Promise<FileHandle | undefined> {
   }
 }
 
-function encodeSlot(sequence: number, mark: Mark): Buffer {
+function encodeSlot(sequence: number, mark: LogMarkerState): Buffer {
   const slot = Buffer.alloc(slotBytes);
   slot.writeUInt32LE(magic, 0);
   slot.writeBigUInt64LE(BigInt(sequence), 8);
@@ -107,7 +107,7 @@ function encodeSlot(sequence: number, mark: Mark): Buffer {
   return slot;
 }
 
-function decodeSlot(slot: Buffer): { readonly sequence: number; readonly mark: Mark } | undefined {
+function decodeSlot(slot: Buffer): { readonly sequence: number; readonly mark: LogMarkerState } | undefined {
   if (slot.readUInt32LE(0) !== magic || slot.readUInt32LE(4) !== crc32(slot.subarray(8))) return undefined;
   const mark = {
     term: Term(Number(slot.readBigUInt64LE(16))),

@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
-import { tailBytesMax, waitingCallsMax } from './limits.ts';
+import { tailBytesMax, queuedStoreCallsMax } from './limits.ts';
 import type { LogStore, LogStoreStats, StoredLog } from './log-store.ts';
 
 /** The contents of a simulated disk. The entries start at `snapshot.index + 1`. */
@@ -25,11 +25,11 @@ export function emptyMemoryLogImage(membership: Membership): MemoryLogImage {
 }
 
 /** Kind of simulated I/O: `sync` includes an fsync, `write` reaches only the page cache, and `read` changes nothing. */
-export type MemoryLogWork = 'write' | 'sync' | 'read';
+export type MemoryLogOperation = 'write' | 'sync' | 'read';
 
 export interface MemoryLogOptions {
   /** Runs `work` asynchronously, at most once. Never running it simulates a hung disk or a crash. */
-  readonly schedule: (work: () => void, kind: MemoryLogWork) => void;
+  readonly schedule: (work: () => void, kind: MemoryLogOperation) => void;
   readonly onFatal?: (error: Error) => void;
   /** Monotonic clock in milliseconds, used by `stats`. */
   readonly now?: () => number;
@@ -40,11 +40,11 @@ type Change =
   | { readonly kind: 'compact'; readonly snapshot: SnapshotMeta }
   | { readonly kind: 'membership'; readonly membership: Membership; readonly index: LogIndex };
 
-interface Call {
-  readonly work: MemoryLogWork;
+interface QueuedCall {
+  readonly work: MemoryLogOperation;
   readonly start: () => void;
   readonly finish: () => void;
-  readonly askedMs: number;
+  readonly enqueuedMs: number;
 }
 
 /**
@@ -55,12 +55,12 @@ export class MemoryLog implements LogStore {
   readonly #options: MemoryLogOptions;
   readonly #initial: MemoryLogImage;
   /** Contents visible to reads, including unsynced changes. */
-  readonly #visible: Contents;
+  readonly #visible: DiskContents;
   /** Contents guaranteed to survive a crash. */
-  readonly #durable: Contents;
+  readonly #durable: DiskContents;
   /** Unsynced changes, oldest first. Any prefix of them may survive a crash. */
   #unsynced: Change[] = [];
-  readonly #calls: Call[] = [];
+  readonly #calls: QueuedCall[] = [];
   #isBusy = false;
   #isPoisoned = false;
   /** Maximum number of unsynced changes that can survive a crash. Changes after a failed write are always lost. */
@@ -73,13 +73,13 @@ export class MemoryLog implements LogStore {
   constructor(image: MemoryLogImage, options: MemoryLogOptions) {
     this.#options = options;
     this.#initial = image;
-    this.#visible = new Contents(image);
-    this.#durable = new Contents(image);
+    this.#visible = new DiskContents(image);
+    this.#durable = new DiskContents(image);
   }
 
   /** Returns the contents that the store was created with. */
   stored(): StoredLog {
-    return storedLogOf(this.#initial);
+    return toStoredLog(this.#initial);
   }
 
   write(batches: readonly PersistBatch[], done: () => void): void {
@@ -105,7 +105,7 @@ export class MemoryLog implements LogStore {
 
   stats(): LogStoreStats {
     const oldest = this.#calls.find((call) => call.work !== 'read');
-    const oldestPendingMs = oldest === undefined ? 0 : this.#now() - oldest.askedMs;
+    const oldestPendingMs = oldest === undefined ? 0 : this.#now() - oldest.enqueuedMs;
     return { lastSyncMs: this.#lastSyncMs, oldestPendingMs, writes: this.#writes, syncs: this.#syncs };
   }
 
@@ -127,13 +127,13 @@ export class MemoryLog implements LogStore {
 
   /** Returns the disk contents after a crash in which the oldest `unsyncedKept` unsynced changes survive. */
   durableImage(unsyncedKept = 0): MemoryLogImage {
-    const contents = new Contents(this.#durable.image());
+    const contents = new DiskContents(this.#durable.image());
     const kept = Math.min(unsyncedKept, this.#survivingMax);
     for (const change of this.#unsynced.slice(0, kept)) contents.apply(change);
     return contents.image();
   }
 
-  #change(change: Change, work: MemoryLogWork, done: () => void): void {
+  #change(change: Change, work: MemoryLogOperation, done: () => void): void {
     const start = (): void => {
       this.#visible.apply(change);
       this.#unsynced.push(change);
@@ -146,10 +146,10 @@ export class MemoryLog implements LogStore {
     this.#enqueue(work, start, finish);
   }
 
-  #enqueue(work: MemoryLogWork, start: () => void, finish: () => void): void {
+  #enqueue(work: MemoryLogOperation, start: () => void, finish: () => void): void {
     if (this.#isPoisoned) return;
-    assert(this.#calls.length < waitingCallsMax, `at most ${waitingCallsMax} calls may wait in the log store`);
-    this.#calls.push({ work, start, finish, askedMs: this.#now() });
+    assert(this.#calls.length < queuedStoreCallsMax, `at most ${queuedStoreCallsMax} calls may wait in the log store`);
+    this.#calls.push({ work, start, finish, enqueuedMs: this.#now() });
     this.#next();
   }
 
@@ -161,7 +161,7 @@ export class MemoryLog implements LogStore {
     this.#options.schedule(() => this.#finish(call), call.work);
   }
 
-  #finish(call: Call): void {
+  #finish(call: QueuedCall): void {
     if (this.#isPoisoned) return;
     if (this.#failure !== undefined && call.work !== 'read') {
       this.#survivingMax = this.#unsynced.length;
@@ -169,7 +169,7 @@ export class MemoryLog implements LogStore {
       this.#options.onFatal?.(this.#failure);
       return;
     }
-    if (call.work === 'sync') this.#lastSyncMs = this.#now() - call.askedMs;
+    if (call.work === 'sync') this.#lastSyncMs = this.#now() - call.enqueuedMs;
     this.#calls.shift();
     this.#isBusy = false;
     call.finish();
@@ -195,7 +195,7 @@ interface ReadRange {
 }
 
 /** A mutable copy of a disk's contents. */
-class Contents {
+class DiskContents {
   #hardState: HardState;
   #snapshot: SnapshotMeta;
   #membership: Membership;
@@ -224,7 +224,7 @@ class Contents {
     if (range.from <= this.#snapshot.index) return 'compacted';
     const offset = range.from - this.#snapshot.index - 1;
     const candidates = this.#entries.slice(offset, offset + Math.max(0, range.until - range.from));
-    return cutAtBytes(candidates, range.bytesMax);
+    return limitSize(candidates, range.bytesMax);
   }
 
   apply(change: Change): void {
@@ -257,7 +257,10 @@ class Contents {
   }
 
   #truncate(from: LogIndex): void {
-    assert(from > this.#snapshot.index, `the log can't be truncated at ${from}: it begins after ${this.#snapshot.index}`);
+    assert(
+      from > this.#snapshot.index,
+      `the log can't be truncated at ${from}: it begins after ${this.#snapshot.index}`,
+    );
     this.#entries.length = Math.min(this.#entries.length, from - this.#snapshot.index - 1);
   }
 
@@ -271,11 +274,11 @@ class Contents {
 
   #compact(snapshot: SnapshotMeta): void {
     if (snapshot.index <= this.#snapshot.index) return;
-    const forgotten = snapshot.index - this.#snapshot.index;
-    assert(forgotten <= this.#entries.length, `compaction to ${snapshot.index} passes the end of the log`);
-    const term = this.#entries[forgotten - 1]?.term;
+    const discardCount = snapshot.index - this.#snapshot.index;
+    assert(discardCount <= this.#entries.length, `compaction to ${snapshot.index} passes the end of the log`);
+    const term = this.#entries[discardCount - 1]?.term;
     assert(term === snapshot.term, `compaction to ${snapshot.index} names term ${snapshot.term}, not ${term}`);
-    this.#entries.splice(0, forgotten);
+    this.#entries.splice(0, discardCount);
     this.#snapshot = snapshot;
     if (snapshot.index <= this.#appliedMembershipIndex) return;
     this.#membership = snapshot.membership;
@@ -284,7 +287,7 @@ class Contents {
 }
 
 /** Returns the longest prefix whose data fits in `bytesMax`, but always includes the first entry. */
-function cutAtBytes(entries: readonly Entry[], bytesMax: number): readonly Entry[] {
+function limitSize(entries: readonly Entry[], bytesMax: number): readonly Entry[] {
   let bytes = 0;
   for (const [position, entry] of entries.entries()) {
     bytes += entry.data.length;
@@ -293,7 +296,7 @@ function cutAtBytes(entries: readonly Entry[], bytesMax: number): readonly Entry
   return entries;
 }
 
-function storedLogOf(image: MemoryLogImage): StoredLog {
+function toStoredLog(image: MemoryLogImage): StoredLog {
   const { entries, snapshot } = image;
   const termRuns: { firstIndex: LogIndex; term: Term }[] = [];
   for (const entry of entries) {

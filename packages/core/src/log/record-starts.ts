@@ -1,5 +1,5 @@
 /** A sorted list of the first entry index of each log record. */
-export class RecordStarts {
+export class RecordStartIndexes {
   readonly #starts: number[];
 
   constructor(starts: readonly number[]) {
@@ -11,22 +11,22 @@ export class RecordStarts {
   }
 
   /** Returns the greatest start index at or before `index`, or undefined if there is none. */
-  holding(index: number): number | undefined {
-    return this.#starts[this.#positionHolding(index)];
+  findStart(index: number): number | undefined {
+    return this.#starts[this.#findPosition(index)];
   }
 
   /** Removes and returns the start indexes at or after `index`. */
-  cutFrom(index: number): readonly number[] {
-    return this.#starts.splice(this.#positionHolding(index - 1) + 1);
+  truncateFrom(index: number): readonly number[] {
+    return this.#starts.splice(this.#findPosition(index - 1) + 1);
   }
 
   /** Removes and returns the start indexes before `index`. */
   dropBefore(index: number): readonly number[] {
-    return this.#starts.splice(0, this.#positionHolding(index - 1) + 1);
+    return this.#starts.splice(0, this.#findPosition(index - 1) + 1);
   }
 
   /** Finds the last record that starts at or before `index` by binary search. Returns -1 if there is none. */
-  #positionHolding(index: number): number {
+  #findPosition(index: number): number {
     let low = 0;
     let high = this.#starts.length;
     while (low < high) {

@@ -6,19 +6,19 @@ import { NodeId } from '@lockstep/contract/ids';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { afterEach, describe, expect, test } from 'vitest';
-import { defaultLayout, type LogLayout, type OpenedLog, openLevelLog } from './level-log.ts';
+import { defaultLogLayout, type LogLayout, type OpenedLog, openLevelLog } from './level-log.ts';
 import { recordBytesMax, recordEntriesMax } from './limits.ts';
 import {
-  batch,
-  compact,
-  entries,
-  entry,
-  hardState,
-  read,
-  shape,
-  snapshotAt,
+  createBatch,
+  compactLog,
+  createEntries,
+  createEntry,
+  createHardState,
+  readRange,
+  summarizeLog,
+  createSnapshotMeta,
   threeVoters,
-  write,
+  writeBatches,
 } from './log-samples.fixture.ts';
 import type { LogStore } from './log-store.ts';
 import { emptyMemoryLogImage, MemoryLog } from './memory-log.fixture.ts';
@@ -34,7 +34,7 @@ async function newDirectory(): Promise<string> {
   return directory;
 }
 
-async function openIn(directory: string, layout: LogLayout = defaultLayout): Promise<OpenedLog> {
+async function openIn(directory: string, layout: LogLayout = defaultLogLayout): Promise<OpenedLog> {
   const opened = await openLevelLog({
     directory,
     clusterId: 'c1',
@@ -48,31 +48,31 @@ async function openIn(directory: string, layout: LogLayout = defaultLayout): Pro
 }
 
 /** Opens a copy of the directory to simulate a restart after a crash. */
-async function crashed(directory: string): Promise<OpenedLog> {
+async function reopenAfterCrash(directory: string): Promise<OpenedLog> {
   const copy = await newDirectory();
   await cp(directory, copy, { recursive: true });
   return openIn(copy);
 }
 
-function rawDatabase(directory: string): Level<Buffer, Buffer> {
+function openRawDatabase(directory: string): Level<Buffer, Buffer> {
   return new Level<Buffer, Buffer>(directory, { keyEncoding: 'buffer', valueEncoding: 'buffer', compression: false });
 }
 
 /** Lists the start index and size of each record in a closed log. */
-async function records(directory: string): Promise<readonly (readonly [start: number, bytes: number])[]> {
-  const database = rawDatabase(directory);
+async function listRecords(directory: string): Promise<readonly (readonly [start: number, bytes: number])[]> {
+  const database = openRawDatabase(directory);
   const found = await database.iterator({ gte: Buffer.from('l'), lt: Buffer.from('m') }).all();
   await database.close();
   return found.map(([key, value]) => [Number(key.readBigUInt64BE(1)), value.length]);
 }
 
 /** Creates a log with three records: entries 1–4 and 5–8 in term 1, and entries 9–12 in term 2. */
-async function threeRecords(): Promise<{ readonly directory: string; readonly store: LogStore }> {
+async function createThreeRecordLog(): Promise<{ readonly directory: string; readonly store: LogStore }> {
   const directory = await newDirectory();
   const { store } = await openIn(directory);
-  await write(store, batch({ entries: entries(1, 4) }));
-  await write(store, batch({ entries: entries(5, 8) }));
-  await write(store, batch({ entries: entries(9, 12, 2), hardState: hardState(2, 0, 0) }));
+  await writeBatches(store, createBatch({ entries: createEntries(1, 4) }));
+  await writeBatches(store, createBatch({ entries: createEntries(5, 8) }));
+  await writeBatches(store, createBatch({ entries: createEntries(9, 12, 2), hardState: createHardState(2, 0, 0) }));
   return { directory, store };
 }
 
@@ -80,20 +80,24 @@ describe('a write', () => {
   test('stores the entries of all its batches in one record', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
-    await write(store, batch({ entries: entries(1, 3) }), batch({ entries: entries(4, 5, 2) }));
-    await write(store, batch({ entries: entries(6, 6, 2) }));
+    await writeBatches(
+      store,
+      createBatch({ entries: createEntries(1, 3) }),
+      createBatch({ entries: createEntries(4, 5, 2) }),
+    );
+    await writeBatches(store, createBatch({ entries: createEntries(6, 6, 2) }));
     await store.close();
-    const found = await records(directory);
+    const found = await listRecords(directory);
     expect(found.map(([start]) => start)).toEqual([1, 6]);
-    expect((await openIn(directory)).stored.tail).toEqual([...entries(1, 3), ...entries(4, 6, 2)]);
+    expect((await openIn(directory)).stored.tail).toEqual([...createEntries(1, 3), ...createEntries(4, 6, 2)]);
   });
 
   test('stores one record per entry if the layout requires it', async () => {
     const directory = await newDirectory();
-    const { store } = await openIn(directory, { ...defaultLayout, recordEntriesMax: 1 });
-    await write(store, batch({ entries: entries(1, 3) }));
+    const { store } = await openIn(directory, { ...defaultLogLayout, recordEntriesMax: 1 });
+    await writeBatches(store, createBatch({ entries: createEntries(1, 3) }));
     await store.close();
-    expect((await records(directory)).map(([start]) => start)).toEqual([1, 2, 3]);
+    expect((await listRecords(directory)).map(([start]) => start)).toEqual([1, 2, 3]);
     expect((await openIn(directory)).stored.lastIndex).toBe(3);
   });
 
@@ -101,98 +105,107 @@ describe('a write', () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
     const half = recordBytesMax / 2;
-    await write(store, batch({ entries: [entry(1, 1, half), entry(2, 1, half), entry(3, 1, 1)] }));
-    await write(
+    await writeBatches(
       store,
-      batch({ entries: Array.from({ length: recordEntriesMax + 1 }, (_, at) => entry(4 + at, 1, 0)) }),
+      createBatch({ entries: [createEntry(1, 1, half), createEntry(2, 1, half), createEntry(3, 1, 1)] }),
     );
-    await write(
+    await writeBatches(
       store,
-      batch({
-        entries: [entry(5000, 1), entry(5001, 1)].map((one, at) => ({
+      createBatch({ entries: Array.from({ length: recordEntriesMax + 1 }, (_, at) => createEntry(4 + at, 1, 0)) }),
+    );
+    await writeBatches(
+      store,
+      createBatch({
+        entries: [createEntry(5000, 1), createEntry(5001, 1)].map((one, at) => ({
           ...one,
-          index: entry(4 + recordEntriesMax + 1 + at, 1).index,
+          index: createEntry(4 + recordEntriesMax + 1 + at, 1).index,
         })),
       }),
     );
     await store.close();
-    const starts = (await records(directory)).map(([start]) => start);
+    const starts = (await listRecords(directory)).map(([start]) => start);
     expect(starts).toEqual([1, 3, 4, 4 + recordEntriesMax, 5 + recordEntriesMax]);
     expect((await openIn(directory)).stored.lastIndex).toBe(6 + recordEntriesMax);
   });
 });
 
 describe('a record of several entries', () => {
-  test.each([9, 8, 7, 6, 5, 4, 3, 2, 1])(
-    'can be truncated at %i and appended to, also after a crash',
-    async (from) => {
-      const { directory, store } = await threeRecords();
-      await write(store, batch({ truncateFrom: entry(from, 3).index, entries: entries(from, from + 1, 3) }));
-      const kept = entries(1, 12)
-        .map((one) => (one.index > 8 ? entry(one.index, 2) : one))
-        .filter((one) => one.index < from);
-      const expected = [...kept, ...entries(from, from + 1, 3)];
-      expect(await read(store, { from: 1, until: 20 })).toEqual(expected);
-      const { stored, store: reopened } = await crashed(directory);
-      expect(stored.tail).toEqual(expected);
-      await write(reopened, batch({ entries: entries(from + 2, from + 3, 4) }));
-      expect(await read(reopened, { from, until: 20 })).toEqual([
-        ...entries(from, from + 1, 3),
-        ...entries(from + 2, from + 3, 4),
-      ]);
-    },
-  );
+  test.each([9, 8, 7, 6, 5, 4, 3, 2, 1])('can be truncated at %i and appended to, also after a crash', async (from) => {
+    const { directory, store } = await createThreeRecordLog();
+    await writeBatches(
+      store,
+      createBatch({ truncateFrom: createEntry(from, 3).index, entries: createEntries(from, from + 1, 3) }),
+    );
+    const kept = createEntries(1, 12)
+      .map((one) => (one.index > 8 ? createEntry(one.index, 2) : one))
+      .filter((one) => one.index < from);
+    const expected = [...kept, ...createEntries(from, from + 1, 3)];
+    expect(await readRange(store, { from: 1, until: 20 })).toEqual(expected);
+    const { stored, store: reopened } = await reopenAfterCrash(directory);
+    expect(stored.tail).toEqual(expected);
+    await writeBatches(reopened, createBatch({ entries: createEntries(from + 2, from + 3, 4) }));
+    expect(await readRange(reopened, { from, until: 20 })).toEqual([
+      ...createEntries(from, from + 1, 3),
+      ...createEntries(from + 2, from + 3, 4),
+    ]);
+  });
 
   test.each([1, 3, 4, 5, 8, 11, 12])(
     'is kept until all its entries are compacted (compaction to %i)',
     async (index) => {
-      const { directory, store } = await threeRecords();
-      await compact(store, snapshotAt(index, index > 8 ? 2 : 1));
-      expect(await read(store, { from: index, until: 13 })).toBe('compacted');
-      const left = await read(store, { from: index + 1, until: 13 });
+      const { directory, store } = await createThreeRecordLog();
+      await compactLog(store, createSnapshotMeta(index, index > 8 ? 2 : 1));
+      expect(await readRange(store, { from: index, until: 13 })).toBe('compacted');
+      const left = await readRange(store, { from: index + 1, until: 13 });
       expect(left === 'compacted' ? left : left.map((one) => one.index)).toEqual(
         Array.from({ length: 12 - index }, (_, offset) => index + 1 + offset),
       );
-      const { stored, store: reopened } = await crashed(directory);
+      const { stored, store: reopened } = await reopenAfterCrash(directory);
       expect([stored.firstIndex, stored.lastIndex]).toEqual([index + 1, 12]);
-      await write(reopened, batch({ entries: entries(13, 13, 2) }));
-      await compact(reopened, snapshotAt(13, 2));
+      await writeBatches(reopened, createBatch({ entries: createEntries(13, 13, 2) }));
+      await compactLog(reopened, createSnapshotMeta(13, 2));
       await reopened.close();
       await store.close();
-      const starts = (await records(directory)).map(([start]) => start);
+      const starts = (await listRecords(directory)).map(([start]) => start);
       expect(starts.every((start) => start > index - 4)).toBe(true);
     },
   );
 
   test.each([6, 7, 8, 9, 10])('can be truncated at %i after partial compaction', async (from) => {
-    const { directory, store } = await threeRecords();
-    await compact(store, snapshotAt(5, 1));
-    await write(store, batch({ truncateFrom: entry(from, 3).index, entries: entries(from, from, 3) }));
-    const expected = [...entries(6, 8), ...entries(9, 12, 2)]
+    const { directory, store } = await createThreeRecordLog();
+    await compactLog(store, createSnapshotMeta(5, 1));
+    await writeBatches(
+      store,
+      createBatch({ truncateFrom: createEntry(from, 3).index, entries: createEntries(from, from, 3) }),
+    );
+    const expected = [...createEntries(6, 8), ...createEntries(9, 12, 2)]
       .filter((one) => one.index < from)
-      .concat(entries(from, from, 3));
-    expect(await read(store, { from: 6, until: 20 })).toEqual(expected);
-    const { stored } = await crashed(directory);
+      .concat(createEntries(from, from, 3));
+    expect(await readRange(store, { from: 6, until: 20 })).toEqual(expected);
+    const { stored } = await reopenAfterCrash(directory);
     expect(stored.tail).toEqual(expected);
     expect(stored.firstIndex).toBe(6);
   });
 
   test.each([6, 8, 12, 20])('is discarded when the log is reset to a snapshot at %i', async (index) => {
-    const { directory, store } = await threeRecords();
-    await write(store, batch({ snapshot: snapshotAt(index, 3), hardState: hardState(3, 0, index) }));
-    const first = await crashed(directory);
-    expect(shape(first.stored)).toMatchObject({ first: index + 1, last: index, runs: '' });
-    await write(store, batch({ entries: entries(index + 1, index + 2, 3) }));
-    expect((await crashed(directory)).stored.tail).toEqual(entries(index + 1, index + 2, 3));
+    const { directory, store } = await createThreeRecordLog();
+    await writeBatches(
+      store,
+      createBatch({ snapshot: createSnapshotMeta(index, 3), hardState: createHardState(3, 0, index) }),
+    );
+    const first = await reopenAfterCrash(directory);
+    expect(summarizeLog(first.stored)).toMatchObject({ first: index + 1, last: index, runs: '' });
+    await writeBatches(store, createBatch({ entries: createEntries(index + 1, index + 2, 3) }));
+    expect((await reopenAfterCrash(directory)).stored.tail).toEqual(createEntries(index + 1, index + 2, 3));
   });
 
   test('can be read from any index, within the byte limit', async () => {
-    const { store } = await threeRecords();
-    const all = [...entries(1, 8), ...entries(9, 12, 2)];
+    const { store } = await createThreeRecordLog();
+    const all = [...createEntries(1, 8), ...createEntries(9, 12, 2)];
     for (let from = 1; from <= 12; from++)
       for (let until = from + 1; until <= 13; until++)
-        expect(await read(store, { from, until })).toEqual(all.slice(from - 1, until - 1));
-    expect(await read(store, { from: 3, until: 13, bytesMax: 50 })).toEqual(all.slice(2, 4));
+        expect(await readRange(store, { from, until })).toEqual(all.slice(from - 1, until - 1));
+    expect(await readRange(store, { from: 3, until: 13, bytesMax: 50 })).toEqual(all.slice(2, 4));
   });
 });
 
@@ -212,7 +225,7 @@ describe('log format versions', () => {
 
   async function formatOneLog(): Promise<string> {
     const directory = await newDirectory();
-    const database = rawDatabase(directory);
+    const database = openRawDatabase(directory);
     for (const [key, value] of formatOne)
       await database.put(Buffer.from(key, 'hex'), Buffer.from(value, 'hex'), { sync: true });
     await database.close();
@@ -221,7 +234,7 @@ describe('log format versions', () => {
   }
 
   async function formatByte(directory: string): Promise<number | undefined> {
-    const database = rawDatabase(directory);
+    const database = openRawDatabase(directory);
     const meta = await database.get(Buffer.from('m'));
     await database.close();
     return meta?.[4];
@@ -230,23 +243,23 @@ describe('log format versions', () => {
   test('reads a format 1 log and upgrades it', async () => {
     const directory = await formatOneLog();
     const { stored, store } = await openIn(directory);
-    const old = [2, 3].map((index) => entry(index, 1, 4)).concat({ ...entry(4, 2, 4), type: 'control' });
+    const old = [2, 3].map((index) => createEntry(index, 1, 4)).concat({ ...createEntry(4, 2, 4), type: 'control' });
     expect(stored.tail).toEqual(old);
-    expect(stored.hardState).toEqual(hardState(2, 0, 3));
-    expect(stored.snapshot).toEqual(snapshotAt(1, 1));
-    await write(store, batch({ entries: entries(5, 7, 2) }));
-    await write(store, batch({ truncateFrom: entry(4, 3).index, entries: entries(4, 6, 3) }));
-    expect(await read(store, { from: 2, until: 9 })).toEqual([...old.slice(0, 2), ...entries(4, 6, 3)]);
-    await compact(store, snapshotAt(2, 1));
+    expect(stored.hardState).toEqual(createHardState(2, 0, 3));
+    expect(stored.snapshot).toEqual(createSnapshotMeta(1, 1));
+    await writeBatches(store, createBatch({ entries: createEntries(5, 7, 2) }));
+    await writeBatches(store, createBatch({ truncateFrom: createEntry(4, 3).index, entries: createEntries(4, 6, 3) }));
+    expect(await readRange(store, { from: 2, until: 9 })).toEqual([...old.slice(0, 2), ...createEntries(4, 6, 3)]);
+    await compactLog(store, createSnapshotMeta(2, 1));
     await store.close();
     expect(await formatByte(directory)).toBe(2);
     const again = await openIn(directory);
-    expect(again.stored.tail).toEqual([...old.slice(1, 2), ...entries(4, 6, 3)]);
+    expect(again.stored.tail).toEqual([...old.slice(1, 2), ...createEntries(4, 6, 3)]);
   });
 
   test('rejects a newer format without changing the log', async () => {
     const directory = await formatOneLog();
-    const database = rawDatabase(directory);
+    const database = openRawDatabase(directory);
     const meta = Buffer.from(formatOne.at(-1)?.[1] ?? '', 'hex');
     meta[4] = 3;
     meta.writeUInt32LE(crc32(meta.subarray(4), crc32(Buffer.from('m'))), 0);
@@ -303,12 +316,12 @@ const steps = fc.array(
 );
 
 /** Runs the same operations on a LevelDB log and an in-memory log, and compares the results. */
-class Pair {
+class StorePair {
   readonly #memory = new MemoryLog(emptyMemoryLogImage(threeVoters), { schedule: (work) => void setImmediate(work) });
   #directory: string;
   #level: OpenedLog;
   #term = 1;
-  #isTogether = false;
+  #shouldCombineBatches = false;
 
   constructor(directory: string, level: OpenedLog) {
     this.#directory = directory;
@@ -316,36 +329,38 @@ class Pair {
   }
 
   get #lastIndex(): number {
-    const { entries: held, snapshot } = this.#memory.durableImage();
-    return held.at(-1)?.index ?? snapshot.index;
+    const { entries: storedEntries, snapshot } = this.#memory.durableImage();
+    return storedEntries.at(-1)?.index ?? snapshot.index;
   }
 
-  async take(step: Step): Promise<void> {
-    const { snapshot, entries: held } = this.#memory.durableImage();
+  async applyStep(step: Step): Promise<void> {
+    const { snapshot, entries: storedEntries } = this.#memory.durableImage();
     const lastIndex = this.#lastIndex;
     switch (step.kind) {
       case 'append':
         if (step.newTerm) this.#term++;
-        return this.#write(batch({ entries: entries(lastIndex + 1, lastIndex + step.count, this.#term) }));
+        return this.#write(createBatch({ entries: createEntries(lastIndex + 1, lastIndex + step.count, this.#term) }));
       case 'cut': {
         const from = Math.max(snapshot.index + 1, lastIndex + 1 - step.back);
         // Every second truncation shares a write with a preceding append.
-        this.#isTogether = !this.#isTogether;
-        const before = this.#isTogether ? [batch({ entries: entries(lastIndex + 1, lastIndex + 2, this.#term) })] : [];
+        this.#shouldCombineBatches = !this.#shouldCombineBatches;
+        const before = this.#shouldCombineBatches
+          ? [createBatch({ entries: createEntries(lastIndex + 1, lastIndex + 2, this.#term) })]
+          : [];
         this.#term++;
-        const appended = entries(from, from + step.count - 1, this.#term);
-        return this.#write(...before, batch({ truncateFrom: entry(from, 1).index, entries: appended }));
+        const appended = createEntries(from, from + step.count - 1, this.#term);
+        return this.#write(...before, createBatch({ truncateFrom: createEntry(from, 1).index, entries: appended }));
       }
       case 'compact': {
-        const last = held[Math.floor(step.share * held.length)];
+        const last = storedEntries[Math.floor(step.share * storedEntries.length)];
         if (last === undefined) return;
-        await compact(this.#memory, snapshotAt(last.index, last.term));
-        return compact(this.#level.store, snapshotAt(last.index, last.term));
+        await compactLog(this.#memory, createSnapshotMeta(last.index, last.term));
+        return compactLog(this.#level.store, createSnapshotMeta(last.index, last.term));
       }
       case 'reset': {
         this.#term++;
         const index = Math.max(snapshot.index, lastIndex + step.ahead);
-        return this.#write(batch({ snapshot: snapshotAt(index, this.#term) }));
+        return this.#write(createBatch({ snapshot: createSnapshotMeta(index, this.#term) }));
       }
       case 'crash': {
         const copy = await newDirectory();
@@ -355,7 +370,7 @@ class Pair {
         this.#level = await openIn(copy);
         const { stored } = this.#level;
         const expected = new MemoryLog(this.#memory.durableImage(), { schedule: (work) => work() }).stored();
-        expect(shape(stored)).toEqual(shape(expected));
+        expect(summarizeLog(stored)).toEqual(summarizeLog(expected));
         expect(stored.snapshot).toEqual(expected.snapshot);
         return;
       }
@@ -367,7 +382,7 @@ class Pair {
   async compare(): Promise<void> {
     const from = this.#memory.durableImage().snapshot.index + 1;
     const range = { from, until: this.#lastIndex + 2 };
-    expect(await read(this.#level.store, range)).toEqual(await read(this.#memory, range));
+    expect(await readRange(this.#level.store, range)).toEqual(await readRange(this.#memory, range));
   }
 
   async close(): Promise<void> {
@@ -375,8 +390,8 @@ class Pair {
   }
 
   async #write(...batches: Parameters<LogStore['write']>[0]): Promise<void> {
-    await write(this.#memory, ...batches);
-    await write(this.#level.store, ...batches);
+    await writeBatches(this.#memory, ...batches);
+    await writeBatches(this.#level.store, ...batches);
   }
 }
 
@@ -384,9 +399,12 @@ test('the LevelDB log matches the in-memory log after any sequence of operations
   await fc.assert(
     fc.asyncProperty(steps, fc.constantFrom(1, 3, recordEntriesMax), async (plan, entriesMax) => {
       const directory = await newDirectory();
-      const pair = new Pair(directory, await openIn(directory, { ...defaultLayout, recordEntriesMax: entriesMax }));
+      const pair = new StorePair(
+        directory,
+        await openIn(directory, { ...defaultLogLayout, recordEntriesMax: entriesMax }),
+      );
       for (const step of [...plan, { kind: 'crash' } as const]) {
-        await pair.take(step);
+        await pair.applyStep(step);
         await pair.compare();
       }
       await pair.close();

@@ -1,10 +1,10 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
-import { crc32c, unmasked } from './crc32c.ts';
-import { liveTables } from './leveldb-manifest.ts';
+import { crc32c, unmaskCrc } from './crc32c.ts';
+import { listLiveTables } from './leveldb-manifest.ts';
 import { scannedFileBytesMax } from './limits.ts';
-import { scanTable } from './scan-table.ts';
+import { scanLevelDbTable } from './scan-table.ts';
 
 /** The result of scanning one LevelDB write-ahead log file. */
 export interface ScannedFile {
@@ -19,7 +19,7 @@ export interface LevelDbScan {
   readonly files: readonly ScannedFile[];
 }
 
-export interface ScanRules {
+export interface LevelDbScanOptions {
   /**
    * How to treat a gap in sequence numbers between two log files. Losing unsynced writes in a crash causes such a gap
    * even on a healthy disk. Use `accept` only if the loss is detected in another way.
@@ -37,8 +37,8 @@ export interface ScanRules {
  *
  * @throws {LockstepError} If a file is corrupt; the message names the file.
  */
-export async function scanLevelDb(directory: string, rules: ScanRules): Promise<LevelDbScan> {
-  const names = await namesIn(directory);
+export async function scanLevelDb(directory: string, rules: LevelDbScanOptions): Promise<LevelDbScan> {
+  const names = await listFiles(directory);
   const files: ScannedFile[] = [];
   let expected: number | undefined;
   for (const name of names.filter((name) => /^\d+\.log$/.test(name)).toSorted(byNumber)) {
@@ -50,12 +50,12 @@ export async function scanLevelDb(directory: string, rules: ScanRules): Promise<
       firstSequence !== undefined &&
       firstSequence !== expected
     ) {
-      throw refusal(scanned.file, 0, `first sequence number is ${firstSequence}, expected ${expected}`);
+      throw createScanError(scanned.file, 0, `first sequence number is ${firstSequence}, expected ${expected}`);
     }
     expected = nextSequence ?? expected;
     files.push({ file: scanned.file, records: scanned.records, tornTailAt: scanned.tornTailAt });
   }
-  const current = await currentManifest(directory, names);
+  const current = await readCurrentManifestName(directory, names);
   for (const name of names.filter((name) => /^MANIFEST-\d+$/.test(name))) {
     const { file, edits } = await scanFile(join(directory, name), 'manifest');
     if (name === current && rules.tables === 'check') await scanTables(directory, { file, edits });
@@ -67,8 +67,8 @@ async function scanTables(
   directory: string,
   manifest: { readonly file: string; readonly edits: readonly Uint8Array[] },
 ): Promise<void> {
-  for (const [number, size] of liveTables(manifest.file, manifest.edits)) {
-    await scanTable(join(directory, `${String(number).padStart(6, '0')}.ldb`), size);
+  for (const [number, size] of listLiveTables(manifest.file, manifest.edits)) {
+    await scanLevelDbTable(join(directory, `${String(number).padStart(6, '0')}.ldb`), size);
   }
 }
 
@@ -76,7 +76,7 @@ async function scanTables(
  * Returns the manifest name in LevelDB's CURRENT file. The file is replaced atomically, so it must always name an
  * existing manifest.
  */
-async function currentManifest(directory: string, names: readonly string[]): Promise<string | undefined> {
+async function readCurrentManifestName(directory: string, names: readonly string[]): Promise<string | undefined> {
   const file = join(directory, 'CURRENT');
   try {
     const name = /^(MANIFEST-\d+)\n$/.exec(await readFile(file, 'utf8'))?.[1];
@@ -96,8 +96,8 @@ async function currentManifest(directory: string, names: readonly string[]): Pro
  * A block's last six bytes or fewer stay zero. A payload of a write-ahead log begins: sequence:u64 operations:u32.
  */
 const blockBytes = 32 * 1024;
-const headBytes = 7;
-const batchHeadBytes = 12;
+const headerBytes = 7;
+const batchHeaderBytes = 12;
 const full = 1;
 const first = 2;
 const last = 4;
@@ -124,7 +124,7 @@ function scanBytes(file: string, bytes: Buffer, kind: FileKind): Scan {
   let firstSequence: number | undefined;
   let nextSequence: number | undefined;
   /** The record being assembled, whose last fragment has not been read yet. */
-  let open: OpenRecord | undefined;
+  let open: PartialRecord | undefined;
   const edits: Uint8Array[] = [];
   const result = (tornTailAt: number | undefined): Scan => {
     return { file, records, tornTailAt, firstSequence, nextSequence, edits };
@@ -132,13 +132,13 @@ function scanBytes(file: string, bytes: Buffer, kind: FileKind): Scan {
   let at = 0;
   while (at < bytes.length) {
     const left = blockBytes - (at % blockBytes);
-    if (left < headBytes) {
+    if (left < headerBytes) {
       at += left;
       continue;
     }
-    const fragment = fragmentAt(bytes, at);
+    const fragment = readFragment(bytes, at);
     if (fragment === undefined || fragment.type <= first !== (open === undefined)) {
-      refuseIfLaterWrite(file, bytes, { from: open?.at ?? at, badAt: at, kind, above: nextSequence });
+      throwIfLaterWrite(file, bytes, { from: open?.at ?? at, badAt: at, kind, above: nextSequence });
       return result(open?.at ?? at);
     }
     open ??= { at, fragments: [] };
@@ -148,9 +148,9 @@ function scanBytes(file: string, bytes: Buffer, kind: FileKind): Scan {
       if (kind === 'manifest') {
         edits.push(Buffer.concat(open.fragments));
       } else {
-        const batch = batchOf(file, open);
+        const batch = parseBatchHeader(file, open);
         if (nextSequence !== undefined && batch.sequence !== nextSequence) {
-          throw refusal(file, open.at, `found sequence number ${batch.sequence}, expected ${nextSequence}`);
+          throw createScanError(file, open.at, `found sequence number ${batch.sequence}, expected ${nextSequence}`);
         }
         firstSequence ??= batch.sequence;
         nextSequence = batch.sequence + batch.operations;
@@ -162,17 +162,20 @@ function scanBytes(file: string, bytes: Buffer, kind: FileKind): Scan {
   return result(open?.at);
 }
 
-interface OpenRecord {
+interface PartialRecord {
   readonly at: number;
   /** The payload fragments read so far. */
   readonly fragments: Uint8Array[];
 }
 
-function batchOf(file: string, record: OpenRecord): { readonly sequence: number; readonly operations: number } {
+function parseBatchHeader(
+  file: string,
+  record: PartialRecord,
+): { readonly sequence: number; readonly operations: number } {
   // The batch header may be split across two blocks, and the first fragment may be empty.
-  const head = Buffer.concat(record.fragments.slice(0, 2));
-  if (head.length < batchHeadBytes) throw refusal(file, record.at, 'record is too short for a write batch');
-  return { sequence: Number(head.readBigUInt64LE(0)), operations: head.readUInt32LE(8) };
+  const header = Buffer.concat(record.fragments.slice(0, 2));
+  if (header.length < batchHeaderBytes) throw createScanError(file, record.at, 'record is too short for a write batch');
+  return { sequence: Number(header.readBigUInt64LE(0)), operations: header.readUInt32LE(8) };
 }
 
 interface Fragment {
@@ -181,15 +184,15 @@ interface Fragment {
   readonly end: number;
 }
 
-function fragmentAt(bytes: Buffer, at: number): Fragment | undefined {
+function readFragment(bytes: Buffer, at: number): Fragment | undefined {
   const left = blockBytes - (at % blockBytes);
-  if (left < headBytes || bytes.length - at < headBytes) return undefined;
+  if (left < headerBytes || bytes.length - at < headerBytes) return undefined;
   const length = bytes.readUInt16LE(at + 4);
   const type = bytes.readUInt8(at + 6);
-  const end = at + headBytes + length;
-  if (type < full || type > last || headBytes + length > left || end > bytes.length) return undefined;
-  if (crc32c(bytes, at + 6, end) !== unmasked(bytes.readUInt32LE(at))) return undefined;
-  return { type, payload: at + headBytes, end };
+  const end = at + headerBytes + length;
+  if (type < full || type > last || headerBytes + length > left || end > bytes.length) return undefined;
+  if (crc32c(bytes, at + 6, end) !== unmaskCrc(bytes.readUInt32LE(at))) return undefined;
+  return { type, payload: at + headerBytes, end };
 }
 
 /**
@@ -197,39 +200,39 @@ function fragmentAt(bytes: Buffer, at: number): Fragment | undefined {
  * than a torn write. Middle and last fragments are ignored, because the pages of a large write can reach the disk in
  * any order.
  */
-function refuseIfLaterWrite(
+function throwIfLaterWrite(
   file: string,
   bytes: Buffer,
   bad: { readonly from: number; readonly badAt: number; readonly kind: FileKind; readonly above: number | undefined },
 ): void {
-  for (let at = bad.badAt + 1; at + headBytes < bytes.length; at++) {
+  for (let at = bad.badAt + 1; at + headerBytes < bytes.length; at++) {
     const type = bytes[at + 6];
-    if ((type !== full && type !== first) || !couldBegin(bytes, at, bad)) continue;
-    const fragment = fragmentAt(bytes, at);
+    if ((type !== full && type !== first) || !isPossibleWriteStart(bytes, at, bad)) continue;
+    const fragment = readFragment(bytes, at);
     if (fragment === undefined || fragment.end === fragment.payload) continue;
-    throw refusal(file, bad.from, `the record there can't be read, but another write begins at ${at}`);
+    throw createScanError(file, bad.from, `the record there can't be read, but another write begins at ${at}`);
   }
 }
 
 /** Cheaply rules out offsets that cannot start a write, to avoid computing a checksum at every byte. */
-function couldBegin(
+function isPossibleWriteStart(
   bytes: Buffer,
   at: number,
   bad: { readonly kind: FileKind; readonly above: number | undefined },
 ): boolean {
   if (bad.kind === 'manifest') return true;
-  const payload = at + headBytes;
-  if (payload + batchHeadBytes > bytes.length) return false;
+  const payload = at + headerBytes;
+  if (payload + batchHeaderBytes > bytes.length) return false;
   // Sequence numbers are below 2^56 and increase within a file.
   if (bytes[payload + 7] !== 0) return false;
   return Number(bytes.readBigUInt64LE(payload)) >= (bad.above ?? 0);
 }
 
-function refusal(file: string, offset: number, how: string): LockstepError {
-  return new LockstepError('damaged', `${file} is corrupt at offset ${offset}: ${how}`);
+function createScanError(file: string, offset: number, detail: string): LockstepError {
+  return new LockstepError('damaged', `${file} is corrupt at offset ${offset}: ${detail}`);
 }
 
-async function namesIn(directory: string): Promise<readonly string[]> {
+async function listFiles(directory: string): Promise<readonly string[]> {
   try {
     return await readdir(directory);
   } catch (cause) {

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import { crc32c, unmasked } from './crc32c.ts';
+import { crc32c, unmaskCrc } from './crc32c.ts';
 import { scannedTableBytesMax } from './limits.ts';
-import { FieldReader } from './leveldb-manifest.ts';
+import { LevelDbFieldReader } from './leveldb-manifest.ts';
 
 /*
  * LevelDB's tables (doc/table_format.md):
@@ -19,7 +19,7 @@ const uncompressed = 0;
 /** Key prefix of filter blocks, which contain no key-value entries. */
 const filterPrefix = 'filter.';
 
-interface Handle {
+interface BlockHandle {
   readonly offset: number;
   readonly size: number;
 }
@@ -28,27 +28,29 @@ interface Handle {
  * Reads a LevelDB table file and throws if it is not `size` bytes long or a block's checksum is wrong. LevelDB does not
  * verify the blocks that it reads, and a corrupt one can abort the process.
  */
-export async function scanTable(file: string, size: number): Promise<void> {
-  checkTable(file, await readTable(file), size);
+export async function scanLevelDbTable(file: string, size: number): Promise<void> {
+  verifyLevelDbTable(file, await readTable(file), size);
 }
 
 /** Verifies the size, footer and block checksums of a table that is already in memory. */
-export function checkTable(file: string, bytes: Buffer, size: number): void {
-  if (bytes.length !== size) throw refusal(file, `it has ${bytes.length} bytes, not the ${size} that were written`);
+export function verifyLevelDbTable(file: string, bytes: Buffer, size: number): void {
+  if (bytes.length !== size)
+    throw createTableError(file, `it has ${bytes.length} bytes, not the ${size} that were written`);
   if (size > scannedTableBytesMax)
-    throw refusal(file, `it has ${size} bytes, at most ${scannedTableBytesMax} are expected`);
-  if (size < footerBytes) throw refusal(file, 'it is too short');
+    throw createTableError(file, `it has ${size} bytes, at most ${scannedTableBytesMax} are expected`);
+  if (size < footerBytes) throw createTableError(file, 'it is too short');
   const footer = bytes.subarray(size - footerBytes);
   if (footer.readUInt32LE(handlesBytes) !== magicLow || footer.readUInt32LE(handlesBytes + 4) !== magicHigh) {
-    throw refusal(file, 'its footer has an invalid magic number');
+    throw createTableError(file, 'its footer has an invalid magic number');
   }
-  const handles = new FieldReader(file, footer.subarray(0, handlesBytes));
+  const handles = new LevelDbFieldReader(file, footer.subarray(0, handlesBytes));
   const metaIndex = readHandle(handles);
   const index = readHandle(handles);
   for (const root of [metaIndex, index]) {
-    for (const { key, handle } of indexEntries(file, blockAt(file, bytes, root))) {
-      blockAt(file, bytes, handle);
-      if (root === metaIndex && !key.startsWith(filterPrefix)) throw refusal(file, `it has an unknown block ${key}`);
+    for (const { key, handle } of readIndexEntries(file, readBlock(file, bytes, root))) {
+      readBlock(file, bytes, handle);
+      if (root === metaIndex && !key.startsWith(filterPrefix))
+        throw createTableError(file, `it has an unknown block ${key}`);
     }
   }
 }
@@ -57,31 +59,36 @@ async function readTable(file: string): Promise<Buffer> {
   try {
     return await readFile(file);
   } catch (cause) {
-    if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') throw refusal(file, 'it is missing');
+    if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT')
+      throw createTableError(file, 'it is missing');
     throw cause;
   }
 }
 
-function readHandle(fields: FieldReader): Handle {
+function readHandle(fields: LevelDbFieldReader): BlockHandle {
   return { offset: fields.varint(), size: fields.varint() };
 }
 
 /** Verifies a block's checksum and returns its contents. */
-function blockAt(file: string, bytes: Buffer, { offset, size }: Handle): Buffer {
+function readBlock(file: string, bytes: Buffer, { offset, size }: BlockHandle): Buffer {
   const end = offset + size + 1;
-  if (end + 4 > bytes.length) throw refusal(file, `block of ${size} bytes at offset ${offset} is out of bounds`);
-  if (crc32c(bytes, offset, end) !== unmasked(bytes.readUInt32LE(end))) {
+  if (end + 4 > bytes.length)
+    throw createTableError(file, `block of ${size} bytes at offset ${offset} is out of bounds`);
+  if (crc32c(bytes, offset, end) !== unmaskCrc(bytes.readUInt32LE(end))) {
     throw new LockstepError('damaged', `${file} is corrupt at offset ${offset}: block checksum mismatch`);
   }
   if (bytes[offset + size] !== uncompressed)
-    throw refusal(file, `block at offset ${offset} is unexpectedly compressed`);
+    throw createTableError(file, `block at offset ${offset} is unexpectedly compressed`);
   return bytes.subarray(offset, offset + size);
 }
 
-function* indexEntries(file: string, contents: Buffer): Generator<{ readonly key: string; readonly handle: Handle }> {
+function* readIndexEntries(
+  file: string,
+  contents: Buffer,
+): Generator<{ readonly key: string; readonly handle: BlockHandle }> {
   const restarts = contents.length < 4 ? -1 : contents.length - 4 * (contents.readUInt32LE(contents.length - 4) + 1);
-  if (restarts < 0) throw refusal(file, 'an index block is truncated');
-  const fields = new FieldReader(file, contents.subarray(0, restarts));
+  if (restarts < 0) throw createTableError(file, 'an index block is truncated');
+  const fields = new LevelDbFieldReader(file, contents.subarray(0, restarts));
   while (!fields.isAtEnd) {
     fields.varint();
     const unshared = fields.varint();
@@ -91,10 +98,10 @@ function* indexEntries(file: string, contents: Buffer): Generator<{ readonly key
     const valueAt = fields.at;
     fields.skip(length);
     const key = contents.toString('latin1', keyAt, keyAt + unshared);
-    yield { key, handle: readHandle(new FieldReader(file, contents, valueAt)) };
+    yield { key, handle: readHandle(new LevelDbFieldReader(file, contents, valueAt)) };
   }
 }
 
-function refusal(file: string, how: string): LockstepError {
-  return new LockstepError('damaged', `${file} is corrupt: ${how}`);
+function createTableError(file: string, detail: string): LockstepError {
+  return new LockstepError('damaged', `${file} is corrupt: ${detail}`);
 }

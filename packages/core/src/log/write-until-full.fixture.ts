@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { openLevelLog } from './level-log.ts';
-import { batch, entry, threeVoters } from './log-samples.fixture.ts';
+import { createBatch, createEntry, threeVoters } from './log-samples.fixture.ts';
 
 /*
  * Child process that level-log.test.ts runs with a file size limit. It writes entries until a write fails, attempts a
@@ -33,7 +33,7 @@ let index = 0;
 function writeNext(): void {
   index++;
   const written = index;
-  store.write([batch({ entries: [entry(written, 1, 700)] })], () => {
+  store.write([createBatch({ entries: [createEntry(written, 1, 700)] })], () => {
     print(`acknowledged ${written}${failures > 0 ? ' after the failure' : ''}`);
     writeNext();
   });

@@ -1,25 +1,25 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import type { PeerEvents, Peers, StandingRefusal } from '../peers/peers.ts';
-import { TestMachine, type TestNodes } from '../test-nodes.fixture.ts';
+import type { PeerEvents, PeerTransport, FencingRefusal } from '../peers/peers.ts';
+import { TestStateMachine, type TestNodes } from '../test-nodes.fixture.ts';
 import { encodeClaim } from './fencing.ts';
-import { cluster, diskOf, write } from './test-members.fixture.ts';
+import { startTestCluster, getTestIncarnation, writeAndWait } from './test-members.fixture.ts';
 
 const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
 const voters = [n1, n2].map((node) => ({ node, address: `${node}:1` }));
 const removed = voters.map(({ node }) => ({ node, pin: '' }));
 
 /** Replaces node 3 with an attacker that has its TLS key. */
-function impersonate(nodes: TestNodes, events: Partial<PeerEvents> = {}): Peers {
+function impersonate(nodes: TestNodes, events: Partial<PeerEvents> = {}): PeerTransport {
   nodes.crash(3);
   const silent = { onMessages: () => undefined, onDisconnected: () => undefined };
-  return nodes.network.join(n3, { ...silent, ...events }, { read: () => undefined }, diskOf(3)).peers;
+  return nodes.network.join(n3, { ...silent, ...events }, { read: () => undefined }, getTestIncarnation(3)).peers;
 }
 
-const sign = (by: NodeId, to: NodeId, refusal: StandingRefusal): Uint8Array | undefined =>
-  new TestMachine(by).memberSealer()?.mac(encodeClaim(by, to, refusal));
+const sign = (by: NodeId, to: NodeId, refusal: FencingRefusal): Uint8Array | undefined =>
+  new TestStateMachine(by).memberSealer()?.mac(encodeClaim(by, to, refusal));
 
-const claims: { readonly [standing: string]: (peers: Peers) => void } = {
+const claims: { readonly [membershipStatus: string]: (peers: PeerTransport) => void } = {
   removed: (peers) => peers.setPeers([], { epoch: 0, index: 99, removed }),
   'left-behind': (peers) => peers.setPeers([], { epoch: 1, index: 99, removed }),
   'other-disk': (peers) => peers.setPeers(voters.map((voter) => ({ ...voter, incarnation: 7 }))),
@@ -34,25 +34,25 @@ const invalidProofs: { readonly [name: string]: NonNullable<PeerEvents['proveRef
     sign(n3, to, refusal.kind === 'removed' ? { ...refusal, epoch: 5 } : { ...refusal, incarnation: 5 }),
 };
 
-for (const [standing, claim] of Object.entries(claims)) {
-  test.each(Object.entries(invalidProofs))(`ignores the claim "${standing}" with %s`, (_name, proveRefusal) => {
-    const nodes = cluster(3);
+for (const [membershipStatus, claim] of Object.entries(claims)) {
+  test.each(Object.entries(invalidProofs))(`ignores the claim "${membershipStatus}" with %s`, (_name, proveRefusal) => {
+    const nodes = startTestCluster(3);
     claim(impersonate(nodes, { proveRefusal }));
     nodes.time.pass(3_000);
-    expect(nodes.running.map(({ node }) => node.standing())).toEqual(['member', 'member']);
-    write(nodes, nodes.leader(), 'undisturbed');
+    expect(nodes.running.map(({ node }) => node.membershipStatus())).toEqual(['member', 'member']);
+    writeAndWait(nodes, nodes.leader(), 'undisturbed');
   });
 
-  test(`accepts the claim "${standing}" with a valid proof`, () => {
-    const nodes = cluster(3);
+  test(`accepts the claim "${membershipStatus}" with a valid proof`, () => {
+    const nodes = startTestCluster(3);
     claim(impersonate(nodes, { proveRefusal: (to, refusal) => sign(n3, to, refusal) }));
     nodes.time.pass(3_000);
-    expect(nodes.running.map(({ node }) => node.standing())).toEqual([standing, standing]);
+    expect(nodes.running.map(({ node }) => node.membershipStatus())).toEqual([membershipStatus, membershipStatus]);
   });
 }
 
 test.each([false, true])('a forged roster does not turn one voter against another (sealed: %s)', (isSealed) => {
-  const nodes = cluster(3);
+  const nodes = startTestCluster(3);
   const { machine, node } = nodes.get(1);
   const roster = node.status().membership.roster ?? expect.unreachable();
   const members = roster.members.map((member) => ({ ...member, incarnation: 7 }));
@@ -64,16 +64,16 @@ test.each([false, true])('a forged roster does not turn one voter against anothe
   machine.isSealed = false;
   node.resumeApply();
   nodes.time.pass(5_000);
-  expect(nodes.get(2).node.standing()).toBe('member');
-  write(nodes, nodes.leader(), 'undisturbed');
+  expect(nodes.get(2).node.membershipStatus()).toBe('member');
+  writeAndWait(nodes, nodes.leader(), 'undisturbed');
 });
 
 test('a wiped node, which can never be unsealed, reports its refusal without verifying it', () => {
-  const nodes = cluster(3);
+  const nodes = startTestCluster(3);
   nodes.crash(3);
-  const machine = new TestMachine(n3);
+  const machine = new TestStateMachine(n3);
   machine.isSealed = true;
   const { node } = nodes.start(n3, [n1, n2, n3], { incarnation: 999, machine });
   nodes.time.pass(3_000);
-  expect(node.standing()).toBe('other-disk');
+  expect(node.membershipStatus()).toBe('other-disk');
 });

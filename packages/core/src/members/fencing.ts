@@ -1,16 +1,16 @@
 import { timingSafeEqual } from 'node:crypto';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { NodeOptions } from '../node-options.ts';
-import type { StandingRefusal } from '../peers/peers.ts';
+import type { FencingRefusal } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
-import { memberOf } from '../raft/roster.ts';
+import { findRosterMember } from '../raft/roster.ts';
 import type { Membership } from '../raft/types.ts';
 
 export interface FencingOptions extends Pick<NodeOptions, 'id' | 'incarnation' | 'machine' | 'log'> {
   readonly core: Pick<Raft, 'lastIndex'>;
   readonly membership: {
     readonly current: Membership;
-    readonly refused: (by: NodeId, refusal: StandingRefusal) => void;
+    readonly refused: (by: NodeId, refusal: FencingRefusal) => void;
     readonly dropUnprovenIntroduction: () => void;
   };
 }
@@ -24,7 +24,7 @@ export interface FencingOptions extends Pick<NodeOptions, 'id' | 'incarnation' |
 export class Fencing {
   readonly #options: FencingOptions;
   /** The latest refusal from each peer that arrived while this node was sealed. */
-  readonly #pending = new Map<NodeId, { readonly refusal: StandingRefusal; readonly proof: Uint8Array }>();
+  readonly #pending = new Map<NodeId, { readonly refusal: FencingRefusal; readonly proof: Uint8Array }>();
   /** Peers repeat a refusal on every connection attempt, so each reason is logged once per peer. */
   readonly #logged = new Set<string>();
 
@@ -33,18 +33,18 @@ export class Fencing {
   }
 
   /** Returns the proof for a refusal of `to`, or undefined if this node is sealed or its committed membership does not support the claim. */
-  prove(to: NodeId, refusal: StandingRefusal): Uint8Array | undefined {
+  prove(to: NodeId, refusal: FencingRefusal): Uint8Array | undefined {
     const { id, machine, membership } = this.#options;
     if (refusal.kind === 'other-disk') {
       // The transport also learns incarnations from hellos and introductions, which an attacker can send.
-      const committed = memberOf(membership.current, to)?.incarnation ?? 0;
+      const committed = findRosterMember(membership.current, to)?.incarnation ?? 0;
       if (committed === 0 || committed === refusal.incarnation) return undefined;
     }
     return machine.memberSealer()?.mac(encodeClaim(id, to, refusal));
   }
 
   /** Acts on a peer's refusal if its proof is valid. A sealed node defers the check to `verifyPending`. */
-  receive(by: NodeId, refusal: StandingRefusal, proof: Uint8Array | undefined): void {
+  receive(by: NodeId, refusal: FencingRefusal, proof: Uint8Array | undefined): void {
     const { id, incarnation = 0, machine, core, membership } = this.#options;
     const sealer = machine.memberSealer();
     // A wiped node has no keyring to unseal, and no data to lose. This status lasts only until a restart.
@@ -73,7 +73,7 @@ export class Fencing {
     }
   }
 
-  #logUnproven(by: NodeId, refusal: StandingRefusal, reason: string): void {
+  #logUnproven(by: NodeId, refusal: FencingRefusal, reason: string): void {
     const key = `${by} ${reason}`;
     if (this.#logged.has(key)) return;
     this.#logged.add(key);
@@ -82,7 +82,7 @@ export class Fencing {
 }
 
 /** Returns the bytes that a proof covers. Nodes of different builds must agree on them. */
-export function encodeClaim(by: NodeId, to: NodeId, refusal: StandingRefusal): Uint8Array {
+export function encodeClaim(by: NodeId, to: NodeId, refusal: FencingRefusal): Uint8Array {
   const details = refusal.kind === 'removed' ? [refusal.epoch, refusal.index] : [refusal.incarnation];
   return Buffer.from([refusal.kind, by, to, ...details].join(' '));
 }

@@ -1,8 +1,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import { termLeapMax, termMax } from '../limits.ts';
+import { termIncreaseMax, termMax } from '../limits.ts';
 import type { StoredLog } from '../log/log-store.ts';
-import { membersOf } from '../raft/membership.ts';
+import { listMemberIds } from '../raft/membership.ts';
 import { tombstonesMax } from '../raft/limits.ts';
 import { decodeMembers } from '../raft/roster-codec.ts';
 import { isRemoved } from '../raft/roster.ts';
@@ -34,7 +34,7 @@ export interface ForcedMembership {
  * @throws {LockstepError} `failed-precondition` if the node is not a member, was removed, is already the only voter, or
  * has entries above `termMax`.
  */
-export function forcedMembership(
+export function planForcedMembership(
   stored: StoredLog,
   node: NodeId,
   pending: readonly MembershipChange[] = [],
@@ -44,7 +44,7 @@ export function forcedMembership(
     throw new LockstepError('failed-precondition', `node ${node} ${rule}`);
   };
   if (isRemoved(before.roster, node)) refuse('was removed from its cluster: recover another one');
-  if (!membersOf(before).includes(node)) refuse('does not know of its cluster yet: recover another one');
+  if (!listMemberIds(before).includes(node)) refuse('does not know of its cluster yet: recover another one');
   const isAlone = before.voters.length === 1 && before.voters[0] === node && before.votersOutgoing.length === 0;
   const { lastIndex, hardState } = stored;
   const impossibleTerm = hardState.term > termMax ? hardState.term : undefined;
@@ -52,16 +52,16 @@ export function forcedMembership(
   if (lastTerm > termMax) refuse('has entries with an implausibly high term: restore a saved snapshot');
   if (isAlone && impossibleTerm === undefined) refuse('is its cluster’s only voter: no recovery is needed');
   // When replacing a forged term, choose one above any legitimate term in the excluded nodes' logs.
-  const term = Term(impossibleTerm === undefined ? hardState.term + 1 : lastTerm + termLeapMax);
-  const place = { index: LogIndex(lastIndex + 1), term };
+  const term = Term(impossibleTerm === undefined ? hardState.term + 1 : lastTerm + termIncreaseMax);
+  const position = { index: LogIndex(lastIndex + 1), term };
   const known = before.roster ?? { index: LogIndex(0), epoch: 0, members: [], removed: [] };
-  const leftBehind = othersOf(before, pending, node);
-  const buried = leftBehind.map(({ node: other, pin }) => ({ node: other, pin }));
+  const leftBehind = listOtherMembers(before, pending, node);
+  const tombstones = leftBehind.map(({ node: other, pin }) => ({ node: other, pin }));
   const roster = {
-    index: place.index,
+    index: position.index,
     epoch: known.epoch + 1,
     members: known.members.filter((member) => member.node === node),
-    removed: [...buried, ...known.removed].slice(0, tombstonesMax),
+    removed: [...tombstones, ...known.removed].slice(0, tombstonesMax),
   };
   return {
     before,
@@ -71,23 +71,23 @@ export function forcedMembership(
     impossibleTerm,
     commit: hardState.commit,
     leftBehind,
-    place,
+    place: position,
     // Vote for this node, so that it cannot vote for another in the recovery term.
-    hardState: { term: place.term, vote: node, commit: place.index },
+    hardState: { term: position.term, vote: node, commit: position.index },
   };
 }
 
-function othersOf(before: Membership, pending: readonly MembershipChange[], node: NodeId): readonly Member[] {
-  const said = pending.flatMap(({ context }) => (context.length === 0 ? [] : decodeMembers(context)));
-  const records = [...(before.roster?.members ?? []), ...said];
+function listOtherMembers(before: Membership, pending: readonly MembershipChange[], node: NodeId): readonly Member[] {
+  const pendingMembers = pending.flatMap(({ context }) => (context.length === 0 ? [] : decodeMembers(context)));
+  const records = [...(before.roster?.members ?? []), ...pendingMembers];
   const named = pending.flatMap(({ steps }) => steps.map((step) => step.node));
   const removed = before.roster?.removed ?? [];
-  return [...new Set([...membersOf(before), ...named])]
+  return [...new Set([...listMemberIds(before), ...named])]
     .filter((other) => other !== node && removed.every((tombstone) => tombstone.node !== other))
-    .map((other) => recordOf(records, other));
+    .map((other) => getMemberRecord(records, other));
 }
 
-function recordOf(members: readonly Member[], node: NodeId): Member {
-  const nothing = { name: '', peerAddress: '', apiAddress: '', grpcAddress: '', pin: '', incarnation: 0 };
-  return members.find((member) => member.node === node) ?? { node, ...nothing };
+function getMemberRecord(members: readonly Member[], node: NodeId): Member {
+  const defaults = { name: '', peerAddress: '', apiAddress: '', grpcAddress: '', pin: '', incarnation: 0 };
+  return members.find((member) => member.node === node) ?? { node, ...defaults };
 }

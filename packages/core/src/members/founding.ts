@@ -1,48 +1,54 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { PeerAddress } from '../peers/peers.ts';
-import { membersOf } from '../raft/membership.ts';
+import { listMemberIds } from '../raft/membership.ts';
 import type { Member, Membership, Roster } from '../raft/types.ts';
 
 /** An initial cluster member, or a contact for a joining node. */
-export interface FoundingMember extends PeerAddress {
+export interface BootstrapMember extends PeerAddress {
   readonly name?: string;
   readonly apiAddress?: string;
   readonly grpcAddress?: string;
 }
 
-const nobody: Membership = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+const emptyMembership: Membership = {
+  voters: [],
+  votersOutgoing: [],
+  learners: [],
+  learnersNext: [],
+  autoLeave: false,
+};
 
 /** Returns the membership of a new log: all members as voters, or empty if the node joins an existing cluster. */
-export function foundingMembership(of: {
-  readonly members: readonly FoundingMember[];
+export function buildBootstrapMembership(options: {
+  readonly members: readonly BootstrapMember[];
   readonly isJoining?: boolean | undefined;
 }): Membership {
-  if (of.isJoining === true) return nobody;
-  const members = of.members.map(recordOf).toSorted((a, b) => a.node - b.node);
+  if (options.isJoining === true) return emptyMembership;
+  const members = options.members.map(toMember).toSorted((a, b) => a.node - b.node);
   const roster: Roster = { index: LogIndex(0), epoch: 0, members, removed: [] };
-  return { ...nobody, voters: of.members.map(({ node }) => node), roster };
+  return { ...emptyMembership, voters: options.members.map(({ node }) => node), roster };
 }
 
 /** Adds member details from the configuration to a membership stored before rosters existed. */
-export function withRoster(membership: Membership, at: LogIndex, founding: Membership): Membership {
-  if (membership.roster !== undefined || founding.roster === undefined) return membership;
-  const nodes = membersOf(membership);
-  const members = founding.roster.members.filter(({ node }) => nodes.includes(node));
+export function backfillRoster(membership: Membership, at: LogIndex, bootstrap: Membership): Membership {
+  if (membership.roster !== undefined || bootstrap.roster === undefined) return membership;
+  const nodes = listMemberIds(membership);
+  const members = bootstrap.roster.members.filter(({ node }) => nodes.includes(node));
   return { ...membership, roster: { index: at, epoch: 0, members, removed: [] } };
 }
 
 /** Returns the other members' addresses. Falls back to `contacts` if the membership is empty or lacks an address. */
-export function peersOf(
+export function listPeerAddresses(
   membership: Membership,
   { id, contacts }: { readonly id: NodeId; readonly contacts: readonly PeerAddress[] },
 ): readonly PeerAddress[] {
   const others = contacts.filter(({ node }) => node !== id);
   if (membership.voters.length === 0) return others;
-  return membersOf(membership).flatMap((node) => {
+  return listMemberIds(membership).flatMap((node) => {
     if (node === id) return [];
     const contact = others.find((candidate) => candidate.node === node);
     const record = membership.roster?.members.find((member) => member.node === node);
-    const peer = record === undefined || record.peerAddress === '' ? contact : addressOf(record);
+    const peer = record === undefined || record.peerAddress === '' ? contact : toPeerAddress(record);
     return peer === undefined ? [] : [peer];
   });
 }
@@ -50,21 +56,23 @@ export function peersOf(
 /**
  * Merges a newer roster into the known peer addresses. The roster takes precedence, but cannot restore removed nodes.
  */
-export function withIntroduced(
+export function mergeRosterPeers(
   known: readonly PeerAddress[],
   { id, roster, removed }: Pick<Roster, 'removed'> & { readonly id: NodeId; readonly roster: Roster | undefined },
 ): readonly PeerAddress[] {
-  const isOut = new Set([id, ...removed.map(({ node }) => node)]);
-  const introduced = (roster?.members ?? []).filter(({ node, peerAddress }) => peerAddress !== '' && !isOut.has(node));
+  const excluded = new Set([id, ...removed.map(({ node }) => node)]);
+  const introduced = (roster?.members ?? []).filter(
+    ({ node, peerAddress }) => peerAddress !== '' && !excluded.has(node),
+  );
   const rest = known.filter(({ node }) => !introduced.some((member) => member.node === node));
-  return [...rest, ...introduced.map(addressOf)];
+  return [...rest, ...introduced.map(toPeerAddress)];
 }
 
-function recordOf(member: FoundingMember): Member {
+function toMember(member: BootstrapMember): Member {
   const { node, address, name = '', apiAddress = '', grpcAddress = '', pin = '', incarnation = 0 } = member;
   return { node, name, peerAddress: address, apiAddress, grpcAddress, pin, incarnation };
 }
 
-function addressOf({ node, peerAddress: address, pin, incarnation }: Member): PeerAddress {
+function toPeerAddress({ node, peerAddress: address, pin, incarnation }: Member): PeerAddress {
   return { node, address, pin, ...(incarnation === 0 ? {} : { incarnation }) };
 }

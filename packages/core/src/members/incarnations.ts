@@ -5,7 +5,7 @@ import { encodeMembers } from '../raft/roster-codec.ts';
 import type { Membership } from '../raft/types.ts';
 import type { MembershipChanges } from './membership-changes.ts';
 
-export interface IncarnationsOptions {
+export interface IncarnationRecorderOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly membership: () => Membership;
@@ -18,30 +18,30 @@ export interface IncarnationsOptions {
  * Collects the incarnations (disk ids) that members present. The leader adds missing ones, such as those of bootstrap
  * members, to the membership. Every node then rejects a different disk under the same node id, even after a restart.
  */
-export class Incarnations {
-  readonly #options: IncarnationsOptions;
-  readonly #shown = new Map<NodeId, number>();
+export class IncarnationRecorder {
+  readonly #options: IncarnationRecorderOptions;
+  readonly #observed = new Map<NodeId, number>();
 
-  constructor(options: IncarnationsOptions) {
+  constructor(options: IncarnationRecorderOptions) {
     this.#options = options;
-    if (options.own !== undefined) this.#shown.set(options.id, options.own);
+    if (options.own !== undefined) this.#observed.set(options.id, options.own);
   }
 
-  shown(node: NodeId, incarnation: number): void {
-    this.#shown.set(node, incarnation);
+  observe(node: NodeId, incarnation: number): void {
+    this.#observed.set(node, incarnation);
   }
 
   /** Proposes any unrecorded incarnations. Call once per tick. */
   record(): void {
     const { core, membership, changes } = this.#options;
     if (!core.hasCommittedInTerm || core.isMembershipPending || isJoint(membership())) return;
-    const news = (membership().roster?.members ?? []).flatMap((member) => {
-      const incarnation = member.incarnation === 0 ? this.#shown.get(member.node) : undefined;
+    const updates = (membership().roster?.members ?? []).flatMap((member) => {
+      const incarnation = member.incarnation === 0 ? this.#observed.get(member.node) : undefined;
       return incarnation === undefined ? [] : [{ ...member, incarnation }];
     });
-    const [first] = news;
+    const [first] = updates;
     if (first === undefined) return;
-    const context = encodeMembers(news);
+    const context = encodeMembers(updates);
     changes.append({ transition: 'auto', steps: [{ kind: 'update', node: first.node }], context }, () => undefined);
   }
 }

@@ -1,10 +1,10 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { NodeReport } from '../peers/node-report.ts';
 import type { PeerMessage } from '../peers/peers.ts';
-import { membersOf } from '../raft/membership.ts';
+import { listMemberIds } from '../raft/membership.ts';
 import type { Membership, Roster } from '../raft/types.ts';
 
-export interface IntroductionsOptions {
+export interface RosterAnnouncerOptions {
   readonly id: NodeId;
   readonly membership: () => Membership;
   readonly send: (to: NodeId, message: PeerMessage) => void;
@@ -14,33 +14,33 @@ export interface IntroductionsOptions {
  * Sends the current roster to lagging members. A node connects only to peers that it knows, so it could not otherwise
  * reach a leader that joined later.
  */
-export class Introductions {
-  readonly #options: IntroductionsOptions;
+export class RosterAnnouncer {
+  readonly #options: RosterAnnouncerOptions;
 
-  constructor(options: IntroductionsOptions) {
+  constructor(options: RosterAnnouncerOptions) {
     this.#options = options;
   }
 
   /** Responds to a peer's status report with the roster, if the peer has not committed the last membership change. */
-  reported(from: NodeId, { floor }: Pick<NodeReport, 'floor'>): void {
+  handleReport(from: NodeId, { floor }: Pick<NodeReport, 'floor'>): void {
     const { id, membership, send } = this.#options;
     const { roster } = membership();
     // Compare the commit index, because the peer's log may end in conflicting uncommitted entries.
-    if (roster === undefined || floor >= roster.index || !membersOf(membership()).includes(from)) return;
+    if (roster === undefined || floor >= roster.index || !listMemberIds(membership()).includes(from)) return;
     send(from, { kind: 'roster', from: id, roster });
   }
 }
 
 /** Returns whether `received` lists this node and is newer than `known`. */
-export function isNews(
-  told: Roster,
+export function shouldAcceptRoster(
+  received: Roster,
   { id, known }: { readonly id: NodeId; readonly known: Roster | undefined },
 ): boolean {
-  return told.members.some(({ node }) => node === id) && isLater(told, known);
+  return received.members.some(({ node }) => node === id) && isNewerRoster(received, known);
 }
 
 /** Compares rosters by recovery epoch, then by log index. */
-export function isLater(other: Roster, than: Roster | undefined): boolean {
+export function isNewerRoster(other: Roster, than: Roster | undefined): boolean {
   if (than === undefined) return true;
   return other.epoch === than.epoch ? other.index > than.index : other.epoch > than.epoch;
 }

@@ -1,10 +1,10 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { MemberReports, type OwnReport } from './member-reports.ts';
+import { MemberReports, type MemberStatusReport } from './member-reports.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 
 const [self, other] = [NodeId(1), NodeId(2)];
-const own: OwnReport = {
+const own: MemberStatusReport = {
   term: 1,
   lastIndex: LogIndex(0),
   floor: LogIndex(0),
@@ -21,7 +21,7 @@ function reports(
 ): { readonly reports: MemberReports; readonly sent: PeerMessage[] } {
   const sent: PeerMessage[] = [];
   const members = { voters: [self, other], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-  const made = new MemberReports({
+  const tracker = new MemberReports({
     id: self,
     clock: { nowMs: () => 0, wallMs: () => 0, setTimer: () => () => undefined },
     membership: () => members,
@@ -34,62 +34,66 @@ function reports(
     log,
     onRolledBack: () => undefined,
   });
-  return { reports: made, sent };
+  return { reports: tracker, sent };
 }
 
-const holding = (index: number): OwnReport => ({ ...own, lastIndex: LogIndex(index), floor: LogIndex(index) });
+const reportAt = (index: number): MemberStatusReport => ({
+  ...own,
+  lastIndex: LogIndex(index),
+  floor: LogIndex(index),
+});
 
 test('ignores late and duplicate reports', () => {
-  const { reports: known, sent } = reports();
-  known.told(other, { ...holding(5), run: 100, sequence: 1 });
-  known.told(other, { ...holding(9), run: 100, sequence: 3 });
-  known.told(other, { ...holding(5), run: 100, sequence: 2 });
-  known.told(other, { ...holding(5), run: 100, sequence: 3 });
-  expect(known.isTrusted(other)).toBe(true);
+  const { reports: tracker, sent } = reports();
+  tracker.handleReport(other, { ...reportAt(5), run: 100, sequence: 1 });
+  tracker.handleReport(other, { ...reportAt(9), run: 100, sequence: 3 });
+  tracker.handleReport(other, { ...reportAt(5), run: 100, sequence: 2 });
+  tracker.handleReport(other, { ...reportAt(5), run: 100, sequence: 3 });
+  expect(tracker.isTrusted(other)).toBe(true);
   expect(sent).toEqual([]);
 });
 
 test('notifies a rolled-back node on every report, and trusts it again once its log is complete', () => {
-  const { reports: known, sent } = reports();
-  known.told(other, { ...holding(9), run: 100, sequence: 1 });
-  for (const sequence of [1, 2, 3]) known.told(other, { ...holding(5), run: 200, sequence });
-  expect(known.isTrusted(other)).toBe(false);
+  const { reports: tracker, sent } = reports();
+  tracker.handleReport(other, { ...reportAt(9), run: 100, sequence: 1 });
+  for (const sequence of [1, 2, 3]) tracker.handleReport(other, { ...reportAt(5), run: 200, sequence });
+  expect(tracker.isTrusted(other)).toBe(false);
   expect(sent).toHaveLength(3);
-  known.told(other, { ...holding(9), run: 300, sequence: 1 });
-  expect(known.isTrusted(other)).toBe(true);
+  tracker.handleReport(other, { ...reportAt(9), run: 300, sequence: 1 });
+  expect(tracker.isTrusted(other)).toBe(true);
 });
 
 test('detects a rollback when a node restarts with a shorter log', () => {
-  const { reports: known, sent } = reports();
-  known.told(other, { ...holding(9), run: 100, sequence: 1 });
-  known.told(other, { ...holding(5), run: 200, sequence: 1 });
-  expect(known.isTrusted(other)).toBe(false);
+  const { reports: tracker, sent } = reports();
+  tracker.handleReport(other, { ...reportAt(9), run: 100, sequence: 1 });
+  tracker.handleReport(other, { ...reportAt(5), run: 200, sequence: 1 });
+  expect(tracker.isTrusted(other)).toBe(false);
   expect(sent).toMatchObject([{ kind: 'rolled-back', floor: 9 }]);
 });
 
 test('distrusts and notifies an outdated member until it is upgraded', () => {
   let needed = 2;
-  const { reports: known, sent } = reports(() => needed);
-  const told = (run: number, speaks: number): void =>
-    known.told(other, { ...own, run, sequence: 1, build: { speaks, program: '' } });
-  told(1, 2);
-  expect(known.isTrusted(other)).toBe(true);
+  const { reports: tracker, sent } = reports(() => needed);
+  const sendReport = (run: number, speaks: number): void =>
+    tracker.handleReport(other, { ...own, run, sequence: 1, build: { speaks, program: '' } });
+  sendReport(1, 2);
+  expect(tracker.isTrusted(other)).toBe(true);
   needed = 3;
-  told(2, 2);
-  expect(known.isTrusted(other)).toBe(false);
+  sendReport(2, 2);
+  expect(tracker.isTrusted(other)).toBe(false);
   expect(sent).toEqual([{ kind: 'outdated', from: self, needed: 3 }]);
-  told(3, 3);
-  expect(known.isTrusted(other)).toBe(true);
+  sendReport(3, 3);
+  expect(tracker.isTrusted(other)).toBe(true);
 });
 
 test('only logs an outdated notice, because it is unauthenticated', () => {
   const logged: string[] = [];
-  const { reports: known } = reports(
+  const { reports: tracker } = reports(
     () => 0,
     (event) => logged.push(event),
   );
-  known.toldOutdated(other, 2);
-  known.toldOutdated(other, 3);
-  known.toldOutdated(other, 3);
+  tracker.handleOutdated(other, 2);
+  tracker.handleOutdated(other, 3);
+  tracker.handleOutdated(other, 3);
   expect(logged).toEqual(['outdated-build']);
 });

@@ -1,8 +1,8 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { reportMs, reportStaleMs } from '../limits.ts';
-import type { Build, NodeReport } from '../peers/node-report.ts';
+import { statusReportIntervalMs, reportStaleMs } from '../limits.ts';
+import type { BuildInfo, NodeReport } from '../peers/node-report.ts';
 import type { PeerMessage } from '../peers/peers.ts';
-import { membersOf } from '../raft/membership.ts';
+import { listMemberIds } from '../raft/membership.ts';
 import type { Membership } from '../raft/types.ts';
 import type { Clock } from '../clocks/timings.ts';
 
@@ -10,21 +10,21 @@ import type { Clock } from '../clocks/timings.ts';
  * Highest durable term and commit index (`floor`) that a node has reported. Its log falls below them only after a disk
  * rollback.
  */
-export interface Footprint {
+export interface HighWaterMark {
   readonly term: number;
   readonly floor: number;
 }
 
 /** Persists the peers' high-water marks. Losing a mark only weakens rollback detection. */
-export interface PeerMemory {
+export interface HighWaterMarkStore {
   /** High-water marks loaded at startup. */
-  readonly footprints: ReadonlyMap<NodeId, Footprint>;
+  readonly highWaterMarks: ReadonlyMap<NodeId, HighWaterMark>;
   /** Stores a node's latest high-water mark. The write may be delayed. */
-  readonly remember: (node: NodeId, footprint: Footprint) => void;
+  readonly save: (node: NodeId, highWaterMark: HighWaterMark) => void;
 }
 
 /** A node's status report, without the process id and sequence number that are added when it is sent. */
-export type OwnReport = Omit<NodeReport, 'run' | 'sequence'>;
+export type MemberStatusReport = Omit<NodeReport, 'run' | 'sequence'>;
 
 export interface MemberReportsOptions {
   readonly id: NodeId;
@@ -33,15 +33,15 @@ export interface MemberReportsOptions {
   /** Recipients of status reports while the membership is empty. */
   readonly contacts: readonly NodeId[];
   readonly send: (to: NodeId, message: PeerMessage) => void;
-  readonly own: () => OwnReport;
+  readonly own: () => MemberStatusReport;
   /** Random id of this process, generated at startup. */
   readonly run: number;
-  readonly memory: PeerMemory | undefined;
+  readonly memory: HighWaterMarkStore | undefined;
   /** Returns the cluster version that every member must support, or 0 if it is unknown. */
   readonly needed: () => number;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
   /** Called when peer `by` reports that the local disk was rolled back. */
-  readonly onRolledBack: (why: string, by: NodeId) => void;
+  readonly onRolledBack: (reason: string, by: NodeId) => void;
 }
 
 /**
@@ -52,47 +52,47 @@ export interface MemberReportsOptions {
 export class MemberReports {
   readonly #options: MemberReportsOptions;
   readonly #reports = new Map<NodeId, { readonly report: NodeReport; readonly atMs: number }>();
-  readonly #footprints: Map<NodeId, Footprint>;
+  readonly #highWaterMarks: Map<NodeId, HighWaterMark>;
   /** Nodes whose last report was below their high-water mark. */
   readonly #rolledBack = new Set<NodeId>();
   /** Nodes whose build does not support the cluster version. */
   readonly #outdated = new Set<NodeId>();
   /** Required version from the last `outdated` message that was logged. */
-  #lacking = 0;
+  #loggedRequiredVersion = 0;
   #sequence = 0;
-  #toldMs = Number.NEGATIVE_INFINITY;
+  #lastSentMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: MemberReportsOptions) {
     this.#options = options;
-    this.#footprints = new Map(options.memory?.footprints);
+    this.#highWaterMarks = new Map(options.memory?.highWaterMarks);
   }
 
   /** Sends the local report to all peers if it is due. Call once per tick. */
-  maybeTell(): void {
+  maybeBroadcast(): void {
     const { id, clock, membership, contacts, send } = this.#options;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#toldMs < reportMs) return;
-    this.#toldMs = nowMs;
-    const message = this.#message();
-    const members = membersOf(membership());
+    if (nowMs - this.#lastSentMs < statusReportIntervalMs) return;
+    this.#lastSentMs = nowMs;
+    const message = this.#buildMessage();
+    const members = listMemberIds(membership());
     for (const node of members.length > 0 ? members : contacts) if (node !== id) send(node, message);
   }
 
   greeting(): readonly PeerMessage[] {
-    return [this.#message()];
+    return [this.#buildMessage()];
   }
 
   /**
    * Processes a peer's report. Reports from one process may be late or duplicated, but never arrive after a report from
    * its successor.
    */
-  told(from: NodeId, report: NodeReport): void {
+  handleReport(from: NodeId, report: NodeReport): void {
     const { clock, id, send, log } = this.#options;
     const before = this.#reports.get(from)?.report;
     if (before?.run === report.run && before.sequence >= report.sequence) return;
     this.#reports.set(from, { report, atMs: clock.nowMs() });
-    this.#judgeBuild(from, report.build);
-    const known = this.#footprints.get(from);
+    this.#checkBuild(from, report.build);
+    const known = this.#highWaterMarks.get(from);
     if (known !== undefined && (report.lastIndex < known.floor || report.term < known.term)) {
       send(from, { kind: 'rolled-back', from: id, ...known });
       if (this.#rolledBack.has(from)) return;
@@ -105,12 +105,12 @@ export class MemberReports {
     if (known !== undefined && report.floor <= known.floor && report.term <= known.term) return;
     const { term, floor } = report;
     const newest = { term: Math.max(term, known?.term ?? 0), floor: Math.max(floor, known?.floor ?? 0) };
-    this.#footprints.set(from, newest);
-    this.#options.memory?.remember(from, newest);
+    this.#highWaterMarks.set(from, newest);
+    this.#options.memory?.save(from, newest);
   }
 
   /** Notifies the peer if its build does not support the cluster version. */
-  #judgeBuild(from: NodeId, build: Build): void {
+  #checkBuild(from: NodeId, build: BuildInfo): void {
     const { id, send, log, needed } = this.#options;
     if (build.speaks >= needed()) {
       this.#outdated.delete(from);
@@ -123,7 +123,7 @@ export class MemberReports {
   }
 
   /** Checks the local log against the high-water mark that a peer has recorded for it. */
-  accused(from: NodeId, known: Footprint): void {
+  handleRollbackClaim(from: NodeId, known: HighWaterMark): void {
     const { term, lastIndex } = this.#options.own();
     if (lastIndex >= known.floor && term >= known.term) return;
     this.#options.onRolledBack(
@@ -141,37 +141,37 @@ export class MemberReports {
    * Logs a peer's unverified notice that this build is outdated. No action is needed, because peers enforce the
    * exclusion.
    */
-  toldOutdated(from: NodeId, needed: number): void {
+  handleOutdated(from: NodeId, needed: number): void {
     const { speaks, program } = this.#options.own().build;
-    if (needed <= speaks || needed === this.#lacking) return;
-    this.#lacking = needed;
+    if (needed <= speaks || needed === this.#loggedRequiredVersion) return;
+    this.#loggedRequiredVersion = needed;
     this.#options.log('outdated-build', { node: from, needed, speaks, program });
   }
 
   /** Returns a node's latest report, or undefined if it is missing or stale. */
-  of(node: NodeId): OwnReport | undefined {
+  get(node: NodeId): MemberStatusReport | undefined {
     if (node === this.#options.id) return this.#options.own();
-    const told = this.#reports.get(node);
-    if (told === undefined || this.#options.clock.nowMs() - told.atMs > reportStaleMs) return undefined;
-    return told.report;
+    const received = this.#reports.get(node);
+    if (received === undefined || this.#options.clock.nowMs() - received.atMs > reportStaleMs) return undefined;
+    return received.report;
   }
 
   /** Returns the random id of a node's current process, or undefined before its first report. */
-  runOf(node: NodeId): number | undefined {
+  getRunId(node: NodeId): number | undefined {
     return node === this.#options.id ? this.#options.run : this.#reports.get(node)?.report.run;
   }
 
   /** Returns the recent reports of all members, including this node. */
-  all(): ReadonlyMap<NodeId, OwnReport> {
-    const all = new Map<NodeId, OwnReport>();
-    for (const node of membersOf(this.#options.membership())) {
-      const report = this.of(node);
+  all(): ReadonlyMap<NodeId, MemberStatusReport> {
+    const all = new Map<NodeId, MemberStatusReport>();
+    for (const node of listMemberIds(this.#options.membership())) {
+      const report = this.get(node);
       if (report !== undefined) all.set(node, report);
     }
     return all;
   }
 
-  #message(): PeerMessage {
+  #buildMessage(): PeerMessage {
     const { id, own, run } = this.#options;
     this.#sequence++;
     return { kind: 'report', from: id, report: { ...own(), run, sequence: this.#sequence } };

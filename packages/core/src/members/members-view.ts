@@ -29,11 +29,11 @@ export interface MemberHealth {
   readonly isBehindLog: boolean;
 }
 
-export function healthOf(view: MembersView, node: NodeId): MemberHealth | undefined {
+export function findMemberHealth(view: MembersView, node: NodeId): MemberHealth | undefined {
   return view.health.find((health) => health.node === node);
 }
 
 /** Returns the number of entries by which a member trails the leader. */
-export function lagOf(view: MembersView, node: NodeId): number {
-  return view.lastIndex - (healthOf(view, node)?.match ?? 0);
+export function getReplicationLag(view: MembersView, node: NodeId): number {
+  return view.lastIndex - (findMemberHealth(view, node)?.match ?? 0);
 }

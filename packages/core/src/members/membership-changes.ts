@@ -1,16 +1,21 @@
 import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
-import { mostAdvanced } from '../driver/leadership.ts';
-import { asksWaitingMax } from '../limits.ts';
-import type { LeaderAnswer, LeaderAsk } from '../peers/leader-asks.ts';
+import { findMostUpToDateVoter } from '../driver/leadership.ts';
+import { pendingLeaderRequestsMax } from '../limits.ts';
+import type { LeaderResponse, LeaderRequest } from '../peers/leader-asks.ts';
 import { isJoint } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import { decodeMembers } from '../raft/roster-codec.ts';
-import type { Entry, Membership, MembershipChange, Proposed } from '../raft/types.ts';
+import type { Entry, Membership, MembershipChange, ProposeResult } from '../raft/types.ts';
 import type { Clock, Timings } from '../clocks/timings.ts';
 import type { MembersView } from './members-view.ts';
-import { defaultRules, indexOf, planChange, type Refusal } from './plan-change.ts';
+import {
+  getDefaultChangeRules,
+  getMembershipIndex,
+  planMembershipChange,
+  type MembershipChangeRefusal,
+} from './plan-change.ts';
 
-type Done = (answer: LeaderAnswer) => void;
+type Done = (response: LeaderResponse) => void;
 
 /** An appended membership change and the callback waiting for it to take effect. */
 interface Pending {
@@ -18,7 +23,7 @@ interface Pending {
   readonly term: Term;
   readonly deadlineMs: number;
   readonly done: Done;
-  readonly isInForce: boolean;
+  readonly isApplied: boolean;
 }
 
 export interface MembershipChangesOptions {
@@ -28,7 +33,7 @@ export interface MembershipChangesOptions {
   readonly clock: Clock;
   readonly timings: Timings;
   /** Returns the monotonic time of the last contact with a node, if any. */
-  readonly heardMs: (node: NodeId) => number | undefined;
+  readonly lastContactAtMs: (node: NodeId) => number | undefined;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
 }
 
@@ -40,7 +45,7 @@ export class MembershipChanges {
   readonly #options: MembershipChangesOptions;
   #pending: Pending[] = [];
   /** Changes that are applied but not yet durable. */
-  #unsaved: { readonly index: LogIndex; readonly tell: () => void }[] = [];
+  #unsaved: { readonly index: LogIndex; readonly respond: () => void }[] = [];
 
   constructor(options: MembershipChangesOptions) {
     this.#options = options;
@@ -48,12 +53,12 @@ export class MembershipChanges {
 
   /** Returns the current view of the cluster. Valid only on the leader. */
   view(): MembersView {
-    const { core, membership, clock, heardMs, id } = this.#options;
+    const { core, membership, clock, lastContactAtMs, id } = this.#options;
     const { leader, term, commit, lastIndex, progress } = core.status();
     const nowMs = clock.nowMs();
     const silentMs = (node: NodeId): number | undefined => {
-      const heard = node === id ? nowMs : heardMs(node);
-      return heard === undefined ? undefined : Math.round(nowMs - heard);
+      const contactMs = node === id ? nowMs : lastContactAtMs(node);
+      return contactMs === undefined ? undefined : Math.round(nowMs - contactMs);
     };
     const health = progress.map(({ node, match, state }) => ({
       node,
@@ -65,20 +70,20 @@ export class MembershipChanges {
     return { leader, term, commit, lastIndex, membership: membership(), isReady, isChangePending, health };
   }
 
-  change(ask: LeaderAsk & { readonly kind: 'change' }, done: Done): void {
+  change(request: LeaderRequest & { readonly kind: 'change' }, done: Done): void {
     const { core } = this.#options;
-    const { change, ifMembershipIndex, votersMin } = ask;
+    const { change, ifMembershipIndex, votersMin } = request;
     const wanted = { steps: change.steps, members: decodeMembers(change.context) };
-    const plan = planChange(this.view(), wanted, {
-      ...defaultRules(this.#options.timings),
+    const plan = planMembershipChange(this.view(), wanted, {
+      ...getDefaultChangeRules(this.#options.timings),
       ifMembershipIndex: ifMembershipIndex === 0 ? undefined : LogIndex(ifMembershipIndex),
       votersMin,
     });
     const [refusal] = plan.refusals;
-    if (refusal !== undefined) return done(refused(refusal));
+    if (refusal !== undefined) return done(toRefusal(refusal));
     if (plan.isLeaderLeaving) {
       // The next leader applies the change before the caller receives a result.
-      const next = mostAdvanced(core, (node) => plan.after.voters.includes(node));
+      const next = findMostUpToDateVoter(core, (node) => plan.after.voters.includes(node));
       if (next !== undefined) core.transferLeader(next);
       // The caller retries. Right after a quorum check, no voter may be marked active yet.
       const to = next === undefined ? 'the first reachable remaining voter' : `node ${next}`;
@@ -94,13 +99,13 @@ export class MembershipChanges {
   /** Appends a change without the checks of `planMembershipChange`. */
   append(change: MembershipChange, done: Done): void {
     const { core, clock, timings, log } = this.#options;
-    if (this.#pending.length >= asksWaitingMax)
+    if (this.#pending.length >= pendingLeaderRequestsMax)
       return done({ kind: 'refused', reason: 'busy', text: 'too many membership changes are pending' });
     const proposed = core.proposeMembership(change);
-    if (proposed.kind === 'dropped') return done(refused(dropped(proposed)));
-    log('membership-proposed', { index: proposed.firstIndex, term: proposed.term, steps: stepsText(change) });
+    if (proposed.kind === 'dropped') return done(toRefusal(describeDroppedProposal(proposed)));
+    log('membership-proposed', { index: proposed.firstIndex, term: proposed.term, steps: formatSteps(change) });
     const deadlineMs = clock.nowMs() + timings.forwardTimeoutMs;
-    this.#pending.push({ index: proposed.firstIndex, term: proposed.term, deadlineMs, done, isInForce: false });
+    this.#pending.push({ index: proposed.firstIndex, term: proposed.term, deadlineMs, done, isApplied: false });
   }
 
   /**
@@ -110,15 +115,16 @@ export class MembershipChanges {
   applied({ index, term }: Entry, membership: Membership): void {
     const before = this.#options.membership();
     // If a snapshot skipped the end of a joint configuration, the change's outcome is unknown.
-    const isOvertaken = (pending: Pending): boolean => pending.isInForce && indexOf(before) !== pending.index;
+    const isSuperseded = (pending: Pending): boolean =>
+      pending.isApplied && getMembershipIndex(before) !== pending.index;
     this.#pending = this.#pending.flatMap((pending) => {
-      if (isOvertaken(pending)) return [];
-      const isTaken = pending.isInForce || (pending.index === index && pending.term === term);
-      if (isTaken && isJoint(membership)) return [{ ...pending, isInForce: true }];
-      const changed: LeaderAnswer = { kind: 'changed', index: indexOf(membership) };
-      if (isTaken) this.#unsaved.push({ index, tell: () => pending.done(changed) });
-      else if (pending.index === index) pending.done(replaced);
-      return isTaken || pending.index <= index ? [] : [pending];
+      if (isSuperseded(pending)) return [];
+      const isApplied = pending.isApplied || (pending.index === index && pending.term === term);
+      if (isApplied && isJoint(membership)) return [{ ...pending, isApplied: true }];
+      const changed: LeaderResponse = { kind: 'changed', index: getMembershipIndex(membership) };
+      if (isApplied) this.#unsaved.push({ index, respond: () => pending.done(changed) });
+      else if (pending.index === index) pending.done(overwrittenRefusal);
+      return isApplied || pending.index <= index ? [] : [pending];
     });
   }
 
@@ -127,9 +133,9 @@ export class MembershipChanges {
    * removed node, and the remaining nodes may need this node's record of the commit to elect a leader.
    */
   saved(index: LogIndex): void {
-    const told = this.#unsaved.filter((unsaved) => unsaved.index <= index);
+    const durable = this.#unsaved.filter((unsaved) => unsaved.index <= index);
     this.#unsaved = this.#unsaved.filter((unsaved) => unsaved.index > index);
-    for (const { tell } of told) tell();
+    for (const { respond } of durable) respond();
   }
 
   /** Drops expired changes, whose callers then time out with an unknown outcome. Call once per tick. */
@@ -140,17 +146,22 @@ export class MembershipChanges {
   }
 }
 
-const replaced: LeaderAnswer = {
+const overwrittenRefusal: LeaderResponse = {
   kind: 'refused',
   reason: 'no-leader',
   text: 'leadership was lost and the change was overwritten',
 };
 
-function refused({ reason, text }: Refusal | (LeaderAnswer & { readonly kind: 'refused' })): LeaderAnswer {
+function toRefusal({
+  reason,
+  text,
+}: MembershipChangeRefusal | (LeaderResponse & { readonly kind: 'refused' })): LeaderResponse {
   return { kind: 'refused', reason, text };
 }
 
-function dropped({ reason }: Proposed & { readonly kind: 'dropped' }): LeaderAnswer & { readonly kind: 'refused' } {
+function describeDroppedProposal({
+  reason,
+}: ProposeResult & { readonly kind: 'dropped' }): LeaderResponse & { readonly kind: 'refused' } {
   const kind = 'refused' as const;
   switch (reason) {
     case 'membership-pending':
@@ -170,6 +181,6 @@ function dropped({ reason }: Proposed & { readonly kind: 'dropped' }): LeaderAns
   }
 }
 
-function stepsText(change: MembershipChange): string {
+function formatSteps(change: MembershipChange): string {
   return change.steps.map(({ kind, node }) => `${kind} ${node}`).join(', ');
 }

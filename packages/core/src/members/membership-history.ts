@@ -38,7 +38,7 @@ export class MembershipHistory {
   }
 
   /** Discards memberships that were superseded at or before `index`. */
-  forgetBefore(index: LogIndex): void {
+  pruneBefore(index: LogIndex): void {
     const keep = this.#changes.findLastIndex((change) => change.index <= index);
     if (keep > 0) this.#changes.splice(0, keep);
   }

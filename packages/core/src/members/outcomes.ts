@@ -1,11 +1,11 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
-import type { AskOutcome } from '../proposals/leader-calls.ts';
-import type { AskRefusal } from '../peers/leader-asks.ts';
+import type { LeaderRequestOutcome } from '../proposals/leader-calls.ts';
+import type { LeaderRefusalReason } from '../peers/leader-asks.ts';
 import type { RefusedReason } from '../peers/peers.ts';
 import type {
   AutopilotOutcome,
-  HandOverOutcome,
-  HostOutcome,
+  LeaderTransferOutcome,
+  HostRequestOutcome,
   MembersOutcome,
   MembershipOutcome,
   ProposeOutcome,
@@ -13,41 +13,41 @@ import type {
 
 /* Converts leader responses to each caller's outcome type. A response of the wrong kind is treated as lost. */
 
-export function changeOutcome(answer: AskOutcome): MembershipOutcome {
-  if (answer.kind === 'refused' || answer.kind === 'unknown') return answer;
-  return answer.kind === 'changed' ? { kind: 'changed', index: LogIndex(answer.index) } : { kind: 'unknown' };
+export function toMembershipOutcome(response: LeaderRequestOutcome): MembershipOutcome {
+  if (response.kind === 'refused' || response.kind === 'unknown') return response;
+  return response.kind === 'changed' ? { kind: 'changed', index: LogIndex(response.index) } : { kind: 'unknown' };
 }
 
-export function handOverOutcome(answer: AskOutcome): HandOverOutcome {
-  if (answer.kind === 'refused' || answer.kind === 'unknown') return answer;
-  return answer.kind === 'handed-over' ? { kind: 'handed-over', to: answer.to } : { kind: 'unknown' };
+export function toLeaderTransferOutcome(response: LeaderRequestOutcome): LeaderTransferOutcome {
+  if (response.kind === 'refused' || response.kind === 'unknown') return response;
+  return response.kind === 'handed-over' ? { kind: 'handed-over', to: response.to } : { kind: 'unknown' };
 }
 
-export function membersOutcome(answer: AskOutcome): MembersOutcome {
-  if (answer.kind === 'members' || answer.kind === 'refused') return answer;
+export function toMembersOutcome(response: LeaderRequestOutcome): MembersOutcome {
+  if (response.kind === 'members' || response.kind === 'refused') return response;
   return { kind: 'refused', reason: 'no-leader', text: 'the leader was lost before it answered' };
 }
 
-export function autopilotOutcome(answer: AskOutcome): AutopilotOutcome {
-  if (answer.kind === 'autopilot' || answer.kind === 'refused') return answer;
+export function toAutopilotOutcome(response: LeaderRequestOutcome): AutopilotOutcome {
+  if (response.kind === 'autopilot' || response.kind === 'refused') return response;
   return { kind: 'refused', reason: 'no-leader', text: 'the leader was lost before it answered' };
 }
 
-export function hostOutcome(answer: AskOutcome): HostOutcome {
-  return answer.kind === 'host' || answer.kind === 'refused' ? answer : { kind: 'unknown' };
+export function toHostOutcome(response: LeaderRequestOutcome): HostRequestOutcome {
+  return response.kind === 'host' || response.kind === 'refused' ? response : { kind: 'unknown' };
 }
 
-export function controlOutcome(answer: AskOutcome): ProposeOutcome {
-  switch (answer.kind) {
+export function toProposeOutcome(response: LeaderRequestOutcome): ProposeOutcome {
+  switch (response.kind) {
     case 'appended':
-      return { kind: 'appended', index: LogIndex(answer.index), term: Term(answer.term), ordinal: 0 };
+      return { kind: 'appended', index: LogIndex(response.index), term: Term(response.term), ordinal: 0 };
     case 'refused':
-      return { kind: 'refused', reason: writeRefusal(answer.reason) };
+      return { kind: 'refused', reason: toRefusedReason(response.reason) };
     default:
       return { kind: 'unknown' };
   }
 }
 
-function writeRefusal(reason: AskRefusal): RefusedReason {
+function toRefusedReason(reason: LeaderRefusalReason): RefusedReason {
   return reason === 'busy' || reason === 'too-large' || reason === 'disk-full' ? reason : 'no-leader';
 }

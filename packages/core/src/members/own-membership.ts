@@ -1,16 +1,22 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { LogStore, StoredLog } from '../log/log-store.ts';
 import { MembershipHistory } from './membership-history.ts';
-import type { PeerAddress, Peers, StandingRefusal } from '../peers/peers.ts';
+import type { PeerAddress, PeerTransport, FencingRefusal } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Membership, Roster } from '../raft/types.ts';
 import { Fencing, type FencingOptions } from './fencing.ts';
-import { peersOf, withIntroduced } from './founding.ts';
-import { isLater, isNews } from './introductions.ts';
-import { indexOf } from './plan-change.ts';
-import { isSilenced, leftBehind, type Standing, standingAfter, standingIn } from './standing.ts';
+import { listPeerAddresses, mergeRosterPeers } from './founding.ts';
+import { isNewerRoster, shouldAcceptRoster } from './introductions.ts';
+import { getMembershipIndex } from './plan-change.ts';
+import {
+  isFenced,
+  markExcludedByRecovery,
+  type MembershipStatus,
+  getStatusAfterRefusal,
+  getMembershipStatus,
+} from './standing.ts';
 
-export interface OwnMembershipOptions extends Pick<FencingOptions, 'machine' | 'incarnation'> {
+export interface LocalMembershipOptions extends Pick<FencingOptions, 'machine' | 'incarnation'> {
   readonly id: NodeId;
   readonly core: Raft;
   readonly stored: Pick<StoredLog, 'appliedMembershipIndex' | 'membership'>;
@@ -21,108 +27,110 @@ export interface OwnMembershipOptions extends Pick<FencingOptions, 'machine' | '
 }
 
 /** Tracks the applied memberships, and derives this node's peers and membership status from the latest one. */
-export class OwnMembership {
+export class LocalMembership {
   readonly history: MembershipHistory;
   readonly fencing: Fencing;
-  readonly #options: OwnMembershipOptions;
-  #peers: Peers | undefined;
+  readonly #options: LocalMembershipOptions;
+  #peers: PeerTransport | undefined;
   #onRemoved: (index: LogIndex) => void = () => undefined;
   /** This node's status according to a peer's refusal. */
-  #told: Standing | undefined;
-  #toldIndex: LogIndex | undefined;
+  #reportedStatus: MembershipStatus | undefined;
+  #reportedRemovalIndex: LogIndex | undefined;
   /** Roster received from a peer that is newer than the local membership. */
-  #introduced: Roster | undefined;
-  #isIntroductionProven = false;
-  #standing: Standing;
+  #announcedRoster: Roster | undefined;
+  #isRosterProven = false;
+  #status: MembershipStatus;
 
-  constructor(options: OwnMembershipOptions) {
+  constructor(options: LocalMembershipOptions) {
     const { stored, id } = options;
     this.#options = options;
     this.fencing = new Fencing({ ...options, membership: this });
     this.history = new MembershipHistory(stored.appliedMembershipIndex, stored.membership);
-    this.#standing = standingIn(stored.membership, id);
+    this.#status = getMembershipStatus(stored.membership, id);
   }
 
   get current(): Membership {
     return this.history.current;
   }
 
-  get standing(): Standing {
-    return this.#standing;
+  get membershipStatus(): MembershipStatus {
+    return this.#status;
   }
 
   /** Whether the node is barred from voting and acknowledging entries. */
-  get isSilenced(): boolean {
-    return isSilenced(this.#standing);
+  get isFenced(): boolean {
+    return isFenced(this.#status);
   }
 
   /**
    * Attaches the transport. `onRemoved` receives the index of the membership that removed this node, possibly more than
    * once.
    */
-  connect(peers: Peers, onRemoved: (index: LogIndex) => void): void {
+  connect(peers: PeerTransport, onRemoved: (index: LogIndex) => void): void {
     this.#peers = peers;
     this.#onRemoved = onRemoved;
-    this.#follow();
+    this.#refresh();
   }
 
   changed(index: LogIndex, membership: Membership): void {
     this.history.changed(index, membership);
     const { voters, learners } = membership;
     this.#options.log('membership', { index, voters: voters.join(' '), learners: learners.join(' ') });
-    this.#follow();
+    this.#refresh();
   }
 
   reset(index: LogIndex, membership: Membership): void {
     this.history.reset(index, membership);
-    this.#follow();
+    this.#refresh();
   }
 
   /** Acts on a refusal that `Fencing` has accepted. */
-  refused(by: NodeId, refusal: StandingRefusal): void {
+  refused(by: NodeId, refusal: FencingRefusal): void {
     const { id, core, log, store } = this.#options;
-    const standing = standingAfter(refusal, this.current.roster);
-    if (standing === undefined || standing === this.#standing || this.isSilenced) return;
-    this.#told = standing;
-    if (refusal.kind === 'removed') this.#toldIndex = LogIndex(refusal.index);
+    const membershipStatus = getStatusAfterRefusal(refusal, this.current.roster);
+    if (membershipStatus === undefined || membershipStatus === this.#status || this.isFenced) return;
+    this.#reportedStatus = membershipStatus;
+    if (refusal.kind === 'removed') this.#reportedRemovalIndex = LogIndex(refusal.index);
     log('refused-by-member', { by, ...refusal });
-    this.#follow();
+    this.#refresh();
     core.stepDown();
-    if (standing !== 'left-behind' || refusal.kind !== 'removed') return;
+    if (membershipStatus !== 'left-behind' || refusal.kind !== 'removed') return;
     // Persist the exclusion, because no peer may be reachable to repeat it after a restart.
-    store.saveMembership(leftBehind(this.current, id, refusal.epoch), this.history.index, () => undefined);
+    store.saveMembership(markExcludedByRecovery(this.current, id, refusal.epoch), this.history.index, () => undefined);
   }
 
   /** Adds the peers of a newer roster to the transport until the local log catches up. */
-  introduced(by: NodeId, roster: Roster, isProven: boolean): void {
+  handleRoster(by: NodeId, roster: Roster, isProven: boolean): void {
     // A roster replaces the peers' addresses and TLS keys. A sealed node can't verify the sender, and needs the roster to catch up.
     if (!isProven && this.#options.machine.memberSealer() !== undefined) return;
-    const known = this.#introduced ?? this.current.roster;
-    if (this.#standing === 'removed' || this.isSilenced || !isNews(roster, { id: this.#options.id, known })) return;
-    this.#introduced = roster;
-    this.#isIntroductionProven = isProven;
+    const known = this.#announcedRoster ?? this.current.roster;
+    if (this.#status === 'removed' || this.isFenced || !shouldAcceptRoster(roster, { id: this.#options.id, known }))
+      return;
+    this.#announcedRoster = roster;
+    this.#isRosterProven = isProven;
     this.#options.log('introduced', { by, index: roster.index });
-    this.#follow();
+    this.#refresh();
   }
 
   /** Discards a roster that was accepted while this node was sealed. Peers repeat a genuine one every second. */
   dropUnprovenIntroduction(): void {
-    if (this.#introduced === undefined || this.#isIntroductionProven) return;
-    this.#introduced = undefined;
-    this.#follow();
+    if (this.#announcedRoster === undefined || this.#isRosterProven) return;
+    this.#announcedRoster = undefined;
+    this.#refresh();
   }
 
   /** Recomputes the membership status and the transport's peer list. */
-  #follow(): void {
+  #refresh(): void {
     const { id, members, log } = this.#options;
-    const before = this.#standing;
-    this.#standing = this.#told ?? standingIn(this.current, id);
-    if (this.#standing !== before) log(this.#standing, { before });
-    if (this.#standing === 'removed') this.#onRemoved(this.#toldIndex ?? indexOf(this.current));
+    const before = this.#status;
+    this.#status = this.#reportedStatus ?? getMembershipStatus(this.current, id);
+    if (this.#status !== before) log(this.#status, { before });
+    if (this.#status === 'removed') this.#onRemoved(this.#reportedRemovalIndex ?? getMembershipIndex(this.current));
     const { epoch = 0, index = 0, removed = [] } = this.current.roster ?? {};
-    if (this.#introduced !== undefined && !isLater(this.#introduced, this.current.roster)) this.#introduced = undefined;
-    const known = peersOf(this.current, { id, contacts: members });
-    const peers = this.isSilenced ? [] : withIntroduced(known, { id, roster: this.#introduced, removed });
+    if (this.#announcedRoster !== undefined && !isNewerRoster(this.#announcedRoster, this.current.roster))
+      this.#announcedRoster = undefined;
+    const known = listPeerAddresses(this.current, { id, contacts: members });
+    const peers = this.isFenced ? [] : mergeRosterPeers(known, { id, roster: this.#announcedRoster, removed });
     this.#peers?.setPeers(peers, { epoch, index, removed });
   }
 }

@@ -2,21 +2,26 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import type { MembershipStep, Roster } from '../raft/types.ts';
 import type { MembersView } from './members-view.ts';
-import { type ChangePlan, type ChangeRules, planChange, type WantedChange } from './plan-change.ts';
-import { learn, member, promote, remove, update } from './test-members.fixture.ts';
+import {
+  type MembershipChangePlan,
+  type MembershipChangeRules,
+  planMembershipChange,
+  type RequestedMembershipChange,
+} from './plan-change.ts';
+import { addLearnerStep, buildMember, promoteStep, removeStep, updateStep } from './test-members.fixture.ts';
 
 const silentMsMax = 2_000;
 const lagEntriesMax = 10;
 const lastIndex = 100;
-const rules: ChangeRules = { ifMembershipIndex: undefined, votersMin: 1, lagEntriesMax, silentMsMax };
+const rules: MembershipChangeRules = { ifMembershipIndex: undefined, votersMin: 1, lagEntriesMax, silentMsMax };
 
-interface Sketch {
+interface ClusterSpec {
   readonly voters: readonly number[];
   readonly learners?: readonly number[];
   readonly outgoing?: readonly number[];
   /** Nodes whose last contact is older than `silentMsMax`. */
   readonly dead?: readonly number[];
-  readonly neverHeard?: readonly number[];
+  readonly neverContacted?: readonly number[];
   readonly behind?: { readonly [node: number]: number };
   readonly snapshotting?: readonly number[];
   readonly removed?: readonly number[];
@@ -25,17 +30,17 @@ interface Sketch {
 }
 
 /** Builds a view with node 1 as leader. */
-function viewOf(sketch: Sketch): MembersView {
-  const { voters, learners = [], outgoing = [], dead = [], neverHeard = [], behind = {}, snapshotting = [] } = sketch;
+function buildView(spec: ClusterSpec): MembersView {
+  const { voters, learners = [], outgoing = [], dead = [], neverContacted = [], behind = {}, snapshotting = [] } = spec;
   const nodes = [...new Set([...voters, ...outgoing, ...learners])].sort((a, b) => a - b);
   const roster: Roster = {
     index: LogIndex(7),
     epoch: 0,
-    members: nodes.map((node) => member(node)),
-    removed: (sketch.removed ?? []).map((node) => ({ node: NodeId(node), pin: '' })),
+    members: nodes.map((node) => buildMember(node)),
+    removed: (spec.removed ?? []).map((node) => ({ node: NodeId(node), pin: '' })),
   };
   const silent = (node: number): number | undefined =>
-    neverHeard.includes(node) ? undefined : dead.includes(node) ? silentMsMax + 1 : silentMsMax;
+    neverContacted.includes(node) ? undefined : dead.includes(node) ? silentMsMax + 1 : silentMsMax;
   return {
     leader: NodeId(1),
     term: Term(3),
@@ -49,8 +54,8 @@ function viewOf(sketch: Sketch): MembersView {
       autoLeave: outgoing.length > 0,
       roster,
     },
-    isReady: sketch.isReady ?? true,
-    isChangePending: sketch.isChangePending ?? false,
+    isReady: spec.isReady ?? true,
+    isChangePending: spec.isChangePending ?? false,
     health: nodes.map((node) => ({
       node: NodeId(node),
       match: LogIndex(lastIndex - (behind[node] ?? 0)),
@@ -61,120 +66,120 @@ function viewOf(sketch: Sketch): MembersView {
 }
 
 function plan(
-  sketch: Sketch,
+  spec: ClusterSpec,
   steps: readonly MembershipStep[],
-  more: Partial<ChangeRules & WantedChange> = {},
-): ChangePlan {
+  more: Partial<MembershipChangeRules & RequestedMembershipChange> = {},
+): MembershipChangePlan {
   const { members = [], ...changed } = more;
-  return planChange(viewOf(sketch), { steps, members }, { ...rules, ...changed });
+  return planMembershipChange(buildView(spec), { steps, members }, { ...rules, ...changed });
 }
 
-const three: Sketch = { voters: [1, 2, 3] };
+const three: ClusterSpec = { voters: [1, 2, 3] };
 
 describe('refuses a change', () => {
-  const cases: readonly (readonly [string, ChangePlan, string, string])[] = [
+  const cases: readonly (readonly [string, MembershipChangePlan, string, string])[] = [
     [
       'with a stale membership index',
-      plan(three, [remove(3)], { ifMembershipIndex: LogIndex(6) }),
+      plan(three, [removeStep(3)], { ifMembershipIndex: LogIndex(6) }),
       'membership-moved',
       'the membership index is 7, not 6: read the membership again',
     ],
     [
       'by a new leader',
-      plan({ ...three, isReady: false, isChangePending: true }, [remove(3)]),
+      plan({ ...three, isReady: false, isChangePending: true }, [removeStep(3)]),
       'not-ready',
       'the leader is new: no entry of its term is committed yet',
     ],
     [
       'while another is pending',
-      plan({ ...three, isChangePending: true }, [remove(3)]),
+      plan({ ...three, isChangePending: true }, [removeStep(3)]),
       'change-pending',
       'another membership change is pending',
     ],
     [
       'while joint',
-      plan({ voters: [1, 2], outgoing: [1, 3] }, [remove(2)]),
+      plan({ voters: [1, 2], outgoing: [1, 3] }, [removeStep(2)]),
       'joint',
       'another change is in progress: the joint configuration must be left first',
     ],
     [
       'that re-adds a removed node',
-      plan({ ...three, removed: [4] }, [learn(4)]),
+      plan({ ...three, removed: [4] }, [addLearnerStep(4)]),
       'removed',
       'node 4 was removed: it must join under a new id',
     ],
-    ['that removes a non-member', plan(three, [remove(4)]), 'not-member', 'node 4 is not a member'],
-    ['that updates a non-member', plan(three, [update(4)]), 'not-member', 'node 4 is not a member'],
+    ['that removes a non-member', plan(three, [removeStep(4)]), 'not-member', 'node 4 is not a member'],
+    ['that updates a non-member', plan(three, [updateStep(4)]), 'not-member', 'node 4 is not a member'],
     [
       'that promotes a non-member',
-      plan(three, [promote(4)]),
+      plan(three, [promoteStep(4)]),
       'not-member',
       'node 4 is not a member: add it as a learner first',
     ],
-    ['that promotes a voter', plan(three, [promote(3)]), 'no-change', 'node 3 is a voter already'],
+    ['that promotes a voter', plan(three, [promoteStep(3)]), 'no-change', 'node 3 is a voter already'],
     [
       'that adds an existing learner',
-      plan({ ...three, learners: [4] }, [learn(4)]),
+      plan({ ...three, learners: [4] }, [addLearnerStep(4)]),
       'no-change',
       'node 4 is a learner already',
     ],
     [
       'that promotes an unreachable learner',
-      plan({ ...three, learners: [4], dead: [4] }, [promote(4)]),
+      plan({ ...three, learners: [4], dead: [4] }, [promoteStep(4)]),
       'not-caught-up',
       'node 4 has been unreachable for 2000 ms',
     ],
     [
       'that promotes a learner that never connected',
-      plan({ ...three, learners: [4], neverHeard: [4] }, [promote(4)]),
+      plan({ ...three, learners: [4], neverContacted: [4] }, [promoteStep(4)]),
       'not-caught-up',
       'node 4 has been unreachable for 2000 ms',
     ],
     [
       'that promotes a learner during a snapshot transfer',
-      plan({ ...three, learners: [4], snapshotting: [4] }, [promote(4)]),
+      plan({ ...three, learners: [4], snapshotting: [4] }, [promoteStep(4)]),
       'not-caught-up',
       'node 4 is still being sent a snapshot',
     ],
     [
       'that promotes one entry too early',
-      plan({ ...three, learners: [4], behind: { 4: 11 } }, [promote(4)]),
+      plan({ ...three, learners: [4], behind: { 4: 11 } }, [promoteStep(4)]),
       'not-caught-up',
       'node 4 is 11 entries behind, at most 10 are allowed',
     ],
     [
       'that removes the last voter',
-      plan({ voters: [1], learners: [2] }, [remove(1)]),
+      plan({ voters: [1], learners: [2] }, [removeStep(1)]),
       'last-voter',
       'a cluster keeps at least one voter',
     ],
     [
       'that demotes the last voter',
-      plan({ voters: [1] }, [learn(1)]),
+      plan({ voters: [1] }, [addLearnerStep(1)]),
       'last-voter',
       'a cluster keeps at least one voter',
     ],
     [
       'that leaves too few voters',
-      plan(three, [remove(3)], { votersMin: 3 }),
+      plan(three, [removeStep(3)], { votersMin: 3 }),
       'voters-min',
       '2 voters would be left, but at least 3 are required',
     ],
     [
       'that loses the quorum',
-      plan({ ...three, dead: [3] }, [remove(2)]),
+      plan({ ...three, dead: [3] }, [removeStep(2)]),
       'quorum-lost',
       'only 1 of 2 voters would be reachable, and the quorum is 2',
     ],
     [
       'that loses the quorum through a demotion',
-      plan({ ...three, dead: [3] }, [learn(2)]),
+      plan({ ...three, dead: [3] }, [addLearnerStep(2)]),
       'quorum-lost',
       'only 1 of 2 voters would be reachable, and the quorum is 2',
     ],
     [
       'that replaces an incarnation',
-      plan(three, [update(2)], { members: [member(2, { incarnation: 9 })] }),
+      plan(three, [updateStep(2)], { members: [buildMember(2, { incarnation: 9 })] }),
       'invalid',
       'node 2 came back with another disk: it must join under a new id',
     ],
@@ -184,7 +189,7 @@ describe('refuses a change', () => {
   });
 
   test('and lists all applicable reasons', () => {
-    const { refusals } = plan({ ...three, dead: [2, 3], isReady: false }, [promote(4), remove(1)], {
+    const { refusals } = plan({ ...three, dead: [2, 3], isReady: false }, [promoteStep(4), removeStep(1)], {
       ifMembershipIndex: LogIndex(1),
       votersMin: 5,
     });
@@ -199,29 +204,29 @@ describe('refuses a change', () => {
 
 describe('allows a change', () => {
   test.each([
-    ['with a matching membership index', three, [remove(3)], { ifMembershipIndex: LogIndex(7) }],
-    ['that removes a dead voter of three', { ...three, dead: [3] }, [remove(3)], {}],
-    ['that removes a dead voter of two', { voters: [1, 2], dead: [2] }, [remove(2)], {}],
-    ['that removes a dead voter of five', { voters: [1, 2, 3, 4, 5], dead: [4, 5] }, [remove(5)], {}],
-    ['that leaves exactly votersMin voters', three, [remove(3)], { votersMin: 2 }],
-    ['that adds a learner while below votersMin', three, [learn(4)], { votersMin: 5 }],
-    ['that adds a voter while below votersMin', { voters: [1], learners: [2] }, [promote(2)], { votersMin: 3 }],
-    ['that promotes a learner at the lag limit', { ...three, learners: [4], behind: { 4: 10 } }, [promote(4)], {}],
-    ['that removes a learner, dead or not', { ...three, learners: [4], dead: [4] }, [remove(4)], {}],
+    ['with a matching membership index', three, [removeStep(3)], { ifMembershipIndex: LogIndex(7) }],
+    ['that removes a dead voter of three', { ...three, dead: [3] }, [removeStep(3)], {}],
+    ['that removes a dead voter of two', { voters: [1, 2], dead: [2] }, [removeStep(2)], {}],
+    ['that removes a dead voter of five', { voters: [1, 2, 3, 4, 5], dead: [4, 5] }, [removeStep(5)], {}],
+    ['that leaves exactly votersMin voters', three, [removeStep(3)], { votersMin: 2 }],
+    ['that adds a learner while below votersMin', three, [addLearnerStep(4)], { votersMin: 5 }],
+    ['that adds a voter while below votersMin', { voters: [1], learners: [2] }, [promoteStep(2)], { votersMin: 3 }],
+    ['that promotes a learner at the lag limit', { ...three, learners: [4], behind: { 4: 10 } }, [promoteStep(4)], {}],
+    ['that removes a learner, dead or not', { ...three, learners: [4], dead: [4] }, [removeStep(4)], {}],
     [
       'that updates an address while the quorum is lost',
       { ...three, dead: [2, 3] },
-      [update(2)],
-      { members: [member(2, { peerAddress: 'x:1' })] },
+      [updateStep(2)],
+      { members: [buildMember(2, { peerAddress: 'x:1' })] },
     ],
-  ] as const)('%s', (_claim, sketch, steps, more) => {
-    expect(plan(sketch, steps, more).refusals).toEqual([]);
+  ] as const)('%s', (_claim, spec, steps, more) => {
+    expect(plan(spec, steps, more).refusals).toEqual([]);
   });
 });
 
 describe('a plan', () => {
   test('reports the quorum before and after', () => {
-    const { before, after, isJoint, membershipIndex } = plan({ ...three, learners: [4], dead: [3] }, [promote(4)]);
+    const { before, after, isJoint, membershipIndex } = plan({ ...three, learners: [4], dead: [3] }, [promoteStep(4)]);
     expect(membershipIndex).toBe(7);
     expect(isJoint).toBe(false);
     expect(before).toEqual({
@@ -243,32 +248,32 @@ describe('a plan', () => {
   });
 
   test('reports the effect of a refused change', () => {
-    const { after, refusals } = plan({ ...three, dead: [3] }, [remove(2)]);
+    const { after, refusals } = plan({ ...three, dead: [3] }, [removeStep(2)]);
     expect(refusals).toHaveLength(1);
     expect(after).toMatchObject({ voters: [1, 3], quorum: 2, reachable: 1, failuresTolerated: 0, failuresLeft: -1 });
   });
 
   test('uses joint consensus for several steps and reports the final failure tolerance', () => {
-    const replaced = plan({ ...three, learners: [4] }, [promote(4), remove(3)]);
+    const replaced = plan({ ...three, learners: [4] }, [promoteStep(4), removeStep(3)]);
     expect(replaced).toMatchObject({ isJoint: true, refusals: [] });
     expect(replaced.after).toMatchObject({ voters: [1, 2, 4], failuresTolerated: 1 });
   });
 
   test('reports the weaker voter set of a joint configuration', () => {
-    const { before } = plan({ voters: [1, 4, 5], outgoing: [1, 2, 3], dead: [2, 3] }, [remove(5)]);
+    const { before } = plan({ voters: [1, 4, 5], outgoing: [1, 2, 3], dead: [2, 3] }, [removeStep(5)]);
     expect(before).toMatchObject({ voters: [1, 2, 3], reachable: 1, failuresLeft: -1 });
   });
 
   test('reports the leader’s removal or demotion', () => {
-    expect(plan(three, [remove(1)]).isLeaderLeaving).toBe(true);
-    expect(plan(three, [learn(1)]).isLeaderLeaving).toBe(true);
-    expect(plan(three, [remove(2)]).isLeaderLeaving).toBe(false);
+    expect(plan(three, [removeStep(1)]).isLeaderLeaving).toBe(true);
+    expect(plan(three, [addLearnerStep(1)]).isLeaderLeaving).toBe(true);
+    expect(plan(three, [removeStep(2)]).isLeaderLeaving).toBe(false);
   });
 
   test('requires an existing voter to remain if the leader leaves', () => {
-    const sketch = { voters: [1, 2], learners: [3] };
-    expect(plan(sketch, [promote(3), remove(1)]).refusals).toEqual([]);
-    expect(plan(sketch, [promote(3), remove(1), remove(2)]).refusals).toEqual([
+    const spec = { voters: [1, 2], learners: [3] };
+    expect(plan(spec, [promoteStep(3), removeStep(1)]).refusals).toEqual([]);
+    expect(plan(spec, [promoteStep(3), removeStep(1), removeStep(2)]).refusals).toEqual([
       {
         reason: 'invalid',
         text: 'node 1 is the leader and no current voter would remain to succeed it: promote the new voter in a separate change first',

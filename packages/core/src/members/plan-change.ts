@@ -1,14 +1,14 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import { promotionLagEntriesMax } from '../limits.ts';
-import { changeMembership, isJoint, membersOf } from '../raft/membership.ts';
+import { changeMembership, isJoint, listMemberIds } from '../raft/membership.ts';
 import { encodeMembers } from '../raft/roster-codec.ts';
 import { isRemoved } from '../raft/roster.ts';
 import type { Member, Membership, MembershipChange, MembershipStep } from '../raft/types.ts';
 import type { Timings } from '../clocks/timings.ts';
-import { healthOf, lagOf, type MembersView } from './members-view.ts';
+import { findMemberHealth, getReplicationLag, type MembersView } from './members-view.ts';
 
 /** Reason for refusing a membership change. A refused change has no effect. */
-export type ChangeRefusal =
+export type MembershipRefusalReason =
   /** The current membership index differs from `ifMembershipIndex`. */
   | 'membership-moved'
   | 'change-pending'
@@ -26,14 +26,14 @@ export type ChangeRefusal =
   | 'no-change'
   | 'invalid';
 
-export interface Refusal {
-  readonly reason: ChangeRefusal;
+export interface MembershipChangeRefusal {
+  readonly reason: MembershipRefusalReason;
   /** Lower-case message that names the object and the violated rule. */
   readonly text: string;
 }
 
 /** Safety constraints on a membership change. */
-export interface ChangeRules {
+export interface MembershipChangeRules {
   /** Expected index of the current membership (compare-and-set). Undefined skips the check. */
   readonly ifMembershipIndex: LogIndex | undefined;
   /** Minimum number of voters after a removal or demotion. */
@@ -58,7 +58,7 @@ export interface QuorumState {
   readonly failuresLeft: number;
 }
 
-export interface ChangePlan {
+export interface MembershipChangePlan {
   readonly membershipIndex: LogIndex;
   readonly before: QuorumState;
   /** Quorum after the change. It is computed even if the change is refused. */
@@ -68,16 +68,16 @@ export interface ChangePlan {
   /** Whether the leader must transfer leadership first. */
   readonly isLeaderLeaving: boolean;
   /** Reasons to refuse the change. Empty if it is allowed. */
-  readonly refusals: readonly Refusal[];
+  readonly refusals: readonly MembershipChangeRefusal[];
 }
 
 /** Steps of a membership change, with the new or updated member records. */
-export interface WantedChange {
+export interface RequestedMembershipChange {
   readonly steps: readonly MembershipStep[];
   readonly members: readonly Member[];
 }
 
-export function changeOf({ steps, members }: WantedChange): MembershipChange {
+export function buildMembershipChange({ steps, members }: RequestedMembershipChange): MembershipChange {
   return { transition: 'auto', steps, context: encodeMembers(members) };
 }
 
@@ -85,23 +85,27 @@ export function changeOf({ steps, members }: WantedChange): MembershipChange {
  * Computes a membership change's effect on the quorum and all reasons to refuse it. The leader validates requested
  * changes with this pure function, and callers can use it for a dry run.
  */
-export function planChange(view: MembersView, wanted: WantedChange, rules: ChangeRules): ChangePlan {
+export function planMembershipChange(
+  view: MembersView,
+  requested: RequestedMembershipChange,
+  rules: MembershipChangeRules,
+): MembershipChangePlan {
   const { membership } = view;
-  const after = membershipAfter(membership, wanted.steps);
-  const outcome = changeMembership(membership, changeOf(wanted), LogIndex(view.lastIndex + 1));
+  const after = applySteps(membership, requested.steps);
+  const outcome = changeMembership(membership, buildMembershipChange(requested), LogIndex(view.lastIndex + 1));
   const states = {
-    before: quorumState(view, membership, rules),
-    after: quorumState(view, after, rules),
+    before: computeQuorumState(view, membership, rules),
+    after: computeQuorumState(view, after, rules),
   };
   const refusals = [
-    ...refusedNow(view, rules),
-    ...wanted.steps.flatMap((step) => refusedSteps(view, step, rules)),
-    ...refusedQuorum(states, rules),
-    ...refusedSuccession(view, after),
+    ...checkPreconditions(view, rules),
+    ...requested.steps.flatMap((step) => checkStep(view, step, rules)),
+    ...checkQuorum(states, rules),
+    ...checkSuccessor(view, after),
   ];
   if (outcome.kind === 'refused' && refusals.length === 0) refusals.push({ reason: 'invalid', text: outcome.rule });
   return {
-    membershipIndex: indexOf(membership),
+    membershipIndex: getMembershipIndex(membership),
     ...states,
     isJoint: outcome.kind === 'changed' && isJoint(outcome.membership),
     isLeaderLeaving: isLeaderLeaving(view, after),
@@ -110,12 +114,15 @@ export function planChange(view: MembersView, wanted: WantedChange, rules: Chang
 }
 
 /** Returns the quorum figures of the current membership. */
-export function quorumNow(view: MembersView, rules: ChangeRules): QuorumState {
-  return quorumState(view, view.membership, rules);
+export function getCurrentQuorum(view: MembersView, rules: MembershipChangeRules): QuorumState {
+  return computeQuorumState(view, view.membership, rules);
 }
 
 /** Returns the default constraints. A member is unreachable after two election timeouts without contact. */
-export function defaultRules({ tickMs, electionTicks }: Pick<Timings, 'tickMs' | 'electionTicks'>): ChangeRules {
+export function getDefaultChangeRules({
+  tickMs,
+  electionTicks,
+}: Pick<Timings, 'tickMs' | 'electionTicks'>): MembershipChangeRules {
   return {
     ifMembershipIndex: undefined,
     votersMin: 1,
@@ -125,12 +132,12 @@ export function defaultRules({ tickMs, electionTicks }: Pick<Timings, 'tickMs' |
 }
 
 /** Returns the index of the log entry that produced this membership. */
-export function indexOf(membership: Membership): LogIndex {
+export function getMembershipIndex(membership: Membership): LogIndex {
   return membership.roster?.index ?? LogIndex(0);
 }
 
 /** Returns the final voters and learners, after any joint configuration is left. */
-function membershipAfter(membership: Membership, steps: readonly MembershipStep[]): Membership {
+function applySteps(membership: Membership, steps: readonly MembershipStep[]): Membership {
   const voters = new Set(membership.voters);
   const learners = new Set([...membership.learners, ...membership.learnersNext]);
   for (const { kind, node } of steps) {
@@ -150,11 +157,11 @@ function membershipAfter(membership: Membership, steps: readonly MembershipStep[
   };
 }
 
-function quorumState(view: MembersView, membership: Membership, rules: ChangeRules): QuorumState {
+function computeQuorumState(view: MembersView, membership: Membership, rules: MembershipChangeRules): QuorumState {
   const halves = [membership.voters, membership.votersOutgoing].filter((half, at) => at === 0 || half.length > 0);
   const states = halves.map((voters): QuorumState => {
     const quorum = Math.floor(voters.length / 2) + 1;
-    const reachable = voters.filter((node) => isThere(view, node, rules)).length;
+    const reachable = voters.filter((node) => isReachable(view, node, rules)).length;
     const failuresTolerated = Math.max(0, voters.length - quorum);
     const { learners } = membership;
     return { voters, learners, quorum, reachable, failuresTolerated, failuresLeft: reachable - quorum };
@@ -164,9 +171,9 @@ function quorumState(view: MembersView, membership: Membership, rules: ChangeRul
   return worst;
 }
 
-function isThere(view: MembersView, node: NodeId, rules: ChangeRules): boolean {
+function isReachable(view: MembersView, node: NodeId, rules: MembershipChangeRules): boolean {
   if (node === view.leader) return true;
-  const silentMs = healthOf(view, node)?.silentMs;
+  const silentMs = findMemberHealth(view, node)?.silentMs;
   return silentMs !== undefined && silentMs <= rules.silentMsMax;
 }
 
@@ -178,16 +185,19 @@ function isLeaderLeaving({ membership, leader }: MembersView, after: Membership)
  * Requires a current voter to remain and take over if the leader leaves. If the leader committed its own removal and
  * stopped before announcing the commit, the other nodes would wait for its vote forever.
  */
-function refusedSuccession(view: MembersView, after: Membership): readonly Refusal[] {
+function checkSuccessor(view: MembersView, after: Membership): readonly MembershipChangeRefusal[] {
   const hasSuccessor = view.membership.voters.some((node) => after.voters.includes(node));
   if (after.voters.length === 0 || hasSuccessor || !isLeaderLeaving(view, after)) return [];
   const text = `node ${view.leader} is the leader and no current voter would remain to succeed it: promote the new voter in a separate change first`;
   return [{ reason: 'invalid', text }];
 }
 
-function refusedNow(view: MembersView, { ifMembershipIndex }: ChangeRules): Refusal[] {
-  const refusals: Refusal[] = [];
-  const index = indexOf(view.membership);
+function checkPreconditions(
+  view: MembersView,
+  { ifMembershipIndex }: MembershipChangeRules,
+): MembershipChangeRefusal[] {
+  const refusals: MembershipChangeRefusal[] = [];
+  const index = getMembershipIndex(view.membership);
   if (ifMembershipIndex !== undefined && ifMembershipIndex !== index) {
     const text = `the membership index is ${index}, not ${ifMembershipIndex}: read the membership again`;
     refusals.push({ reason: 'membership-moved', text });
@@ -195,16 +205,23 @@ function refusedNow(view: MembersView, { ifMembershipIndex }: ChangeRules): Refu
   if (!view.isReady)
     refusals.push({ reason: 'not-ready', text: 'the leader is new: no entry of its term is committed yet' });
   else if (isJoint(view.membership))
-    refusals.push({ reason: 'joint', text: 'another change is in progress: the joint configuration must be left first' });
+    refusals.push({
+      reason: 'joint',
+      text: 'another change is in progress: the joint configuration must be left first',
+    });
   else if (view.isChangePending)
     refusals.push({ reason: 'change-pending', text: 'another membership change is pending' });
   return refusals;
 }
 
-function refusedSteps(view: MembersView, { kind, node }: MembershipStep, rules: ChangeRules): readonly Refusal[] {
+function checkStep(
+  view: MembersView,
+  { kind, node }: MembershipStep,
+  rules: MembershipChangeRules,
+): readonly MembershipChangeRefusal[] {
   const { membership } = view;
   const isVoter = membership.voters.includes(node);
-  const isMember = membersOf(membership).includes(node);
+  const isMember = listMemberIds(membership).includes(node);
   if (kind !== 'remove' && isRemoved(membership.roster, node))
     return [{ reason: 'removed', text: `node ${node} was removed: it must join under a new id` }];
   if ((kind === 'remove' || kind === 'update') && !isMember)
@@ -214,25 +231,29 @@ function refusedSteps(view: MembersView, { kind, node }: MembershipStep, rules: 
   if (kind !== 'add-voter') return [];
   if (isVoter) return [{ reason: 'no-change', text: `node ${node} is a voter already` }];
   if (!isMember) return [{ reason: 'not-member', text: `node ${node} is not a member: add it as a learner first` }];
-  return refusedVoter(view, node, rules);
+  return checkPromotion(view, node, rules);
 }
 
-function refusedVoter(view: MembersView, node: NodeId, rules: ChangeRules): readonly Refusal[] {
-  const refuse = (text: string): readonly Refusal[] => [{ reason: 'not-caught-up', text }];
-  if (!isThere(view, node, rules)) return refuse(`node ${node} has been unreachable for ${rules.silentMsMax} ms`);
-  if (healthOf(view, node)?.isBehindLog !== false) return refuse(`node ${node} is still being sent a snapshot`);
-  const lag = lagOf(view, node);
+function checkPromotion(
+  view: MembersView,
+  node: NodeId,
+  rules: MembershipChangeRules,
+): readonly MembershipChangeRefusal[] {
+  const refuse = (text: string): readonly MembershipChangeRefusal[] => [{ reason: 'not-caught-up', text }];
+  if (!isReachable(view, node, rules)) return refuse(`node ${node} has been unreachable for ${rules.silentMsMax} ms`);
+  if (findMemberHealth(view, node)?.isBehindLog !== false) return refuse(`node ${node} is still being sent a snapshot`);
+  const lag = getReplicationLag(view, node);
   if (lag <= rules.lagEntriesMax) return [];
   return refuse(`node ${node} is ${lag} entries behind, at most ${rules.lagEntriesMax} are allowed`);
 }
 
-function refusedQuorum(
+function checkQuorum(
   { before, after }: { readonly before: QuorumState; readonly after: QuorumState },
-  { votersMin }: ChangeRules,
-): readonly Refusal[] {
+  { votersMin }: MembershipChangeRules,
+): readonly MembershipChangeRefusal[] {
   const count = after.voters.length;
   if (count === 0) return [{ reason: 'last-voter', text: 'a cluster keeps at least one voter' }];
-  const refusals: Refusal[] = [];
+  const refusals: MembershipChangeRefusal[] = [];
   if (count < before.voters.length && count < votersMin) {
     const text = `${count} voters would be left, but at least ${votersMin} are required`;
     refusals.push({ reason: 'voters-min', text });

@@ -1,13 +1,13 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import type { Membership, Roster } from '../raft/types.ts';
-import { isSilenced, leftBehind, standingAfter, standingIn } from './standing.ts';
-import { member } from './test-members.fixture.ts';
+import { isFenced, markExcludedByRecovery, getStatusAfterRefusal, getMembershipStatus } from './standing.ts';
+import { buildMember } from './test-members.fixture.ts';
 
 const roster: Roster = {
   index: LogIndex(5),
   epoch: 2,
-  members: [member(1), member(2)],
+  members: [buildMember(1), buildMember(2)],
   removed: [{ node: NodeId(3), pin: 'p' }],
 };
 const membership: Membership = {
@@ -20,7 +20,7 @@ const membership: Membership = {
 };
 
 test('derives a node’s status from the membership', () => {
-  expect([1, 4, 3, 9].map((node) => standingIn(membership, NodeId(node)))).toEqual([
+  expect([1, 4, 3, 9].map((node) => getMembershipStatus(membership, NodeId(node)))).toEqual([
     'member',
     'member',
     'removed',
@@ -30,31 +30,31 @@ test('derives a node’s status from the membership', () => {
 
 describe('a peer’s refusal', () => {
   test('is ignored from an earlier epoch, means removed in the same epoch and left-behind in a later one', () => {
-    const told = [1, 2, 3].map((epoch) => standingAfter({ kind: 'removed', epoch, index: 9 }, roster));
-    expect(told).toEqual([undefined, 'removed', 'left-behind']);
-    expect(standingAfter({ kind: 'removed', epoch: 0, index: 9 }, undefined)).toBe('removed');
+    const statuses = [1, 2, 3].map((epoch) => getStatusAfterRefusal({ kind: 'removed', epoch, index: 9 }, roster));
+    expect(statuses).toEqual([undefined, 'removed', 'left-behind']);
+    expect(getStatusAfterRefusal({ kind: 'removed', epoch: 0, index: 9 }, undefined)).toBe('removed');
   });
 
   test('fences a node with a different disk', () => {
-    expect(standingAfter({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('other-disk');
-    expect((['joining', 'member', 'removed', 'left-behind', 'other-disk'] as const).filter(isSilenced)).toEqual([
+    expect(getStatusAfterRefusal({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('other-disk');
+    expect((['joining', 'member', 'removed', 'left-behind', 'other-disk'] as const).filter(isFenced)).toEqual([
       'left-behind',
       'other-disk',
     ]);
   });
 
   test('from a later epoch persists across restarts', () => {
-    const kept = leftBehind(membership, NodeId(2), 3);
-    expect(standingIn(kept, NodeId(2))).toBe('left-behind');
-    expect(kept).toMatchObject({
+    const stored = markExcludedByRecovery(membership, NodeId(2), 3);
+    expect(getMembershipStatus(stored, NodeId(2))).toBe('left-behind');
+    expect(stored).toMatchObject({
       voters: [1, 2],
       roster: { index: 5, epoch: 3, removed: [{ node: 2, pin: 'pin2' }, { node: 3 }] },
     });
-    expect(standingAfter({ kind: 'removed', epoch: 2, index: 9 }, kept.roster)).toBeUndefined();
+    expect(getStatusAfterRefusal({ kind: 'removed', epoch: 2, index: 9 }, stored.roster)).toBeUndefined();
   });
 
   test('persists on a node with an empty membership', () => {
-    const { roster: _, ...nobody } = { ...membership, voters: [], learners: [] };
-    expect(standingIn(leftBehind(nobody, NodeId(9), 1), NodeId(9))).toBe('removed');
+    const { roster: _, ...empty } = { ...membership, voters: [], learners: [] };
+    expect(getMembershipStatus(markExcludedByRecovery(empty, NodeId(9), 1), NodeId(9))).toBe('removed');
   });
 });

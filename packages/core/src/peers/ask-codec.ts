@@ -1,10 +1,10 @@
 import { decodeMembershipChange, encodeMembershipChange } from '../raft/membership-codec.ts';
 import { decodeRoster, encodeRoster } from '../raft/roster-codec.ts';
-import type { MembersCondition } from '../autopilot/condition.ts';
+import type { AutopilotReport } from '../autopilot/condition.ts';
 import type { MembersView } from '../members/members-view.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import type { AskRefusal, LeaderAnswer, LeaderAsk } from './leader-asks.ts';
+import type { LeaderRefusalReason, LeaderResponse, LeaderRequest } from './leader-asks.ts';
 import { frameMembersMax, refusalTextBytesMax } from './limits.ts';
 import { readMembership, writeMembership } from './snapshot-meta-codec.ts';
 
@@ -39,23 +39,23 @@ const refusals = [
   'transferring',
   'no-target',
   'transfer-failed',
-] as const satisfies readonly AskRefusal[];
+] as const satisfies readonly LeaderRefusalReason[];
 
-export function writeAsk(writer: FrameWriter, ask: LeaderAsk): void {
-  switch (ask.kind) {
+export function writeLeaderRequest(writer: FrameWriter, request: LeaderRequest): void {
+  switch (request.kind) {
     case 'change':
       writer.u8(1);
-      writer.blob(encodeMembershipChange(ask.change));
-      writer.u53('membership index', ask.ifMembershipIndex);
-      writer.u53('minimum voters', ask.votersMin);
+      writer.blob(encodeMembershipChange(request.change));
+      writer.u53('membership index', request.ifMembershipIndex);
+      writer.u53('minimum voters', request.votersMin);
       return;
     case 'control':
       writer.u8(2);
-      writer.blob(ask.data);
+      writer.blob(request.data);
       return;
     case 'hand-over':
       writer.u8(3);
-      writer.u53('to', ask.to);
+      writer.u53('to', request.to);
       return;
     case 'members':
       writer.u8(4);
@@ -65,14 +65,14 @@ export function writeAsk(writer: FrameWriter, ask: LeaderAsk): void {
       return;
     case 'host':
       writer.u8(6);
-      writer.blob(ask.data);
+      writer.blob(request.data);
       return;
     default:
-      ask satisfies never;
+      request satisfies never;
   }
 }
 
-export function readAsk(reader: FrameReader): LeaderAsk {
+export function readLeaderRequest(reader: FrameReader): LeaderRequest {
   const kind = reader.u8('ask');
   switch (kind) {
     case 1:
@@ -97,46 +97,46 @@ export function readAsk(reader: FrameReader): LeaderAsk {
   }
 }
 
-export function writeAnswer(writer: FrameWriter, answer: LeaderAnswer): void {
-  switch (answer.kind) {
+export function writeLeaderResponse(writer: FrameWriter, response: LeaderResponse): void {
+  switch (response.kind) {
     case 'changed':
       writer.u8(1);
-      writer.u53('index', answer.index);
+      writer.u53('index', response.index);
       return;
     case 'appended':
       writer.u8(2);
-      writer.u53('index', answer.index);
-      writer.u53('term', answer.term);
+      writer.u53('index', response.index);
+      writer.u53('term', response.term);
       return;
     case 'handed-over':
       writer.u8(3);
-      writer.u53('to', answer.to);
-      writer.u53('term', answer.term);
+      writer.u53('to', response.to);
+      writer.u53('term', response.term);
       return;
     case 'members':
       writer.u8(4);
-      writeView(writer, answer.view);
+      writeView(writer, response.view);
       return;
     case 'refused':
       writer.u8(5);
-      writer.u8(refusals.indexOf(answer.reason));
-      writer.text('refusal', answer.text, refusalTextBytesMax);
+      writer.u8(refusals.indexOf(response.reason));
+      writer.text('refusal', response.text, refusalTextBytesMax);
       return;
     case 'autopilot':
       writer.u8(6);
-      writeView(writer, answer.view);
-      writeCondition(writer, answer.condition);
+      writeView(writer, response.view);
+      writeAutopilotReport(writer, response.condition);
       return;
     case 'host':
       writer.u8(7);
-      writer.blob(answer.data);
+      writer.blob(response.data);
       return;
     default:
-      answer satisfies never;
+      response satisfies never;
   }
 }
 
-export function readAnswer(reader: FrameReader): LeaderAnswer {
+export function readLeaderResponse(reader: FrameReader): LeaderResponse {
   const kind = reader.u8('answer');
   switch (kind) {
     case 1:
@@ -148,11 +148,11 @@ export function readAnswer(reader: FrameReader): LeaderAnswer {
     case 4:
       return { kind: 'members', view: readView(reader) };
     case 5: {
-      const reason: AskRefusal = reader.oneOf('refusal', refusals, 0);
+      const reason: LeaderRefusalReason = reader.oneOf('refusal', refusals, 0);
       return { kind: 'refused', reason, text: reader.text('refusal', refusalTextBytesMax) };
     }
     case 6:
-      return { kind: 'autopilot', view: readView(reader), condition: readCondition(reader) };
+      return { kind: 'autopilot', view: readView(reader), condition: readAutopilotReport(reader) };
     case 7:
       return { kind: 'host', data: reader.blob('host response') };
     default:
@@ -199,27 +199,27 @@ function readView(reader: FrameReader): MembersView {
   return { leader, term, commit, lastIndex, membership, isReady, isChangePending, health };
 }
 
-function writeCondition(writer: FrameWriter, { heldBy, members }: MembersCondition): void {
+function writeAutopilotReport(writer: FrameWriter, { heldBy, members }: AutopilotReport): void {
   writer.text('pause reason', heldBy, refusalTextBytesMax);
   writer.shortCount('members', members.length, frameMembersMax);
-  for (const { node, ailment, term, stableMs, unheardMs } of members) {
+  for (const { node, unhealthyReason, term, stableMs, sinceContactMs } of members) {
     writer.u53('member', node);
-    writer.text('unhealthy reason', ailment, refusalTextBytesMax);
+    writer.text('unhealthy reason', unhealthyReason, refusalTextBytesMax);
     writer.u53('term', term);
     writer.flag(stableMs !== undefined);
     if (stableMs !== undefined) writer.u53('stable', stableMs);
-    writer.u53('silence', unheardMs);
+    writer.u53('silence', sinceContactMs);
   }
 }
 
-function readCondition(reader: FrameReader): MembersCondition {
+function readAutopilotReport(reader: FrameReader): AutopilotReport {
   const heldBy = reader.text('pause reason', refusalTextBytesMax);
   const members = Array.from({ length: reader.shortCount('members', frameMembersMax) }, () => ({
     node: reader.node('member'),
     ailment: reader.text('unhealthy reason', refusalTextBytesMax),
     term: reader.u53('term'),
     stableMs: reader.flag('is stable') ? reader.u53('stable') : undefined,
-    unheardMs: reader.u53('silence'),
+    sinceContactMs: reader.u53('silence'),
   }));
   return { heldBy, members };
 }

@@ -1,7 +1,7 @@
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import { decodeRoster, encodeRoster } from '../raft/roster-codec.ts';
-import { readReport, writeReport } from './node-report.ts';
+import { readNodeReport, writeNodeReport } from './node-report.ts';
 import type { PeerMessage } from './peers.ts';
 import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
 
@@ -16,7 +16,7 @@ import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
  *           |  53 from:u53 needed:u53                  outdated
  */
 
-export type CareMessage = Extract<
+export type PeerHealthMessage = Extract<
   PeerMessage,
   { kind: 'report' | 'rolled-back' | 'state-ask' | 'state-offer' | 'roster' | 'outdated' }
 >;
@@ -24,12 +24,12 @@ export type CareMessage = Extract<
 const kinds = { report: 48, 'rolled-back': 49, 'state-ask': 50, 'state-offer': 51, roster: 52, outdated: 53 } as const;
 const offers = ['none', 'snapshot', 'with-roster'] as const;
 
-export function writeCareMessage(writer: FrameWriter, message: CareMessage): void {
+export function writeHealthMessage(writer: FrameWriter, message: PeerHealthMessage): void {
   writer.u8(kinds[message.kind]);
   writer.u53('from', message.from);
   switch (message.kind) {
     case 'report':
-      writeReport(writer, message.report);
+      writeNodeReport(writer, message.report);
       return;
     case 'rolled-back':
       writer.u53('term', message.term);
@@ -53,10 +53,10 @@ export function writeCareMessage(writer: FrameWriter, message: CareMessage): voi
 }
 
 /** Decodes a health message, or returns undefined if `kind` is another message type. */
-export function readCareMessage(reader: FrameReader, kind: number): CareMessage | undefined {
+export function readHealthMessage(reader: FrameReader, kind: number): PeerHealthMessage | undefined {
   switch (kind) {
     case kinds.report:
-      return { kind: 'report', from: reader.node('from'), report: readReport(reader) };
+      return { kind: 'report', from: reader.node('from'), report: readNodeReport(reader) };
     case kinds['rolled-back']:
       return { kind: 'rolled-back', from: reader.node('from'), term: reader.u53('term'), floor: reader.u53('floor') };
     case kinds.outdated:
@@ -72,13 +72,13 @@ export function readCareMessage(reader: FrameReader, kind: number): CareMessage 
   }
 }
 
-function writeOffer(writer: FrameWriter, { meta }: Extract<CareMessage, { kind: 'state-offer' }>): void {
+function writeOffer(writer: FrameWriter, { meta }: Extract<PeerHealthMessage, { kind: 'state-offer' }>): void {
   const offer = meta === undefined ? 'none' : meta.membership.roster === undefined ? 'snapshot' : 'with-roster';
   writer.u8(offers.indexOf(offer));
   if (meta !== undefined) writeSnapshotMeta(writer, meta);
 }
 
-function readOffer(reader: FrameReader): Extract<CareMessage, { kind: 'state-offer' }>['meta'] {
+function readOffer(reader: FrameReader): Extract<PeerHealthMessage, { kind: 'state-offer' }>['meta'] {
   const offer = reader.oneOf('offer', offers, 0);
   return offer === 'none' ? undefined : readSnapshotMeta(reader, offer === 'with-roster');
 }

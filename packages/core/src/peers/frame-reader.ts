@@ -20,27 +20,27 @@ export class FrameReader {
     return this.#offset;
   }
 
-  u8(what: string): number {
-    return this.#view.getUint8(this.#take(1, what));
+  u8(field: string): number {
+    return this.#view.getUint8(this.#take(1, field));
   }
 
-  u16(what: string): number {
-    return this.#view.getUint16(this.#take(2, what), true);
+  u16(field: string): number {
+    return this.#view.getUint16(this.#take(2, field), true);
   }
 
-  u32(what: string): number {
-    return this.#view.getUint32(this.#take(4, what), true);
+  u32(field: string): number {
+    return this.#view.getUint32(this.#take(4, field), true);
   }
 
-  u53(what: string): number {
-    const at = this.#take(8, what);
+  u53(field: string): number {
+    const at = this.#take(8, field);
     const value = this.#view.getUint32(at + 4, true) * 0x1_0000_0000 + this.#view.getUint32(at, true);
-    if (value > highest) throw this.refusal(`${what} is above ${highest}`);
+    if (value > highest) throw this.refusal(`${field} is above ${highest}`);
     return value;
   }
 
-  index(what: string): LogIndex {
-    return LogIndex(this.u53(what));
+  index(field: string): LogIndex {
+    return LogIndex(this.u53(field));
   }
 
   indexAfter(index: LogIndex, steps: number): LogIndex {
@@ -48,57 +48,57 @@ export class FrameReader {
     return LogIndex(index + steps);
   }
 
-  term(what: string): Term {
-    return Term(this.u53(what));
+  term(field: string): Term {
+    return Term(this.u53(field));
   }
 
-  node(what: string): NodeId {
-    return NodeId(this.u53(what));
+  node(field: string): NodeId {
+    return NodeId(this.u53(field));
   }
 
-  flag(what: string): boolean {
-    const value = this.u8(what);
-    if (value > 1) throw this.refusal(`${what} must be 0 or 1, is ${value}`);
+  flag(field: string): boolean {
+    const value = this.u8(field);
+    if (value > 1) throw this.refusal(`${field} must be 0 or 1, is ${value}`);
     return value === 1;
   }
 
-  oneOf<T>(what: string, known: readonly T[], first: number): T {
-    const value = this.u8(what);
+  oneOf<T>(field: string, known: readonly T[], first: number): T {
+    const value = this.u8(field);
     const found = known[value - first];
-    if (found === undefined) throw this.refusal(`${what} ${value} is unknown`);
+    if (found === undefined) throw this.refusal(`${field} ${value} is unknown`);
     return found;
   }
 
-  count(what: string, max: number): number {
-    return this.#checkCount(what, this.u32(what), max);
+  count(field: string, max: number): number {
+    return this.#checkCount(field, this.u32(field), max);
   }
 
-  shortCount(what: string, max: number): number {
-    return this.#checkCount(what, this.u16(what), max);
+  shortCount(field: string, max: number): number {
+    return this.#checkCount(field, this.u16(field), max);
   }
 
-  nodes(what: string, max: number): readonly NodeId[] {
-    const count = this.shortCount(what, max);
+  nodes(field: string, max: number): readonly NodeId[] {
+    const count = this.shortCount(field, max);
     const nodes: NodeId[] = [];
-    for (let i = 0; i < count; i++) nodes.push(this.node(what));
+    for (let i = 0; i < count; i++) nodes.push(this.node(field));
     return nodes;
   }
 
   /** Reads length-prefixed bytes as a view into the frame, without copying. */
-  blob(what: string): Uint8Array {
-    const length = this.u32(what);
-    const at = this.#take(length, what);
+  blob(field: string): Uint8Array {
+    const length = this.u32(field);
+    const at = this.#take(length, field);
     return this.frame.subarray(at, at + length);
   }
 
-  text(what: string, bytesMax: number): string {
-    const length = this.u16(what);
-    if (length > bytesMax) throw this.refusal(`${what} is ${length} bytes, at most ${bytesMax} are allowed`);
-    const at = this.#take(length, what);
+  text(field: string, bytesMax: number): string {
+    const length = this.u16(field);
+    if (length > bytesMax) throw this.refusal(`${field} is ${length} bytes, at most ${bytesMax} are allowed`);
+    const at = this.#take(length, field);
     try {
       return text.decode(this.frame.subarray(at, at + length));
     } catch (cause) {
-      throw new LockstepError('invalid-input', `peer frame: ${what} is not valid UTF-8`, { cause });
+      throw new LockstepError('invalid-input', `peer frame: ${field} is not valid UTF-8`, { cause });
     }
   }
 
@@ -111,14 +111,14 @@ export class FrameReader {
     return new LockstepError('invalid-input', `peer frame: ${rule}`);
   }
 
-  #checkCount(what: string, count: number, max: number): number {
-    if (count > max) throw this.refusal(`has ${count} ${what}, at most ${max} are allowed`);
+  #checkCount(field: string, count: number, max: number): number {
+    if (count > max) throw this.refusal(`has ${count} ${field}, at most ${max} are allowed`);
     return count;
   }
 
-  #take(length: number, what: string): number {
+  #take(length: number, field: string): number {
     const at = this.#offset;
-    if (length > this.frame.length - at) throw this.refusal(`ends within ${what}`);
+    if (length > this.frame.length - at) throw this.refusal(`ends within ${field}`);
     this.#offset = at + length;
     return at;
   }

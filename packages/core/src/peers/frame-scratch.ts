@@ -7,7 +7,7 @@ import { toBuffer } from './peer-method.ts';
  * Encodes frames into a reusable buffer. gRPC copies each message anyway, so a new buffer per frame would double a busy
  * leader's allocations and garbage collection.
  */
-export class FrameScratch {
+export class FrameEncoder {
   #buffer: Buffer = Buffer.alloc(0);
 
   /** Returns the encoded frame. The bytes are valid only until the next call. */

@@ -24,8 +24,8 @@ export class FrameWriter {
     this.length += 4;
   }
 
-  u53(what: string, value: number): void {
-    if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${what} must be a safe integer, is ${value}`);
+  u53(field: string, value: number): void {
+    if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${field} must be a safe integer, is ${value}`);
     this.#buffer?.writeUInt32LE(value % 0x1_0000_0000, this.length);
     this.#buffer?.writeUInt32LE(Math.floor(value / 0x1_0000_0000), this.length + 4);
     this.length += 8;
@@ -35,12 +35,12 @@ export class FrameWriter {
     this.u8(value ? 1 : 0);
   }
 
-  count(what: string, count: number, max: number): void {
-    this.u32(checkCount(what, count, max));
+  count(field: string, count: number, max: number): void {
+    this.u32(checkCount(field, count, max));
   }
 
-  shortCount(what: string, count: number, max: number): void {
-    this.u16(checkCount(what, count, max));
+  shortCount(field: string, count: number, max: number): void {
+    this.u16(checkCount(field, count, max));
   }
 
   blob(bytes: Uint8Array): void {
@@ -49,10 +49,10 @@ export class FrameWriter {
     this.length += bytes.length;
   }
 
-  text(what: string, value: string, bytesMax: number): void {
+  text(field: string, value: string, bytesMax: number): void {
     const length = Buffer.byteLength(value, 'utf8');
     if (length > bytesMax) {
-      throw new LockstepError('too-large', `${what} is ${length} bytes, at most ${bytesMax} are allowed`);
+      throw new LockstepError('too-large', `${field} is ${length} bytes, at most ${bytesMax} are allowed`);
     }
     this.u16(length);
     this.#buffer?.write(value, this.length, 'utf8');
@@ -65,7 +65,7 @@ export class FrameWriter {
   }
 }
 
-function checkCount(what: string, count: number, max: number): number {
-  if (count > max) throw new LockstepError('too-large', `peer frame has ${count} ${what}, at most ${max} are allowed`);
+function checkCount(field: string, count: number, max: number): number {
+  if (count > max) throw new LockstepError('too-large', `peer frame has ${count} ${field}, at most ${max} are allowed`);
   return count;
 }

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { encodedBytes, frameHeadBytes } from './peer-codec.ts';
+import { getEncodedSize, frameHeaderBytes } from './peer-codec.ts';
 import { frameBytesMax, frameMessagesMax } from './limits.ts';
 import type { PeerMessage } from './peers.ts';
 
@@ -12,23 +12,23 @@ export interface Frame {
 }
 
 /** Packs messages into as few frames as their bounds allow, in order. A message too large for any frame goes to `onTooLarge`. */
-export function framesOf(
+export function packFrames(
   messages: readonly PeerMessage[],
   onTooLarge: (message: PeerMessage, bytes: number) => void,
 ): readonly Frame[] {
   const frames: Frame[] = [];
   let batch: PeerMessage[] = [];
-  let bytes = frameHeadBytes;
+  let bytes = frameHeaderBytes;
   for (const message of messages) {
-    const size = encodedBytes(message);
-    if (size > frameBytesMax - frameHeadBytes) {
+    const size = getEncodedSize(message);
+    if (size > frameBytesMax - frameHeaderBytes) {
       onTooLarge(message, size);
       continue;
     }
     if (bytes + size > frameBytesMax || batch.length === frameMessagesMax) {
       frames.push({ messages: batch, bytes });
       batch = [];
-      bytes = frameHeadBytes;
+      bytes = frameHeaderBytes;
     }
     batch.push(message);
     bytes += size;
@@ -43,7 +43,7 @@ export function requireSender(
   link: { readonly from: NodeId; readonly to: NodeId },
 ): void {
   for (const message of messages) {
-    const claimed = claimedSender(message);
+    const claimed = getClaimedSender(message);
     if (claimed !== undefined && claimed !== link.from) {
       throw new LockstepError('denied', `node ${link.from} sent a message in the name of node ${claimed}`);
     }
@@ -56,7 +56,7 @@ export function requireSender(
   }
 }
 
-function claimedSender(message: PeerMessage): NodeId | undefined {
+function getClaimedSender(message: PeerMessage): NodeId | undefined {
   switch (message.kind) {
     case 'raft':
       return message.message.from;

@@ -12,7 +12,7 @@ import {
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type GrpcPeers, type GrpcPeersOptions, openGrpcPeers } from './grpc-peers.ts';
-import { helloFrame } from './handshake.ts';
+import { buildHelloFrame } from './handshake.ts';
 import {
   appendQueueBytesMax,
   connectionStreamsMax,
@@ -21,16 +21,16 @@ import {
   keepaliveTimeoutMs,
   requestBytesMax,
   snapshotChunkBytesMax,
-  strangerConnectionsMax,
+  unauthenticatedPeerConnectionsMax,
 } from './limits.ts';
 import { encodeHello } from './hello.ts';
 import { encodeMessages } from './peer-codec.ts';
 import type { PeerLogEvent } from './peer-log.ts';
-import { asIs, pullSnapshotMethod, receiveMethod, toBuffer } from './peer-method.ts';
-import { pinOf } from './peer-pin.ts';
-import type { PeerAddress, PeerMessage, StandingRefusal } from './peers.ts';
+import { passThroughBuffer, pullSnapshotMethodPath, receiveMethodPath, toBuffer } from './peer-method.ts';
+import { computeKeyPin } from './peer-pin.ts';
+import type { PeerAddress, PeerMessage, FencingRefusal } from './peers.ts';
 import type { SnapshotSource } from './snapshot-transfer.ts';
-import { certificatesFor, hasOpenssl, type TestTls } from './test-certificates.fixture.ts';
+import { generateTestCertificates, hasOpenssl, type TestTls } from './test-certificates.fixture.ts';
 
 const n1 = NodeId(1);
 const n2 = NodeId(2);
@@ -42,7 +42,7 @@ interface TestNode extends GrpcPeers {
   readonly disconnected: NodeId[];
   readonly incarnations: Map<NodeId, number>;
   /** Fencing refusals received from peers. */
-  readonly told: { by: NodeId; refusal: StandingRefusal; proof: Uint8Array | undefined }[];
+  readonly fencingRefusals: { by: NodeId; refusal: FencingRefusal; proof: Uint8Array | undefined }[];
   readonly log: PeerLogEvent[];
 }
 
@@ -51,8 +51,8 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
 });
 
-let tlsOf = (_node: NodeId): TestTls => ({ caPem: '', certPem: '', keyPem: '' });
-let strangersTls: TestTls;
+let getTls = (_node: NodeId): TestTls => ({ caPem: '', certPem: '', keyPem: '' });
+let unknownTls: TestTls;
 const pins = new Map<NodeId, string>();
 
 /** Returns a node's address and key pin. */
@@ -62,11 +62,11 @@ function at(node: NodeId, port: number): PeerAddress {
 
 beforeAll(() => {
   if (!hasOpenssl) return;
-  const certificates = certificatesFor('n1', 'n2', 'n3', 'stranger');
-  const of = (name: string): TestTls => certificates.get(name) ?? expect.unreachable(name);
-  tlsOf = (node) => of(`n${node}`);
-  for (const node of [n1, n2, n3]) pins.set(node, pinOf(tlsOf(node).certPem));
-  strangersTls = of('stranger');
+  const certificates = generateTestCertificates('n1', 'n2', 'n3', 'stranger');
+  const getCertificate = (name: string): TestTls => certificates.get(name) ?? expect.unreachable(name);
+  getTls = (node) => getCertificate(`n${node}`);
+  for (const node of [n1, n2, n3]) pins.set(node, computeKeyPin(getTls(node).certPem));
+  unknownTls = getCertificate('stranger');
 });
 
 beforeEach((context) => {
@@ -79,17 +79,17 @@ async function start(node: NodeId, options: Partial<GrpcPeersOptions> = {}): Pro
   const received: TestNode['received'] = [];
   const disconnected: NodeId[] = [];
   const incarnations: TestNode['incarnations'] = new Map();
-  const told: TestNode['told'] = [];
+  const fencingRefusals: TestNode['fencingRefusals'] = [];
   const log: PeerLogEvent[] = [];
   const opened = await openGrpcPeers({
     self: { node, clusterId: 'c1', incarnation: 100 + node },
     listen: { host: '127.0.0.1', port: 0 },
-    tls: tlsOf(node),
+    tls: getTls(node),
     events: {
       onMessages: (from, messages) => received.push({ from, messages }),
       onDisconnected: (from) => disconnected.push(from),
       onIncarnation: (from, incarnation) => incarnations.set(from, incarnation),
-      onRefused: (by, refusal, proof) => told.push({ by, refusal, proof }),
+      onRefused: (by, refusal, proof) => fencingRefusals.push({ by, refusal, proof }),
       proveRefusal: (to, { kind }) => (kind === 'removed' ? Buffer.of(0xff, to) : undefined),
     },
     snapshot: noSnapshots,
@@ -97,16 +97,16 @@ async function start(node: NodeId, options: Partial<GrpcPeersOptions> = {}): Pro
     ...options,
   });
   cleanups.push(() => opened.peers.close());
-  return { ...opened, node, received, disconnected, incarnations, told, log };
+  return { ...opened, node, received, disconnected, incarnations, fencingRefusals, log };
 }
 
-function introduce(...nodes: readonly TestNode[]): void {
+function connectAll(...nodes: readonly TestNode[]): void {
   const addresses = nodes.map(({ node, port }) => at(node, port));
   for (const { peers } of nodes) peers.setPeers(addresses);
 }
 
-const until = (claim: () => unknown): Promise<unknown> =>
-  expect.poll(claim, { timeout: 8000, interval: 5 }).toBeTruthy();
+const until = (condition: () => unknown): Promise<unknown> =>
+  expect.poll(condition, { timeout: 8000, interval: 5 }).toBeTruthy();
 
 function isConnected(node: TestNode, to: NodeId): boolean {
   const isUp = (direction: string): boolean => {
@@ -118,10 +118,10 @@ function isConnected(node: TestNode, to: NodeId): boolean {
   return isUp('sending') && isUp('receiving');
 }
 
-async function pair(options: Partial<GrpcPeersOptions> = {}): Promise<readonly [TestNode, TestNode]> {
+async function startPair(options: Partial<GrpcPeersOptions> = {}): Promise<readonly [TestNode, TestNode]> {
   const a = await start(n1, options);
   const b = await start(n2, options);
-  introduce(a, b);
+  connectAll(a, b);
   await until(() => isConnected(a, n2) && isConnected(b, n1));
   return [a, b];
 }
@@ -152,14 +152,14 @@ function rawClient(port: number, tls: TestTls): Client {
 }
 
 function rawReceive(port: number, tls: TestTls): ClientDuplexStream<Buffer, Buffer> {
-  const call = rawClient(port, tls).makeBidiStreamRequest(receiveMethod, asIs, asIs);
+  const call = rawClient(port, tls).makeBidiStreamRequest(receiveMethodPath, passThroughBuffer, passThroughBuffer);
   call.on('error', () => undefined);
   cleanups.push(() => call.cancel());
   return call;
 }
 
 /** Resolves with the call's error message, in the form `code details`. */
-function ending(call: ClientDuplexStream<Buffer, Buffer>): Promise<string> {
+function waitForError(call: ClientDuplexStream<Buffer, Buffer>): Promise<string> {
   return new Promise((resolve) => {
     call.on('data', () => undefined);
     call.on('error', (error: Error) => resolve(error.message));
@@ -167,12 +167,12 @@ function ending(call: ClientDuplexStream<Buffer, Buffer>): Promise<string> {
   });
 }
 
-function refusals(node: TestNode): readonly string[] {
+function listRefusals(node: TestNode): readonly string[] {
   return node.log.flatMap((event) => (event.kind === 'refused' ? [`${event.node ?? 'nobody'}: ${event.reason}`] : []));
 }
 
 /** Asserts that messages are still delivered in both directions. */
-async function stillWorks(a: TestNode, b: TestNode): Promise<void> {
+async function expectConnectivity(a: TestNode, b: TestNode): Promise<void> {
   await until(() => isConnected(a, b.node) && isConnected(b, a.node));
   a.peers.send(b.node, [heartbeat(a.node, b.node, 424_242)]);
   b.peers.send(a.node, [heartbeat(b.node, a.node, 424_242)]);
@@ -182,43 +182,43 @@ async function stillWorks(a: TestNode, b: TestNode): Promise<void> {
 
 describe('gRPC peers refuse', () => {
   test('a connection without TLS, one without a certificate, one with a key that is not pinned', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     const plain = createConnection(a.port, '127.0.0.1', () => plain.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'));
     await new Promise<void>((resolve) => plain.on('close', () => resolve()).on('error', () => undefined));
-    const { caPem } = tlsOf(n1);
-    await tlsClosed({ port: a.port, ca: caPem, ALPNProtocols: ['h2'] });
-    expect(await ending(rawReceive(a.port, strangersTls))).toMatch(/UNAVAILABLE/);
-    expect(refusals(a)).toEqual([
+    const { caPem } = getTls(n1);
+    await connectUntilClosed({ port: a.port, ca: caPem, ALPNProtocols: ['h2'] });
+    expect(await waitForError(rawReceive(a.port, unknownTls))).toMatch(/UNAVAILABLE/);
+    expect(listRefusals(a)).toEqual([
       expect.stringMatching(/^nobody: TLS: /),
       'nobody: no certificate was presented',
       'nobody: the certificate holds the key of no known node',
     ]);
-    await stillWorks(a, b);
+    await expectConnectivity(a, b);
   });
 
   test('a certificate from another CA with a matching name, and TLS 1.2', async () => {
-    const [a, b] = await pair();
-    const other = certificatesFor('n2').get('n2') ?? expect.unreachable();
-    await tlsClosed({
+    const [a, b] = await startPair();
+    const other = generateTestCertificates('n2').get('n2') ?? expect.unreachable();
+    await connectUntilClosed({
       port: a.port,
-      ca: tlsOf(n1).caPem,
+      ca: getTls(n1).caPem,
       cert: other.certPem,
       key: other.keyPem,
       ALPNProtocols: ['h2'],
     });
-    const { caPem, certPem, keyPem } = tlsOf(n2);
-    await tlsClosed({ port: a.port, ca: caPem, cert: certPem, key: keyPem, maxVersion: 'TLSv1.2' });
-    expect(refusals(a)).toEqual([
+    const { caPem, certPem, keyPem } = getTls(n2);
+    await connectUntilClosed({ port: a.port, ca: caPem, cert: certPem, key: keyPem, maxVersion: 'TLSv1.2' });
+    expect(listRefusals(a)).toEqual([
       'nobody: the certificate holds the key of no known node',
       'nobody: TLS: unsupported protocol',
     ]);
-    await stillWorks(a, b);
+    await expectConnectivity(a, b);
   });
 
   test('a server that holds another node’s key', async () => {
     const a = await start(n1);
-    const impostor = await start(n2, { tls: tlsOf(n3) });
-    introduce(a, impostor);
+    const impostor = await start(n2, { tls: getTls(n3) });
+    connectAll(a, impostor);
     await until(() =>
       a.log.some((event) => event.kind === 'disconnected' && /does not hold the key of node 2/.test(event.reason)),
     );
@@ -226,16 +226,16 @@ describe('gRPC peers refuse', () => {
   });
 
   test('a malformed hello, or one with the wrong cluster, node or protocol version', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     const hello = { clusterId: 'c1', node: n3, incarnation: 103, versionMin: 3, versionMax: 3 };
     const refused = async (frame: Uint8Array): Promise<string> => {
-      const call = rawReceive(a.port, tlsOf(n3));
+      const call = rawReceive(a.port, getTls(n3));
       call.write(toBuffer(frame));
-      return ending(call);
+      return waitForError(call);
     };
     a.peers.setPeers([at(n2, b.port)]);
     expect(await refused(encodeHello(hello))).toMatch(/UNAVAILABLE/);
-    expect(refusals(a)).toEqual(['nobody: the certificate holds the key of no known node']);
+    expect(listRefusals(a)).toEqual(['nobody: the certificate holds the key of no known node']);
     a.peers.setPeers([at(n2, b.port), at(n3, 1)]);
     expect(await refused(encodeHello({ ...hello, clusterId: 'c2' }))).toBe(
       '7 PERMISSION_DENIED: node 3 belongs to cluster "c2", not to "c1"',
@@ -252,51 +252,57 @@ describe('gRPC peers refuse', () => {
     );
     expect(await refused(Buffer.from('garbage'))).toBe('3 INVALID_ARGUMENT: peer frame: is not a hello');
     expect(await refused(Buffer.alloc(0))).toBe('3 INVALID_ARGUMENT: peer frame: ends within kind');
-    expect(refusals(a)).toHaveLength(7);
-    await stillWorks(a, b);
+    expect(listRefusals(a)).toHaveLength(7);
+    await expectConnectivity(a, b);
   });
 
   test('a node that came back with another disk', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     await b.peers.close();
-    const reborn = await start(n2, { self: { node: n2, clusterId: 'c1', incarnation: 999 } });
-    introduce(a, reborn);
+    const wiped = await start(n2, { self: { node: n2, clusterId: 'c1', incarnation: 999 } });
+    connectAll(a, wiped);
     await until(() =>
-      refusals(a).some((reason) => reason.endsWith('node 2 came back with another disk: it must join under a new id')),
+      listRefusals(a).some((reason) =>
+        reason.endsWith('node 2 came back with another disk: it must join under a new id'),
+      ),
     );
     expect(isConnected(a, n2)).toBe(false);
-    await until(() => reborn.told.length > 0);
-    expect(reborn.told[0]).toEqual({ by: n1, refusal: { kind: 'other-disk', incarnation: 999 } });
+    await until(() => wiped.fencingRefusals.length > 0);
+    expect(wiped.fencingRefusals[0]).toEqual({ by: n1, refusal: { kind: 'other-disk', incarnation: 999 } });
   });
 
   test('an incarnation that differs from the membership, even on first contact', async () => {
     const a = await start(n1);
-    const reborn = await start(n2);
-    reborn.peers.setPeers([at(n1, a.port)]);
-    a.peers.setPeers([{ ...at(n2, reborn.port), incarnation: 77 }]);
-    await until(() => reborn.told.length > 0);
-    expect(reborn.told[0]).toEqual({ by: n1, refusal: { kind: 'other-disk', incarnation: 102 } });
+    const wiped = await start(n2);
+    wiped.peers.setPeers([at(n1, a.port)]);
+    a.peers.setPeers([{ ...at(n2, wiped.port), incarnation: 77 }]);
+    await until(() => wiped.fencingRefusals.length > 0);
+    expect(wiped.fencingRefusals[0]).toEqual({ by: n1, refusal: { kind: 'other-disk', incarnation: 102 } });
     expect([...a.incarnations]).toEqual([]);
     expect(isConnected(a, n2)).toBe(false);
-    a.peers.setPeers([{ ...at(n2, reborn.port), incarnation: 102 }]);
+    a.peers.setPeers([{ ...at(n2, wiped.port), incarnation: 102 }]);
     await until(() => isConnected(a, n2));
     expect([...a.incarnations]).toEqual([[n2, 102]]);
   });
 
   test('a removed node, and notify it', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     const tombstone = { node: n2, pin: pins.get(n2) ?? expect.unreachable() };
     a.peers.setPeers([], { epoch: 3, index: 9, removed: [tombstone] });
-    await until(() => b.told.length > 0);
-    expect(b.told[0]).toEqual({ by: n1, refusal: { kind: 'removed', epoch: 3, index: 9 }, proof: Buffer.of(0xff, n2) });
-    expect(refusals(a)).toContain('2: node 2 was removed from this cluster: it must join under a new id');
+    await until(() => b.fencingRefusals.length > 0);
+    expect(b.fencingRefusals[0]).toEqual({
+      by: n1,
+      refusal: { kind: 'removed', epoch: 3, index: 9 },
+      proof: Buffer.of(0xff, n2),
+    });
+    expect(listRefusals(a)).toContain('2: node 2 was removed from this cluster: it must join under a new id');
     b.peers.send(n1, [heartbeat(n2, n1, 1)]);
     a.peers.send(n2, [heartbeat(n1, n2, 1)]);
     expect([a.received, b.received]).toEqual([[], []]);
   });
 
   test('the old key of a node that has a new one', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     const renewed = { ...at(n2, b.port), pin: pins.get(n3) ?? expect.unreachable() };
     a.peers.setPeers([renewed]);
     await until(() => a.disconnected.length === 2);
@@ -307,57 +313,53 @@ describe('gRPC peers refuse', () => {
   });
 
   test('a frame after the hello, and a request larger than any hello', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     a.peers.setPeers([at(n2, b.port), at(n3, 1)]);
-    const call = rawReceive(a.port, tlsOf(n3));
-    call.write(toBuffer(helloFrame({ node: n3, clusterId: 'c1', incarnation: 103 })));
+    const call = rawReceive(a.port, getTls(n3));
+    call.write(toBuffer(buildHelloFrame({ node: n3, clusterId: 'c1', incarnation: 103 })));
     call.write(toBuffer(encodeMessages([heartbeat(n3, n1, 1)])));
-    expect(await ending(call)).toMatch(/sent a frame after its hello/);
-    const large = rawReceive(a.port, tlsOf(n3));
+    expect(await waitForError(call)).toMatch(/sent a frame after its hello/);
+    const large = rawReceive(a.port, getTls(n3));
     large.write(Buffer.alloc(requestBytesMax + 1));
-    expect(await ending(large)).toMatch(/RESOURCE_EXHAUSTED.*larger than max/);
+    expect(await waitForError(large)).toMatch(/RESOURCE_EXHAUSTED.*larger than max/);
     expect(a.received).toEqual([]);
-    await stillWorks(a, b);
+    await expectConnectivity(a, b);
   });
 
   test('more streams per connection than advertised (enforced by nghttp2)', async () => {
-    const [a, b] = await pair();
-    const { caPem, certPem, keyPem } = tlsOf(n2);
+    const [a, b] = await startPair();
+    const { caPem, certPem, keyPem } = getTls(n2);
     const identity = { ca: caPem, cert: certPem, key: keyPem, checkServerIdentity: () => undefined };
     const session = connectHttp2(`https://127.0.0.1:${a.port}`, identity);
     cleanups.push(() => session.destroy());
     const settings = await new Promise<Settings>((resolve) => session.on('remoteSettings', resolve));
     expect(settings.maxConcurrentStreams).toBe(connectionStreamsMax);
-    await stillWorks(a, b);
+    await expectConnectivity(a, b);
   });
 });
 
 describe('an invalid frame from a known node', () => {
   test.each([
     ['with malformed bytes', Buffer.from('not a frame'), /is not a frame of messages/],
-    [
-      'with a spoofed sender',
-      toBuffer(encodeMessages([heartbeat(n3, n1, 1)])),
-      /sent a message in the name of node 3/,
-    ],
+    ['with a spoofed sender', toBuffer(encodeMessages([heartbeat(n3, n1, 1)])), /sent a message in the name of node 3/],
     ['for another node', toBuffer(encodeMessages([heartbeat(n2, n3, 1)])), /sent a message for node 3 to node 1/],
   ])('%s closes the stream and delivers nothing', async (_name, garbage, reason) => {
     const a = await start(n1);
     // This server uses node 2's key and sends a valid hello, followed by the invalid frame.
-    const { caPem, certPem, keyPem } = tlsOf(n2);
+    const { caPem, certPem, keyPem } = getTls(n2);
     const keys = [{ private_key: Buffer.from(keyPem), cert_chain: Buffer.from(certPem) }];
     const server = new Server();
     const method = {
-      requestSerialize: asIs,
-      requestDeserialize: asIs,
-      responseSerialize: asIs,
-      responseDeserialize: asIs,
+      requestSerialize: passThroughBuffer,
+      requestDeserialize: passThroughBuffer,
+      responseSerialize: passThroughBuffer,
+      responseDeserialize: passThroughBuffer,
     };
     server.addService(
-      { receive: { path: receiveMethod, requestStream: true, responseStream: true, ...method } },
+      { receive: { path: receiveMethodPath, requestStream: true, responseStream: true, ...method } },
       {
         receive: (call: ServerDuplexStream<Buffer, Buffer>) => {
-          call.write(toBuffer(helloFrame({ node: n2, clusterId: 'c1', incarnation: 102 })));
+          call.write(toBuffer(buildHelloFrame({ node: n2, clusterId: 'c1', incarnation: 102 })));
           call.write(garbage);
         },
       },
@@ -379,7 +381,7 @@ describe('an invalid frame from a known node', () => {
 
 describe('gRPC peers', () => {
   test('messages arrive whole, in order, one list for each send, in both directions', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     const sent = Array.from({ length: 200 }, (_, turn) => [heartbeat(n1, n2, turn), append(n1, n2, turn * 10)]);
     for (const messages of sent) a.peers.send(n2, messages);
     b.peers.send(n1, [heartbeat(n2, n1, 5)]);
@@ -389,7 +391,7 @@ describe('gRPC peers', () => {
   });
 
   test('split large batches into frames, and log and drop oversized messages', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     const half = Math.floor(frameBytesMax / 2);
     a.peers.send(n2, [append(n1, n2, half), append(n1, n2, half), append(n1, n2, frameBytesMax), heartbeat(n1, n2, 1)]);
     await until(() => b.received.flatMap(({ messages }) => messages).length === 3);
@@ -401,8 +403,8 @@ describe('gRPC peers', () => {
   test('drop entries but not heartbeats for a slow reader, then close the stream', async () => {
     const a = await start(n1);
     a.peers.setPeers([at(n3, 1)]);
-    const call = rawReceive(a.port, tlsOf(n3));
-    call.write(toBuffer(helloFrame({ node: n3, clusterId: 'c1', incarnation: 103 })));
+    const call = rawReceive(a.port, getTls(n3));
+    call.write(toBuffer(buildHelloFrame({ node: n3, clusterId: 'c1', incarnation: 103 })));
     await new Promise<void>((resolve) => {
       call.once('data', () => {
         call.pause();
@@ -426,26 +428,26 @@ describe('gRPC peers', () => {
   });
 
   test('report a disconnect in both directions and reconnect after a restart', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     await b.peers.close();
     await until(() => a.disconnected.filter((node) => node === n2).length === 2);
     const again = await start(n2, { listen: { host: '127.0.0.1', port: b.port } });
-    introduce(a, again);
-    await stillWorks(a, again);
+    connectAll(a, again);
+    await expectConnectivity(a, again);
   });
 
   test('detect a blackholed connection through keepalives', async () => {
     const a = await start(n1);
     const b = await start(n2);
-    const silent = await silentLine(b.port);
+    const silent = await startBlackholeProxy(b.port);
     a.peers.setPeers([at(n2, silent.port)]);
     b.peers.setPeers([at(n1, 1)]);
     await until(
       () => a.log.some((event) => event.kind === 'connected') && b.log.some((event) => event.kind === 'connected'),
     );
     silent.begin();
-    const wordless = { timeout: 3 * (keepaliveTimeMs + keepaliveTimeoutMs), interval: 20 };
-    await expect.poll(() => [a.disconnected, b.disconnected], wordless).toEqual([[n2], [n1]]);
+    const pollOptions = { timeout: 3 * (keepaliveTimeMs + keepaliveTimeoutMs), interval: 20 };
+    await expect.poll(() => [a.disconnected, b.disconnected], pollOptions).toEqual([[n2], [n1]]);
   }, 20_000);
 
   test('a proposal to a node that can’t be reached is reported as lost; a heartbeat is not', async () => {
@@ -461,10 +463,10 @@ describe('gRPC peers', () => {
   });
 
   test('disconnect a removed member and refuse its reconnects', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     a.peers.setPeers([]);
     const refusal = 'nobody: the certificate holds the key of no known node';
-    await until(() => b.disconnected.length >= 2 && refusals(a).includes(refusal));
+    await until(() => b.disconnected.length >= 2 && listRefusals(a).includes(refusal));
     a.peers.send(n2, [heartbeat(n1, n2, 1)]);
     b.peers.send(n1, [heartbeat(n2, n1, 1)]);
     expect([a.received, b.received]).toEqual([[], []]);
@@ -488,7 +490,7 @@ describe('a snapshot over gRPC', () => {
     },
   };
 
-  function pulled(
+  function pullAll(
     node: TestNode,
     id: string,
     offset: number,
@@ -509,20 +511,20 @@ describe('a snapshot over gRPC', () => {
   }
 
   test('arrives in order from any offset, or fails if it is missing', async () => {
-    const [a] = await pair({ snapshot });
-    const whole = await pulled(a, 's1', 0);
+    const [a] = await startPair({ snapshot });
+    const whole = await pullAll(a, 's1', 0);
     expect(whole.error).toBeUndefined();
     expect(whole.offsets).toEqual([0, 1, 2, 3].map((chunk) => chunk * snapshotChunkBytesMax));
     expect(whole.data.equals(bytes)).toBe(true);
-    const rest = await pulled(a, 's1', 1000);
+    const rest = await pullAll(a, 's1', 1000);
     expect(rest.data.equals(bytes.subarray(1000))).toBe(true);
-    expect(await pulled(a, 's1', bytes.length)).toMatchObject({ offsets: [], error: undefined });
-    expect((await pulled(a, 's1', bytes.length + 1)).error).toMatch(/has no bytes at/);
-    expect((await pulled(a, 's2', 0)).error).toBe('snapshot pull failed: snapshot "s2" has no bytes at 0 here');
+    expect(await pullAll(a, 's1', bytes.length)).toMatchObject({ offsets: [], error: undefined });
+    expect((await pullAll(a, 's1', bytes.length + 1)).error).toMatch(/has no bytes at/);
+    expect((await pullAll(a, 's2', 0)).error).toBe('snapshot pull failed: snapshot "s2" has no bytes at 0 here');
   });
 
   test('handles a non-member source, a stopped source and cancellation', async () => {
-    const [a, b] = await pair({ snapshot });
+    const [a, b] = await startPair({ snapshot });
     const ends: string[] = [];
     const onEnd = (error?: Error): void => void ends.push(error?.message ?? 'ok');
     a.pullSnapshot(n3, 's1', 0, { onChunk: () => undefined, onEnd });
@@ -538,18 +540,18 @@ describe('a snapshot over gRPC', () => {
   });
 
   test('a garbage request is refused', async () => {
-    const [a, b] = await pair({ snapshot });
-    const call = rawClient(a.port, tlsOf(n2)).makeServerStreamRequest(
-      pullSnapshotMethod,
-      asIs,
-      asIs,
+    const [a, b] = await startPair({ snapshot });
+    const call = rawClient(a.port, getTls(n2)).makeServerStreamRequest(
+      pullSnapshotMethodPath,
+      passThroughBuffer,
+      passThroughBuffer,
       Buffer.from('garbage'),
     );
     const message = await new Promise<string>((resolve) =>
       call.on('error', (error: Error) => resolve(error.message)).on('data', () => undefined),
     );
     expect(message).toBe('3 INVALID_ARGUMENT: peer frame: is not a snapshot request');
-    await stillWorks(a, b);
+    await expectConnectivity(a, b);
   });
 });
 
@@ -565,16 +567,16 @@ test('idle unauthenticated connections cannot lock out a member', async () => {
     await new Promise((resolve) => socket.once('connect', resolve));
   }
   const b = await start(n2);
-  introduce(a, b);
+  connectAll(a, b);
   await until(() => isConnected(a, n2) && isConnected(b, n1));
   // The member must connect before the idle connections time out.
   const left = silent.filter(({ closed }) => !closed).length;
   expect(left).toBeGreaterThan(0);
-  expect(left).toBeLessThanOrEqual(strangerConnectionsMax);
+  expect(left).toBeLessThanOrEqual(unauthenticatedPeerConnectionsMax);
 });
 
 /** Connects and waits until the other side has closed the connection. */
-function tlsClosed(options: ConnectionOptions): Promise<void> {
+function connectUntilClosed(options: ConnectionOptions): Promise<void> {
   return new Promise((resolve) => {
     const socket = connectTls({ host: '127.0.0.1', checkServerIdentity: () => undefined, ...options });
     socket.on('error', () => undefined);
@@ -584,7 +586,7 @@ function tlsClosed(options: ConnectionOptions): Promise<void> {
 }
 
 /** Starts a TCP proxy that stops forwarding after `begin`, without closing connections. */
-async function silentLine(to: number): Promise<{ readonly port: number; readonly begin: () => void }> {
+async function startBlackholeProxy(to: number): Promise<{ readonly port: number; readonly begin: () => void }> {
   const sockets: Socket[] = [];
   const server = createServer((near) => {
     const far = createConnection(to, '127.0.0.1');

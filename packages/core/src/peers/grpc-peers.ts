@@ -1,18 +1,18 @@
 import { randomInt } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { Handshake, helloFrame, type PeerIdentity } from './handshake.ts';
-import { goodbyeMs, handshakeTimeoutMs } from './limits.ts';
-import { peerDialer, type PeerDialer } from './peer-dialer.ts';
+import { Handshake, buildHelloFrame, type PeerIdentity } from './handshake.ts';
+import { removedPeerGraceMs, handshakeTimeoutMs } from './limits.ts';
+import { createPeerDialer, type PeerDialer } from './peer-dialer.ts';
 import { type PeerLog, RefusalLog } from './peer-log.ts';
-import { type FromNode, openPeerServer, type PeerServer, refuseCall } from './peer-server.ts';
-import type { Buried, PeerAddress, PeerEvents, PeerMessage, Peers } from './peers.ts';
+import { type AuthenticatedPeerCall, openPeerServer, type PeerServer, refuseCall } from './peer-server.ts';
+import type { RemovedNodes, PeerAddress, PeerEvents, PeerMessage, PeerTransport } from './peers.ts';
 import type { PeerTls } from './pinned-credentials.ts';
 import { ReceivingStream } from './receiving-stream.ts';
 import { type FrameStream, SendingStream } from './sending-stream.ts';
-import { pullFrom, serveSnapshot } from './snapshot-call.ts';
-import type { PullHandlers, PullSnapshot, SnapshotSource } from './snapshot-transfer.ts';
-import { StandingRefused } from './standing-refusal.ts';
+import { pullSnapshotFromPeer, serveSnapshot } from './snapshot-call.ts';
+import type { SnapshotPullHandlers, PullSnapshot, SnapshotSource } from './snapshot-transfer.ts';
+import { FencingError } from './standing-refusal.ts';
 
 export interface GrpcPeersOptions {
   readonly self: PeerIdentity;
@@ -28,7 +28,7 @@ export interface GrpcPeersOptions {
 }
 
 export interface GrpcPeers {
-  readonly peers: Peers;
+  readonly peers: PeerTransport;
   /** The bound port, which the system chooses if port 0 was requested. */
   readonly port: number;
   readonly pullSnapshot: PullSnapshot;
@@ -42,37 +42,37 @@ export interface GrpcPeers {
  * @throws {LockstepError} `failed-precondition` if the port cannot be opened.
  */
 export async function openGrpcPeers(options: GrpcPeersOptions): Promise<GrpcPeers> {
-  const links = new Links(options);
+  const connections = new PeerConnections(options);
   const { listen, tls } = options;
   const server = await openPeerServer({
     listen,
     tls,
-    pins: links.pins,
-    refusals: links.refusals,
-    onReceive: (from) => links.greeted(from),
+    pins: connections.pins,
+    refusals: connections.refusals,
+    onReceive: (from) => connections.acceptStream(from),
     onPull: ({ node, call }) => {
       try {
-        links.requireMember(node);
+        connections.requireMember(node);
         serveSnapshot(call, options.snapshot);
       } catch (error) {
-        links.refuse({ node, call }, error);
+        connections.refuse({ node, call }, error);
       }
     },
   });
-  links.server = server;
+  connections.server = server;
   return {
     peers: {
-      send: (to, messages) => links.send(to, messages),
-      setPeers: (peers, buried) => links.setPeers(peers, buried),
-      close: () => links.close(),
+      send: (to, messages) => connections.send(to, messages),
+      setPeers: (peers, removedNodes) => connections.setPeers(peers, removedNodes),
+      close: () => connections.close(),
     },
     port: server.port,
-    pullSnapshot: (from, id, offset, handlers) => links.pull(from, { id, offset, handlers }),
+    pullSnapshot: (from, id, offset, handlers) => connections.pull(from, { id, offset, handlers }),
   };
 }
 
 /** All streams of one node, in both directions. */
-class Links {
+class PeerConnections {
   readonly refusals: RefusalLog;
   server: PeerServer | undefined;
   /** Key pins of current and removed members. Checked on every connection and call. */
@@ -84,33 +84,33 @@ class Links {
   readonly #sending = new Map<NodeId, SendingStream>();
   readonly #receiving = new Map<NodeId, ReceivingStream>();
   readonly #unreachable = new Set<NodeId>();
-  #buried: Buried = { epoch: 0, index: 0, removed: [] };
+  #removedNodes: RemovedNodes = { epoch: 0, index: 0, removed: [] };
   #isClosed = false;
 
   constructor(options: GrpcPeersOptions) {
     this.#options = options;
     this.#handshake = new Handshake(options.self);
-    this.#dialer = peerDialer(options.tls, this.pins);
+    this.#dialer = createPeerDialer(options.tls, this.pins);
     this.refusals = new RefusalLog(options.log, options.now ?? (() => performance.now()));
   }
 
   send(to: NodeId, messages: readonly PeerMessage[]): void {
     const stream = this.#sending.get(to);
     if (stream !== undefined) stream.send(messages);
-    else if (messages.some(awaitsAnswer)) this.#reportUnreachable(to);
+    else if (messages.some(expectsResponse)) this.#reportUnreachable(to);
   }
 
-  setPeers(peers: readonly PeerAddress[], buried: Buried = this.#buried): void {
+  setPeers(peers: readonly PeerAddress[], removedNodes: RemovedNodes = this.#removedNodes): void {
     if (this.#isClosed) return;
     const { self } = this.#options;
     const wanted = new Map(peers.filter((peer) => peer.node !== self.node).map((peer) => [peer.node, peer]));
-    this.#buried = buried;
-    for (const node of this.#members.keys()) if (!wanted.has(node)) this.#forget(node);
-    this.#setPins([...buried.removed, ...wanted.values()]);
+    this.#removedNodes = removedNodes;
+    for (const node of this.#members.keys()) if (!wanted.has(node)) this.#removePeer(node);
+    this.#setPins([...removedNodes.removed, ...wanted.values()]);
     for (const peer of wanted.values()) {
       const before = this.#members.get(peer.node);
       this.#members.set(peer.node, peer);
-      if (before !== undefined && isSamePlace(before, peer)) continue;
+      if (before !== undefined && isSameEndpoint(before, peer)) continue;
       this.#receiving.get(peer.node)?.stop();
       this.#receiving.set(peer.node, this.#receive(peer));
     }
@@ -119,10 +119,10 @@ class Links {
   requireMember(node: NodeId): PeerAddress {
     const peer = this.#members.get(node);
     if (peer !== undefined) return peer;
-    if (!this.#buried.removed.some((removed) => removed.node === node))
+    if (!this.#removedNodes.removed.some((removed) => removed.node === node))
       throw new LockstepError('denied', `node ${node} is not a member of this cluster`);
-    const { epoch, index } = this.#buried;
-    throw new StandingRefused(
+    const { epoch, index } = this.#removedNodes;
+    throw new FencingError(
       { kind: 'removed', epoch, index },
       `node ${node} was removed from this cluster: it must join under a new id`,
     );
@@ -134,13 +134,13 @@ class Links {
     for (const [node, pin] of this.pins) {
       if (wanted.get(node) === pin) continue;
       this.pins.delete(node);
-      this.server?.cut(node);
+      this.server?.disconnect(node);
     }
     for (const [node, pin] of wanted) if (pin !== '') this.pins.set(node, pin);
   }
 
   /** Accepts a peer's stream, and starts sending once its hello is verified. */
-  greeted(from: FromNode<FrameStream>): void {
+  acceptStream(from: AuthenticatedPeerCall<FrameStream>): void {
     const { node, call } = from;
     const timer = setTimeout(
       () => this.refuse(from, new LockstepError('unavailable', `timed out waiting for a hello from node ${node}`)),
@@ -151,27 +151,27 @@ class Links {
       clearTimeout(timer);
       try {
         if (stream !== undefined) throw new LockstepError('invalid-input', `node ${node} sent a frame after its hello`);
-        this.greet(frame, this.requireMember(node));
+        this.verifyHello(frame, this.requireMember(node));
       } catch (error) {
-        stream?.over('the peer sent a frame after its hello');
+        stream?.close('the peer sent a frame after its hello');
         this.refuse(from, error);
         return;
       }
       stream = this.#startSending(from);
     });
-    call.on('end', () => stream?.over('the peer ended the stream'));
+    call.on('end', () => stream?.close('the peer ended the stream'));
     call.on('cancelled', () => {
       clearTimeout(timer);
-      stream?.over('the peer cancelled the stream');
+      stream?.close('the peer cancelled the stream');
     });
   }
 
   /** Verifies a peer's hello and reports its incarnation. */
-  greet(frame: Uint8Array, peer: PeerAddress): void {
+  verifyHello(frame: Uint8Array, peer: PeerAddress): void {
     this.#options.events.onIncarnation?.(peer.node, this.#handshake.check(frame, peer));
   }
 
-  refuse(from: FromNode<Parameters<typeof refuseCall>[0]>, error: unknown): void {
+  refuse(from: AuthenticatedPeerCall<Parameters<typeof refuseCall>[0]>, error: unknown): void {
     const { node, call } = from;
     this.refusals.refused({
       node,
@@ -179,12 +179,15 @@ class Links {
       reason: error instanceof Error ? error.message : String(error),
     });
     const { proveRefusal } = this.#options.events;
-    refuseCall(call, error, error instanceof StandingRefused ? proveRefusal?.(node, error.refusal) : undefined);
+    refuseCall(call, error, error instanceof FencingError ? proveRefusal?.(node, error.refusal) : undefined);
   }
 
-  pull(from: NodeId, request: { id: string; offset: number; handlers: PullHandlers }): { readonly cancel: () => void } {
+  pull(
+    from: NodeId,
+    request: { id: string; offset: number; handlers: SnapshotPullHandlers },
+  ): { readonly cancel: () => void } {
     const peer = this.#members.get(from);
-    if (peer !== undefined) return pullFrom(this.#dialer, peer, request);
+    if (peer !== undefined) return pullSnapshotFromPeer(this.#dialer, peer, request);
     const timer = setImmediate(() =>
       request.handlers.onEnd(new LockstepError('unavailable', `node ${from} is not a member`)),
     );
@@ -193,39 +196,39 @@ class Links {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const node of this.#members.keys()) this.#forget(node);
+    for (const node of this.#members.keys()) this.#removePeer(node);
     await this.server?.close();
   }
 
   #receive(peer: PeerAddress): ReceivingStream {
     const { self, events, log, random = (below: number) => randomInt(below) } = this.#options;
-    const greet = (frame: Uint8Array): void => this.greet(frame, this.#members.get(peer.node) ?? peer);
-    return new ReceivingStream({ self, peer, dialer: this.#dialer, greet, events, log, random });
+    const verifyHello = (frame: Uint8Array): void => this.verifyHello(frame, this.#members.get(peer.node) ?? peer);
+    return new ReceivingStream({ self, peer, dialer: this.#dialer, verifyHello, events, log, random });
   }
 
-  #startSending(from: FromNode<FrameStream>): SendingStream {
+  #startSending(from: AuthenticatedPeerCall<FrameStream>): SendingStream {
     const { self, log, events } = this.#options;
     const { node, call } = from;
-    this.#sending.get(node)?.over('the peer opened another stream');
-    const onOver = (stream: SendingStream): void => {
+    this.#sending.get(node)?.close('the peer opened another stream');
+    const onClose = (stream: SendingStream): void => {
       if (this.#sending.get(node) === stream) this.#sending.delete(node);
       events.onDisconnected(node);
     };
-    const stream = new SendingStream({ node, call, log, onOver });
+    const stream = new SendingStream({ node, call, log, onClose });
     this.#sending.set(node, stream);
-    stream.hello(helloFrame(self));
+    stream.sendHello(buildHelloFrame(self));
     stream.send(events.greeting?.(node) ?? []);
     return stream;
   }
 
-  #forget(node: NodeId): void {
+  #removePeer(node: NodeId): void {
     this.#members.delete(node);
     this.#receiving.get(node)?.stop();
     this.#receiving.delete(node);
-    this.#sending.get(node)?.over('the node is no longer a member');
+    this.#sending.get(node)?.close('the node is no longer a member');
     setTimeout(() => {
-      if (!this.#members.has(node)) this.server?.cut(node);
-    }, goodbyeMs).unref();
+      if (!this.#members.has(node)) this.server?.disconnect(node);
+    }, removedPeerGraceMs).unref();
   }
 
   /** Reports a disconnect for an unsent request, so that the caller need not wait for its deadline. */
@@ -239,11 +242,11 @@ class Links {
   }
 }
 
-function isSamePlace(a: PeerAddress, b: PeerAddress): boolean {
+function isSameEndpoint(a: PeerAddress, b: PeerAddress): boolean {
   return a.address === b.address && a.pin === b.pin;
 }
 
-function awaitsAnswer(message: PeerMessage): boolean {
+function expectsResponse(message: PeerMessage): boolean {
   return (
     (message.kind === 'sealed' && (message.about === 'propose' || message.about === 'ask')) ||
     message.kind === 'read-index' ||

@@ -1,9 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import { protocolVersionMax, protocolVersionMin } from './limits.ts';
-import { decodeHello, encodeHello, type Hello } from './hello.ts';
+import { decodeHello, encodeHello, type PeerHello } from './hello.ts';
 import type { PeerAddress } from './peers.ts';
-import { StandingRefused } from './standing-refusal.ts';
+import { FencingError } from './standing-refusal.ts';
 
 /** Identity that this node presents to its peers. */
 export interface PeerIdentity {
@@ -13,7 +13,7 @@ export interface PeerIdentity {
   readonly incarnation: number;
 }
 
-export function helloFrame(self: PeerIdentity): Uint8Array {
+export function buildHelloFrame(self: PeerIdentity): Uint8Array {
   const { node, clusterId, incarnation } = self;
   return encodeHello({ node, clusterId, incarnation, versionMin: protocolVersionMin, versionMax: protocolVersionMax });
 }
@@ -50,12 +50,12 @@ export class Handshake {
     if (hello.versionMin > protocolVersionMax || hello.versionMax < protocolVersionMin) {
       throw new LockstepError(
         'failed-precondition',
-        `node ${node} supports peer protocol ${hello.versionMin} to ${hello.versionMax}, this node ${protocolVersionMin} to ${protocolVersionMax}: ${whoIsOld(hello)}`,
+        `node ${node} supports peer protocol ${hello.versionMin} to ${hello.versionMax}, this node ${protocolVersionMin} to ${protocolVersionMax}: ${describeVersionMismatch(hello)}`,
       );
     }
     const known = incarnation ?? this.#incarnations.get(node);
     if (known !== undefined && known !== hello.incarnation) {
-      throw new StandingRefused(
+      throw new FencingError(
         { kind: 'other-disk', incarnation: hello.incarnation },
         `node ${node} came back with another disk: it must join under a new id`,
       );
@@ -65,7 +65,7 @@ export class Handshake {
   }
 }
 
-function whoIsOld({ versionMax }: Hello): string {
+function describeVersionMismatch({ versionMax }: PeerHello): string {
   const old = versionMax < protocolVersionMin ? 'that node' : 'this node';
   return `${old} runs a build of Lockstep that is too old and must be upgraded`;
 }

@@ -12,7 +12,7 @@ const frameHello = 0x48;
 const helloMagic = 0x4b_4c_01_50;
 
 /** First frame from each side of a stream: the sender's identity and supported protocol versions. */
-export interface Hello {
+export interface PeerHello {
   readonly clusterId: string;
   readonly node: number;
   readonly incarnation: number;
@@ -20,7 +20,7 @@ export interface Hello {
   readonly versionMax: number;
 }
 
-export function encodeHello(hello: Hello): Uint8Array {
+export function encodeHello(hello: PeerHello): Uint8Array {
   const sizing = new FrameWriter(undefined);
   writeHello(sizing, hello);
   const writer = new FrameWriter(Buffer.allocUnsafeSlow(sizing.length));
@@ -28,7 +28,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   return writer.bytes();
 }
 
-export function decodeHello(frame: Uint8Array): Hello {
+export function decodeHello(frame: Uint8Array): PeerHello {
   const reader = new FrameReader(frame);
   if (reader.u8('kind') !== frameHello) throw reader.refusal('is not a hello');
   if (reader.u32('magic') !== helloMagic) throw reader.refusal('is not from a Lockstep node');
@@ -40,7 +40,7 @@ export function decodeHello(frame: Uint8Array): Hello {
   return hello;
 }
 
-function writeHello(writer: FrameWriter, hello: Hello): void {
+function writeHello(writer: FrameWriter, hello: PeerHello): void {
   writer.u8(frameHello);
   writer.u32(helloMagic);
   writer.u16(hello.versionMin);

@@ -1,11 +1,11 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { MembersCondition } from '../autopilot/condition.ts';
+import type { AutopilotReport } from '../autopilot/condition.ts';
 import type { MembersView } from '../members/members-view.ts';
-import type { ChangeRefusal } from '../members/plan-change.ts';
+import type { MembershipRefusalReason } from '../members/plan-change.ts';
 import type { MembershipChange } from '../raft/types.ts';
 
 /** A request that only the leader can handle. Followers forward it. */
-export type LeaderAsk =
+export type LeaderRequest =
   | {
       readonly kind: 'change';
       readonly change: MembershipChange;
@@ -23,19 +23,19 @@ export type LeaderAsk =
   /** Carries an opaque request to the leader's host. */
   | { readonly kind: 'host'; readonly data: Uint8Array };
 
-export type LeaderAnswer =
+export type LeaderResponse =
   /** The change has taken effect. `index` is the new membership index. */
   | { readonly kind: 'changed'; readonly index: number }
   | { readonly kind: 'appended'; readonly index: number; readonly term: number }
   | { readonly kind: 'handed-over'; readonly to: NodeId; readonly term: number }
   | { readonly kind: 'members'; readonly view: MembersView }
-  | { readonly kind: 'autopilot'; readonly view: MembersView; readonly condition: MembersCondition }
+  | { readonly kind: 'autopilot'; readonly view: MembersView; readonly condition: AutopilotReport }
   | { readonly kind: 'host'; readonly data: Uint8Array }
   /** The request had no effect. `text` is a lower-case explanation. */
-  | { readonly kind: 'refused'; readonly reason: AskRefusal; readonly text: string };
+  | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string };
 
-export type AskRefusal =
-  | ChangeRefusal
+export type LeaderRefusalReason =
+  | MembershipRefusalReason
   | 'no-leader'
   | 'busy'
   | 'too-large'

@@ -35,7 +35,7 @@ export const frameClusterIdBytesMax = 64;
  * Minimum fraction of a frame's buffer that entries must fill to share it. Smaller entries are copied, so that the log
  * cache does not retain large frames.
  */
-export const pinnedShareMin = 0.25;
+export const frameUtilizationMin = 0.25;
 
 /**
  * Range of supported peer protocol versions. Versions before 3 are rejected because they allowed writes with only a
@@ -72,40 +72,40 @@ export const sessionMemoryMegabytesMax = 64;
 export const peerConnectionsMax = 256;
 
 /** Maximum unauthenticated connections on the peer port. A member uses one only during its handshake. */
-export const strangerConnectionsMax = 128;
+export const unauthenticatedPeerConnectionsMax = 128;
 
 /** Window for counting handshakes and measuring load. It is much shorter than an election timeout. */
-export const newcomersWindowMs = 250;
+export const handshakeWindowMs = 250;
 
 /** Event loop utilization above which a node is considered busy. */
-export const busyShareMax = 0.9;
+export const busyUtilizationThreshold = 0.9;
 
 /**
  * Maximum TLS handshakes per network and window. At 1.6 ms each, a burst blocks the node for less than half an election
  * timeout.
  */
-export const newcomersMax = 300;
+export const handshakesPerWindowMax = 300;
 
 /**
  * Maximum TLS handshakes per network and window on a busy node. They use a third of the window, which is enough for any
  * sequential client.
  */
-export const newcomersWhenBusyMax = 50;
+export const handshakesWhenBusyMax = 50;
 
 /**
  * Time for which a successful authentication exempts a network from the handshake limit. Covers clients that reconnect
  * every minute.
  */
-export const welcomeMs = 120_000;
+export const handshakeExemptionMs = 120_000;
 
 /** Maximum networks exempt from the handshake limit. Each uses about 100 bytes. */
-export const welcomeNetworksMax = 10_000;
+export const exemptNetworksMax = 10_000;
 
 /** Timeout for a TLS handshake or a peer's hello. */
 export const handshakeTimeoutMs = 3000;
 
 /** Delay before a removed node's connections are closed, so that its final response is delivered. */
-export const goodbyeMs = 1000;
+export const removedPeerGraceMs = 1000;
 
 /**
  * Client HTTP/2 flow-control window. Frames flow from server to client because the server's window is fixed at 64 KiB.
@@ -127,4 +127,4 @@ export const refusalsLoggedPerSecondMax = 10;
 export const reportDigestBytesMax = 80;
 
 /** Maximum length of a build's version string, including suffixes. */
-export const programBytesMax = 64;
+export const buildNameBytesMax = 64;

@@ -1,16 +1,16 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { framesOf, requireSender } from './frames-of.ts';
+import { packFrames, requireSender } from './frames-of.ts';
 import { snapshotChunkBytesMax } from './limits.ts';
 import { decodeMessages, encodeMessages } from './peer-codec.ts';
-import type { Buried, PeerAddress, PeerEvents, PeerMessage, Peers, StandingRefusal } from './peers.ts';
+import type { RemovedNodes, PeerAddress, PeerEvents, PeerMessage, PeerTransport, FencingRefusal } from './peers.ts';
 import {
-  chunkAt,
+  toSnapshotChunk,
   decodeChunk,
   decodePullRequest,
   encodeChunk,
   encodePullRequest,
-  type PullHandlers,
+  type SnapshotPullHandlers,
   type PullSnapshot,
   type SnapshotSource,
 } from './snapshot-transfer.ts';
@@ -29,7 +29,7 @@ export interface MemoryDelivery {
 }
 
 export interface MemoryEndpoint {
-  readonly peers: Peers;
+  readonly peers: PeerTransport;
   readonly pullSnapshot: PullSnapshot;
 }
 
@@ -43,24 +43,24 @@ interface Member {
   readonly incarnation: number | undefined;
   readonly pulls: Set<Pull>;
   peers: ReadonlyMap<NodeId, PeerAddress>;
-  buried: Buried;
+  removedNodes: RemovedNodes;
   /** Peers that have been sent this node's initial messages. */
   readonly greeted: WeakSet<Member>;
   /** Peers whose incarnation was reported to this node. */
   readonly seen: WeakSet<Member>;
   /** Highest `run` received from each peer. */
-  readonly heard: Map<NodeId, number>;
+  readonly latestRuns: Map<NodeId, number>;
 }
 
 interface Pull {
   readonly from: NodeId;
-  readonly handlers: PullHandlers;
+  readonly handlers: SnapshotPullHandlers;
   /** Expected offset of the next chunk. Duplicate and late chunks are ignored. */
   offset: number;
   isWaiting: boolean;
 }
 
-const nobodyBuried: Buried = { epoch: 0, index: 0, removed: [] };
+const noRemovedNodes: RemovedNodes = { epoch: 0, index: 0, removed: [] };
 
 function isOtherDisk(known: PeerAddress, member: Member): boolean {
   return (
@@ -72,8 +72,8 @@ function isOtherDisk(known: PeerAddress, member: Member): boolean {
  * Returns whether the target has received a frame from a later process of the sender. A real stream to the old process
  * would be closed by then.
  */
-function isOver(sender: Member, target: Member): boolean {
-  return sender.run < (target.heard.get(sender.node) ?? 0);
+function isStaleSender(sender: Member, target: Member): boolean {
+  return sender.run < (target.latestRuns.get(sender.node) ?? 0);
 }
 
 /**
@@ -93,15 +93,27 @@ export class MemoryNetwork {
   /** Connects a node to the network. Frames sent before its restart are not delivered. */
   join(node: NodeId, events: PeerEvents, snapshots: SnapshotSource, incarnation?: number): MemoryEndpoint {
     assert(!this.#members.has(node), `node ${node} is already on the network`);
-    const nothing = { pulls: new Set<Pull>(), peers: new Map(), buried: nobodyBuried };
-    const met = { greeted: new WeakSet<Member>(), seen: new WeakSet<Member>(), heard: new Map<NodeId, number>() };
-    const member: Member = { node, run: ++this.#runs, events, snapshots, incarnation, ...nothing, ...met };
+    const initialState = { pulls: new Set<Pull>(), peers: new Map(), buried: noRemovedNodes };
+    const contactState = {
+      greeted: new WeakSet<Member>(),
+      seen: new WeakSet<Member>(),
+      heard: new Map<NodeId, number>(),
+    };
+    const member: Member = {
+      node,
+      run: ++this.#runs,
+      events,
+      snapshots,
+      incarnation,
+      ...initialState,
+      ...contactState,
+    };
     this.#members.set(node, member);
-    const peers: Peers = {
+    const peers: PeerTransport = {
       send: (to, messages) => this.#send(member, to, messages),
-      setPeers: (addresses: readonly PeerAddress[], buried: Buried = member.buried) => {
+      setPeers: (addresses: readonly PeerAddress[], removedNodes: RemovedNodes = member.removedNodes) => {
         member.peers = new Map(addresses.map((address) => [address.node, address]));
-        member.buried = buried;
+        member.removedNodes = removedNodes;
       },
       close: () => {
         if (this.#members.get(node) === member) this.leave(node);
@@ -142,12 +154,12 @@ export class MemoryNetwork {
     const first = sender.greeted.has(target) ? [] : (sender.events.greeting?.(to) ?? []);
     sender.greeted.add(target);
     // Drop oversized messages, as the real transport does. Raft's and the driver's limits are far lower.
-    const frames = framesOf([...first, ...messages], () => undefined);
-    for (const { messages: together } of frames) {
-      const frame = encodeMessages(together);
+    const frames = packFrames([...first, ...messages], () => undefined);
+    for (const { messages: batch } of frames) {
+      const frame = encodeMessages(batch);
       this.#deliverTo(target, { from: sender.node, kind: 'messages', frame }, () => {
-        if (isOver(sender, target) || !this.#isAdmitted(sender, target)) return;
-        target.heard.set(sender.node, sender.run);
+        if (isStaleSender(sender, target) || !this.#isAdmitted(sender, target)) return;
+        target.latestRuns.set(sender.node, sender.run);
         const decoded = decodeMessages(frame);
         requireSender(decoded, { from: sender.node, to });
         target.events.onMessages(sender.node, decoded);
@@ -157,8 +169,8 @@ export class MemoryNetwork {
 
   /** Applies the membership and incarnation checks of the real handshake. */
   #isAdmitted(sender: Member, target: Member): boolean {
-    if (target.buried.removed.some((removed) => removed.node === sender.node)) {
-      const { epoch, index } = target.buried;
+    if (target.removedNodes.removed.some((removed) => removed.node === sender.node)) {
+      const { epoch, index } = target.removedNodes;
       this.#refuse(sender, target, { kind: 'removed', epoch, index });
       return false;
     }
@@ -180,10 +192,10 @@ export class MemoryNetwork {
     return true;
   }
 
-  #refuse(refused: Member, by: Member, refusal: StandingRefusal): void {
-    const told = { from: by.node, kind: 'refusal' as const, frame: '' };
+  #refuse(refused: Member, by: Member, refusal: FencingRefusal): void {
+    const delivery = { from: by.node, kind: 'refusal' as const, frame: '' };
     const proof = by.events.proveRefusal?.(refused.node, refusal);
-    this.#deliverTo(refused, told, () => refused.events.onRefused?.(by.node, refusal, proof));
+    this.#deliverTo(refused, delivery, () => refused.events.onRefused?.(by.node, refusal, proof));
   }
 
   #target(sender: Member, to: NodeId): Member | undefined {
@@ -194,17 +206,17 @@ export class MemoryNetwork {
   #deliverTo(
     target: Member,
     sent: { from: NodeId; kind: MemoryDelivery['kind']; frame: Uint8Array | string },
-    take: () => void,
+    receive: () => void,
   ): void {
     const arrive = (): void => {
-      if (this.#members.get(target.node) === target) take();
+      if (this.#members.get(target.node) === target) receive();
     };
     this.#deliver({ from: sent.from, to: target.node, kind: sent.kind, bytes: sent.frame.length, arrive });
   }
 
   #pull(
     member: Member,
-    call: { from: NodeId; id: string; offset: number; handlers: PullHandlers },
+    call: { from: NodeId; id: string; offset: number; handlers: SnapshotPullHandlers },
   ): { cancel: () => void } {
     const pull: Pull = { from: call.from, handlers: call.handlers, offset: call.offset, isWaiting: true };
     member.pulls.add(pull);
@@ -220,16 +232,16 @@ export class MemoryNetwork {
       const { id, offset } = decodePullRequest(frame);
       source.snapshots.read(id, offset, snapshotChunkBytesMax, (read) => {
         if (this.#members.get(source.node) !== source) return;
-        const chunk = chunkAt(offset, read);
+        const chunk = toSnapshotChunk(offset, read);
         const reply = typeof chunk === 'string' ? chunk : encodeChunk(chunk);
         this.#deliverTo(member, { from: source.node, kind: 'snapshot-chunk', frame: reply }, () => {
-          this.#takeChunk(member, source, { ...call, offset, reply });
+          this.#receiveChunk(member, source, { ...call, offset, reply });
         });
       });
     });
   }
 
-  #takeChunk(
+  #receiveChunk(
     member: Member,
     source: Member,
     call: { pull: Pull; id: string; offset: number; reply: Uint8Array | 'end' | 'gone' },

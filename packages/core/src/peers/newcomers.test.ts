@@ -1,38 +1,41 @@
 import { expect, test } from 'vitest';
 import {
-  busyShareMax,
-  newcomersMax,
-  newcomersWhenBusyMax,
-  newcomersWindowMs,
-  welcomeMs,
-  welcomeNetworksMax,
+  busyUtilizationThreshold,
+  handshakesPerWindowMax,
+  handshakesWhenBusyMax,
+  handshakeWindowMs,
+  handshakeExemptionMs,
+  exemptNetworksMax,
 } from './limits.ts';
-import { Newcomers } from './newcomers.ts';
+import { HandshakeLimiter } from './newcomers.ts';
 
 test('lowers the per-network limit while the node is busy', () => {
-  let nowMs = newcomersWindowMs;
-  let busyShare = busyShareMax + 0.01;
-  const newcomers = new Newcomers({ nowMs: () => nowMs, busyShare: () => busyShare });
-  const entered = (network: string): number =>
-    Array.from({ length: newcomersMax + 5 }, () => newcomers.mayEnter(network)).filter(Boolean).length;
-  expect([entered('a'), entered('b')]).toEqual([newcomersWhenBusyMax, newcomersWhenBusyMax]);
-  nowMs += newcomersWindowMs;
-  expect(entered('a')).toBe(newcomersWhenBusyMax);
-  nowMs += newcomersWindowMs;
-  busyShare = busyShareMax;
-  expect(entered('a')).toBe(newcomersMax);
+  let nowMs = handshakeWindowMs;
+  let utilization = busyUtilizationThreshold + 0.01;
+  const limiter = new HandshakeLimiter({ nowMs: () => nowMs, utilization: () => utilization });
+  const countAdmitted = (network: string): number =>
+    Array.from({ length: handshakesPerWindowMax + 5 }, () => limiter.tryAdmit(network)).filter(Boolean).length;
+  expect([countAdmitted('a'), countAdmitted('b')]).toEqual([handshakesWhenBusyMax, handshakesWhenBusyMax]);
+  nowMs += handshakeWindowMs;
+  expect(countAdmitted('a')).toBe(handshakesWhenBusyMax);
+  nowMs += handshakeWindowMs;
+  utilization = busyUtilizationThreshold;
+  expect(countAdmitted('a')).toBe(handshakesPerWindowMax);
 });
 
 test('exempts a bounded number of recently authenticated networks', () => {
-  let nowMs = newcomersWindowMs;
-  const newcomers = new Newcomers({ nowMs: () => nowMs, busyShare: () => 1 });
-  const entered = (network: string): number =>
-    Array.from({ length: newcomersMax + 5 }, () => newcomers.mayEnter(network)).filter(Boolean).length;
-  newcomers.welcome('office');
-  expect([entered('office'), entered('elsewhere')]).toEqual([newcomersMax + 5, newcomersWhenBusyMax]);
-  nowMs += welcomeMs;
-  expect(entered('office')).toBe(newcomersWhenBusyMax);
-  newcomers.welcome('office');
-  for (let n = 0; n < welcomeNetworksMax; n++) newcomers.welcome(`network ${n}`);
-  expect(entered('office')).toBe(0);
+  let nowMs = handshakeWindowMs;
+  const limiter = new HandshakeLimiter({ nowMs: () => nowMs, utilization: () => 1 });
+  const countAdmitted = (network: string): number =>
+    Array.from({ length: handshakesPerWindowMax + 5 }, () => limiter.tryAdmit(network)).filter(Boolean).length;
+  limiter.exempt('office');
+  expect([countAdmitted('office'), countAdmitted('elsewhere')]).toEqual([
+    handshakesPerWindowMax + 5,
+    handshakesWhenBusyMax,
+  ]);
+  nowMs += handshakeExemptionMs;
+  expect(countAdmitted('office')).toBe(handshakesWhenBusyMax);
+  limiter.exempt('office');
+  for (let n = 0; n < exemptNetworksMax; n++) limiter.exempt(`network ${n}`);
+  expect(countAdmitted('office')).toBe(0);
 });

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { programBytesMax, reportDigestBytesMax } from './limits.ts';
+import { buildNameBytesMax, reportDigestBytesMax } from './limits.ts';
 
 /**
  * Free-space level. `low` is a warning, `full` blocks client writes, and `exhausted` blocks all but essential writes.
@@ -18,7 +18,7 @@ export interface StateCheckpoint {
  * A node's software version. `speaks` is the highest state machine version that it supports, and must be at least the
  * cluster version.
  */
-export interface Build {
+export interface BuildInfo {
   readonly speaks: number;
   /** Human-readable version string. */
   readonly program: string;
@@ -40,7 +40,7 @@ export interface NodeReport {
   readonly freeBytes: number;
   /** Free space required to accept client writes. */
   readonly stopBytes: number;
-  readonly build: Build;
+  readonly build: BuildInfo;
   /** Latest state checkpoint. Undefined if the node is sealed or has none yet. */
   readonly checkpoint: StateCheckpoint | undefined;
 }
@@ -50,7 +50,7 @@ export interface NodeReport {
 // checkpoint := 0 | 1 index:u53 digest:bytes
 const levels = ['ok', 'low', 'full', 'exhausted'] as const satisfies readonly DiskLevel[];
 
-export function writeReport(writer: FrameWriter, report: NodeReport): void {
+export function writeNodeReport(writer: FrameWriter, report: NodeReport): void {
   writer.u53('run', report.run);
   writer.u53('sequence', report.sequence);
   writer.u53('term', report.term);
@@ -69,7 +69,7 @@ export function writeReport(writer: FrameWriter, report: NodeReport): void {
   writer.blob(digest);
 }
 
-export function readReport(reader: FrameReader): NodeReport {
+export function readNodeReport(reader: FrameReader): NodeReport {
   return {
     run: reader.u53('run'),
     sequence: reader.u53('sequence'),
@@ -93,14 +93,14 @@ function readCheckpoint(reader: FrameReader): StateCheckpoint {
   return { index, digest };
 }
 
-function encodeBuild({ speaks, program }: Build): Uint8Array {
+function encodeBuild({ speaks, program }: BuildInfo): Uint8Array {
   const writer = new FrameWriter(Buffer.alloc(8 + 2 + Buffer.byteLength(program)));
   writer.u53('version', speaks);
-  writer.text('program', program, programBytesMax);
+  writer.text('program', program, buildNameBytesMax);
   return writer.bytes();
 }
 
-function decodeBuild(bytes: Uint8Array): Build {
+function decodeBuild(bytes: Uint8Array): BuildInfo {
   const reader = new FrameReader(bytes);
-  return { speaks: reader.u53('version'), program: reader.text('program', programBytesMax) };
+  return { speaks: reader.u53('version'), program: reader.text('program', buildNameBytesMax) };
 }

@@ -2,11 +2,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { MembersCondition } from '../autopilot/condition.ts';
+import type { AutopilotReport } from '../autopilot/condition.ts';
 import type { MembersView } from '../members/members-view.ts';
 import type { Entry, Membership, Message, SnapshotMeta } from '../raft/types.ts';
-import { framesOf, requireSender } from './frames-of.ts';
-import type { LeaderAnswer, LeaderAsk } from './leader-asks.ts';
+import { packFrames, requireSender } from './frames-of.ts';
+import type { LeaderResponse, LeaderRequest } from './leader-asks.ts';
 import {
   appendEntriesMax,
   frameBytesMax,
@@ -20,10 +20,16 @@ import {
   snapshotChunkBytesMax,
 } from './limits.ts';
 import { decodeHello, encodeHello } from './hello.ts';
-import { decodeMessages, encodedBytes, encodeMessages } from './peer-codec.ts';
+import { decodeMessages, getEncodedSize, encodeMessages } from './peer-codec.ts';
 import type { NodeReport } from './node-report.ts';
 import type { PeerMessage } from './peers.ts';
-import { chunkAt, decodeChunk, decodePullRequest, encodeChunk, encodePullRequest } from './snapshot-transfer.ts';
+import {
+  toSnapshotChunk,
+  decodeChunk,
+  decodePullRequest,
+  encodeChunk,
+  encodePullRequest,
+} from './snapshot-transfer.ts';
 
 const u53 = fc.maxSafeNat();
 const nodeId = u53.map(NodeId);
@@ -136,7 +142,7 @@ const report: fc.Arbitrary<NodeReport> = fc.record({
   }),
 });
 const someText = fc.string({ maxLength: 40, unit: 'grapheme' });
-const ask: fc.Arbitrary<LeaderAsk> = fc.oneof(
+const request: fc.Arbitrary<LeaderRequest> = fc.oneof(
   fc.record({
     kind: fc.constant('change' as const),
     change: fc.record({
@@ -171,7 +177,7 @@ const view: fc.Arbitrary<MembersView> = fc.record({
     { maxLength: 4 },
   ),
 });
-const condition: fc.Arbitrary<MembersCondition> = fc.record({
+const condition: fc.Arbitrary<AutopilotReport> = fc.record({
   heldBy: someText,
   members: fc.array(
     fc.record({
@@ -179,12 +185,12 @@ const condition: fc.Arbitrary<MembersCondition> = fc.record({
       ailment: someText,
       term: u53,
       stableMs: fc.option(u53, { nil: undefined }),
-      unheardMs: u53,
+      sinceContactMs: u53,
     }),
     { maxLength: 4 },
   ),
 });
-const answer: fc.Arbitrary<LeaderAnswer> = fc.oneof(
+const response: fc.Arbitrary<LeaderResponse> = fc.oneof(
   fc.record({ kind: fc.constant('changed' as const), index: u53 }),
   fc.record({ kind: fc.constant('appended' as const), index: u53, term: u53 }),
   fc.record({ kind: fc.constant('handed-over' as const), to: nodeId, term: u53 }),
@@ -199,8 +205,8 @@ const answer: fc.Arbitrary<LeaderAnswer> = fc.oneof(
 );
 
 const peerMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
-  fc.record({ kind: fc.constant('ask' as const), from: nodeId, id: u53, ask }),
-  fc.record({ kind: fc.constant('answer' as const), id: u53, answer }),
+  fc.record({ kind: fc.constant('ask' as const), from: nodeId, id: u53, ask: request }),
+  fc.record({ kind: fc.constant('answer' as const), id: u53, answer: response }),
   fc.record({
     kind: fc.constant('sealed' as const),
     from: nodeId,
@@ -241,7 +247,7 @@ const peerMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
 );
 
 /** Returns the message of an `invalid-input` error from `decode`, if any. Rethrows other errors. */
-function refusalOf(decode: () => unknown): string | undefined {
+function captureDecodeError(decode: () => unknown): string | undefined {
   try {
     decode();
     return undefined;
@@ -277,7 +283,7 @@ function append(count: number, dataBytes: number): PeerMessage {
   return { kind: 'raft', message: { type: 'append', from: NodeId(1), to: NodeId(2), term: Term(1), ...prev, entries } };
 }
 
-function entriesOf(messages: readonly PeerMessage[]): readonly Entry[] {
+function listEntries(messages: readonly PeerMessage[]): readonly Entry[] {
   return messages.flatMap((one) => (one.kind === 'raft' && one.message.type === 'append' ? one.message.entries : []));
 }
 
@@ -286,8 +292,8 @@ describe('frame validation', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (garbage) => {
         for (const decode of [decodeMessages, decodeHello, decodeChunk, decodePullRequest])
-          refusalOf(() => decode(garbage));
-        refusalOf(() => decodeMessages(Uint8Array.of(0x4d, 1, 0, 0, 0, ...garbage)));
+          captureDecodeError(() => decode(garbage));
+        captureDecodeError(() => decodeMessages(Uint8Array.of(0x4d, 1, 0, 0, 0, ...garbage)));
       }),
     );
   });
@@ -296,10 +302,10 @@ describe('frame validation', () => {
     fc.assert(
       fc.property(fc.array(peerMessage, { minLength: 1, maxLength: 3 }), fc.nat(), (messages, at) => {
         const frame = encodeMessages(messages);
-        expect(refusalOf(() => decodeMessages(frame.subarray(0, at % frame.length)))).toMatch(
+        expect(captureDecodeError(() => decodeMessages(frame.subarray(0, at % frame.length)))).toMatch(
           /^(peer frame: ends within |membership change |membership context |roster )/,
         );
-        expect(refusalOf(() => decodeMessages(Buffer.concat([frame, Buffer.alloc(1)])))).toBe(
+        expect(captureDecodeError(() => decodeMessages(Buffer.concat([frame, Buffer.alloc(1)])))).toBe(
           'peer frame: has 1 bytes after its end',
         );
       }),
@@ -317,7 +323,7 @@ describe('frame validation', () => {
           const frame = Uint8Array.from(encodeMessages(messages));
           frame[at % frame.length] = (frame[at % frame.length] ?? 0) ^ flip;
           let decoded: readonly PeerMessage[] = [];
-          if (refusalOf(() => (decoded = decodeMessages(frame))) !== undefined) return;
+          if (captureDecodeError(() => (decoded = decodeMessages(frame))) !== undefined) return;
           // Compare messages, not bytes, because the decoder skips unknown report fields.
           expect(decodeMessages(Uint8Array.from(encodeMessages(decoded)))).toEqual(decoded);
         },
@@ -347,13 +353,13 @@ describe('frame validation', () => {
     ],
     ['an unknown reason', [0x4d, 1, 0, 0, 0, 33, ...Array.from({ length: 8 }, () => 0), 1, 5], 'reason 5 is unknown'],
   ])('%s', (_name, frame, message) => {
-    expect(refusalOf(() => decodeMessages(Uint8Array.from(frame)))).toBe(`peer frame: ${message}`);
+    expect(captureDecodeError(() => decodeMessages(Uint8Array.from(frame)))).toBe(`peer frame: ${message}`);
   });
 
   test('rejects invalid UTF-8', () => {
     const frame = Uint8Array.from(encodePullRequest({ id: 'ab', offset: 0 }));
     frame[3] = 0xff;
-    expect(refusalOf(() => decodePullRequest(frame))).toBe('peer frame: snapshot id is not valid UTF-8');
+    expect(captureDecodeError(() => decodePullRequest(frame))).toBe('peer frame: snapshot id is not valid UTF-8');
   });
 
   test('rejects corrupt, empty, oversized and out-of-range chunks', () => {
@@ -362,14 +368,14 @@ describe('frame validation', () => {
     expect(decodeChunk(frame)).toEqual({ offset: 5, total: 8, data });
     const changed = Uint8Array.from(frame);
     changed[changed.length - 1] = 4;
-    expect(refusalOf(() => decodeChunk(changed))).toMatch(/chunk at 5 fails its checksum/);
-    const over = (chunk: { offset: number; total: number; data: Uint8Array }): string | undefined =>
-      refusalOf(() => decodeChunk(encodeChunk(chunk)));
-    expect(over({ offset: 5, total: 7, data })).toMatch(/chunk at 5 ends past the snapshot's 7 bytes/);
-    expect(over({ offset: 5, total: 8, data: new Uint8Array() })).toMatch(/chunk at 5 is empty/);
+    expect(captureDecodeError(() => decodeChunk(changed))).toMatch(/chunk at 5 fails its checksum/);
+    const roundTripError = (chunk: { offset: number; total: number; data: Uint8Array }): string | undefined =>
+      captureDecodeError(() => decodeChunk(encodeChunk(chunk)));
+    expect(roundTripError({ offset: 5, total: 7, data })).toMatch(/chunk at 5 ends past the snapshot's 7 bytes/);
+    expect(roundTripError({ offset: 5, total: 8, data: new Uint8Array() })).toMatch(/chunk at 5 is empty/);
     const total = snapshotChunkBytesMax + 1;
-    expect(over({ offset: 0, total, data: new Uint8Array(snapshotChunkBytesMax) })).toBeUndefined();
-    expect(over({ offset: 0, total, data: new Uint8Array(snapshotChunkBytesMax + 1) })).toMatch(
+    expect(roundTripError({ offset: 0, total, data: new Uint8Array(snapshotChunkBytesMax) })).toBeUndefined();
+    expect(roundTripError({ offset: 0, total, data: new Uint8Array(snapshotChunkBytesMax + 1) })).toMatch(
       /at most 262144 are allowed/,
     );
   });
@@ -403,7 +409,7 @@ describe('encoder and decoder limits', () => {
       },
     },
   });
-  const reporting = (digestBytes: number): PeerMessage => {
+  const buildReport = (digestBytes: number): PeerMessage => {
     const checkpoint = { index: 1, digest: new Uint8Array(digestBytes) };
     const numbers = {
       run: 5,
@@ -422,9 +428,9 @@ describe('encoder and decoder limits', () => {
     id: 1,
     answer: { kind: 'refused', reason: 'busy', text },
   });
-  const accepted = (messages: readonly PeerMessage[]): void =>
+  const expectRoundTrip = (messages: readonly PeerMessage[]): void =>
     expect(decodeMessages(encodeMessages(messages))).toEqual(messages);
-  const refuses = (messages: readonly PeerMessage[]): void =>
+  const expectRejected = (messages: readonly PeerMessage[]): void =>
     expect(() => encodeMessages(messages)).toThrow(LockstepError);
 
   test.each([
@@ -433,18 +439,20 @@ describe('encoder and decoder limits', () => {
     ['transactions', proposeTransactionsMax, (count: number) => [proposal(count)]],
     ['bytes of a refusal', refusalTextBytesMax, (count: number) => [refusal('x'.repeat(count))]],
     ['members', frameMembersMax, (count: number) => [snapshot('s', count)]],
-    ['bytes of a digest', reportDigestBytesMax, (count: number) => [reporting(count)]],
+    ['bytes of a digest', reportDigestBytesMax, (count: number) => [buildReport(count)]],
     ['bytes of a snapshot id', frameSnapshotIdBytesMax, (count: number) => [snapshot('x'.repeat(count), 1)]],
   ])('%s', (_name, max, messages) => {
-    accepted(messages(max));
-    refuses(messages(max + 1));
+    expectRoundTrip(messages(max));
+    expectRejected(messages(max + 1));
   });
 
   test('bytes of a frame', () => {
     const overhead = encodeMessages([append(1, 0)]).length;
     expect(encodeMessages([append(1, frameBytesMax - overhead)])).toHaveLength(frameBytesMax);
-    refuses([append(1, frameBytesMax - overhead + 1)]);
-    expect(refusalOf(() => decodeMessages(new Uint8Array(frameBytesMax + 1)))).toMatch(/at most 8388608 are allowed/);
+    expectRejected([append(1, frameBytesMax - overhead + 1)]);
+    expect(captureDecodeError(() => decodeMessages(new Uint8Array(frameBytesMax + 1)))).toMatch(
+      /at most 8388608 are allowed/,
+    );
   });
 
   test('bytes of a cluster id', () => {
@@ -461,7 +469,7 @@ describe('encoder and decoder limits', () => {
 
   test('throws on non-contiguous entries', () => {
     const message = append(2, 1);
-    const second = entriesOf([message])[1] ?? expect.unreachable();
+    const second = listEntries([message])[1] ?? expect.unreachable();
     const gapped: PeerMessage = {
       kind: 'raft',
       message: {
@@ -479,7 +487,7 @@ describe('a frame', () => {
       fc.property(fc.array(peerMessage, { maxLength: 6 }), (messages) => {
         const frame = encodeMessages(messages);
         expect(decodeMessages(frame)).toEqual(messages);
-        expect(messages.reduce((sum, message) => sum + encodedBytes(message), 5)).toBe(frame.length);
+        expect(messages.reduce((sum, message) => sum + getEncodedSize(message), 5)).toBe(frame.length);
       }),
     );
   });
@@ -487,27 +495,27 @@ describe('a frame', () => {
   test('is split only at the size limits, preserving order', () => {
     const half = append(1, Math.floor(frameBytesMax / 2));
     const tooLarge: number[] = [];
-    const frames = framesOf([half, heartbeat(), half, append(1, frameBytesMax), heartbeat()], (_message, size) =>
+    const frames = packFrames([half, heartbeat(), half, append(1, frameBytesMax), heartbeat()], (_message, size) =>
       tooLarge.push(size),
     );
     expect(frames.map(({ messages }) => decodeMessages(encodeMessages(messages)).length)).toEqual([2, 2]);
     expect(tooLarge).toHaveLength(1);
     const many = Array.from({ length: frameMessagesMax + 1 }, () => heartbeat());
-    expect(framesOf(many, () => undefined).map(({ messages }) => messages.length)).toEqual([frameMessagesMax, 1]);
+    expect(packFrames(many, () => undefined).map(({ messages }) => messages.length)).toEqual([frameMessagesMax, 1]);
     for (const { messages, bytes } of frames) expect(encodeMessages(messages).length).toBe(bytes);
-    expect(framesOf([], () => undefined)).toEqual([]);
+    expect(packFrames([], () => undefined)).toEqual([]);
   });
 
   test('shares its buffer with large entries only', () => {
-    const lent = (messages: readonly PeerMessage[]): boolean => {
+    const sharesBuffer = (messages: readonly PeerMessage[]): boolean => {
       const frame = encodeMessages(messages);
-      return entriesOf(decodeMessages(frame)).every(({ data }) => data.buffer === frame.buffer);
+      return listEntries(decodeMessages(frame)).every(({ data }) => data.buffer === frame.buffer);
     };
-    expect(lent([append(3, 5000)])).toBe(true);
-    expect(lent([append(3, 100)])).toBe(true);
-    expect(lent([append(3, 100), append(1, 5000)])).toBe(false);
+    expect(sharesBuffer([append(3, 5000)])).toBe(true);
+    expect(sharesBuffer([append(3, 100)])).toBe(true);
+    expect(sharesBuffer([append(3, 100), append(1, 5000)])).toBe(false);
     const frame = encodeMessages([append(3, 100), append(1, 5000)]);
-    const small = entriesOf(decodeMessages(frame)).slice(0, 3);
+    const small = listEntries(decodeMessages(frame)).slice(0, 3);
     expect(new Set(small.map(({ data }) => data.buffer)).size).toBe(1);
     expect(small.map(({ data }) => data)).toEqual([0, 1, 2].map((at) => new Uint8Array(100).fill(at)));
   });
@@ -526,10 +534,10 @@ describe('a frame', () => {
 
 test('maps a snapshot read to a chunk, end or gone', () => {
   const data = Uint8Array.of(1);
-  expect(chunkAt(3, { data, total: 9 })).toEqual({ offset: 3, total: 9, data });
-  expect(chunkAt(9, { data: new Uint8Array(), total: 9 })).toBe('end');
-  expect(chunkAt(0, { data: new Uint8Array(), total: 0 })).toBe('end');
-  expect(chunkAt(10, { data, total: 9 })).toBe('gone');
-  expect(chunkAt(3, { data: new Uint8Array(), total: 9 })).toBe('gone');
-  expect(chunkAt(3, undefined)).toBe('gone');
+  expect(toSnapshotChunk(3, { data, total: 9 })).toEqual({ offset: 3, total: 9, data });
+  expect(toSnapshotChunk(9, { data: new Uint8Array(), total: 9 })).toBe('end');
+  expect(toSnapshotChunk(0, { data: new Uint8Array(), total: 0 })).toBe('end');
+  expect(toSnapshotChunk(10, { data, total: 9 })).toBe('gone');
+  expect(toSnapshotChunk(3, { data: new Uint8Array(), total: 9 })).toBe('gone');
+  expect(toSnapshotChunk(3, undefined)).toBe('gone');
 });

@@ -1,8 +1,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { KnownCommit, Message } from '../raft/types.ts';
+import type { CommitHint, Message } from '../raft/types.ts';
 import { readAppend, writeAppend } from './append-codec.ts';
-import { readAnswer, readAsk, writeAnswer, writeAsk } from './ask-codec.ts';
-import { readCareMessage, writeCareMessage } from './care-codec.ts';
+import { readLeaderResponse, readLeaderRequest, writeLeaderResponse, writeLeaderRequest } from './ask-codec.ts';
+import { readHealthMessage, writeHealthMessage } from './care-codec.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { frameBytesMax, frameMessagesMax, proposeTransactionsMax } from './limits.ts';
@@ -48,7 +48,7 @@ const raftTypes = [
   'timeout-now',
 ] as const satisfies readonly Message['type'][];
 const reasons = ['no-leader', 'sealed', 'busy', 'too-large', 'disk-full'] as const satisfies readonly RefusedReason[];
-const sealedAbout = [
+const sealedKinds = [
   'propose',
   'ask',
   'proposed',
@@ -58,25 +58,25 @@ const sealedAbout = [
   'greeting',
 ] as const satisfies readonly Extract<PeerMessage, { kind: 'sealed' }>['about'][];
 /** Wire kinds of vote replies that carry a commit index. Other replies keep the version 1 encoding. */
-const knowingReplies = { 11: 'pre-vote-reply', 12: 'vote-reply' } as const;
+const voteRepliesWithCommit = { 11: 'pre-vote-reply', 12: 'vote-reply' } as const;
 const snapshotRosterKind = 13;
 const proposeKind = 32;
 const proposedKind = 33;
 const readIndexKind = 34;
 const readIndexReplyKind = 35;
 const sealedKind = 36;
-const clockAskKind = 40;
+const clockRequestKind = 40;
 const clockKind = 41;
-const askKind = 42;
-const answerKind = 43;
+const leaderRequestKind = 42;
+const leaderResponseKind = 43;
 
 /** Size of the frame header that precedes the first message. */
-export const frameHeadBytes = 5;
+export const frameHeaderBytes = 5;
 
 /** Encodes one frame. Throws `too-large` if it exceeds the decoder's limits. */
 export function encodeMessages(messages: readonly PeerMessage[]): Uint8Array {
-  let bytes = frameHeadBytes;
-  for (const message of messages) bytes += encodedBytes(message);
+  let bytes = frameHeaderBytes;
+  for (const message of messages) bytes += getEncodedSize(message);
   if (bytes > frameBytesMax) {
     throw new LockstepError('too-large', `peer frame is ${bytes} bytes, at most ${frameBytesMax} are allowed`);
   }
@@ -110,7 +110,7 @@ export function decodeMessages(frame: Uint8Array): readonly PeerMessage[] {
 }
 
 /** Returns the encoded size of a message, in bytes. */
-export function encodedBytes(message: PeerMessage): number {
+export function getEncodedSize(message: PeerMessage): number {
   const sizing = new FrameWriter(undefined);
   writeMessage(sizing, message);
   return sizing.length;
@@ -146,7 +146,7 @@ function writeMessage(writer: FrameWriter, message: PeerMessage): void {
       writeReadOutcome(writer, message.outcome);
       return;
     case 'clock-ask':
-      writer.u8(clockAskKind);
+      writer.u8(clockRequestKind);
       writer.u53('from', message.from);
       writer.u53('id', message.id);
       return;
@@ -157,18 +157,18 @@ function writeMessage(writer: FrameWriter, message: PeerMessage): void {
       writer.u53('wall clock', message.wallMs);
       return;
     case 'ask':
-      writer.u8(askKind);
+      writer.u8(leaderRequestKind);
       writer.u53('from', message.from);
       writer.u53('id', message.id);
-      writeAsk(writer, message.ask);
+      writeLeaderRequest(writer, message.ask);
       return;
     case 'sealed':
       writeSealed(writer, message);
       return;
     case 'answer':
-      writer.u8(answerKind);
+      writer.u8(leaderResponseKind);
       writer.u53('id', message.id);
-      writeAnswer(writer, message.answer);
+      writeLeaderResponse(writer, message.answer);
       return;
     case 'report':
     case 'rolled-back':
@@ -176,7 +176,7 @@ function writeMessage(writer: FrameWriter, message: PeerMessage): void {
     case 'roster':
     case 'state-ask':
     case 'state-offer':
-      writeCareMessage(writer, message);
+      writeHealthMessage(writer, message);
       return;
     default:
       message satisfies never;
@@ -195,7 +195,7 @@ function writeSealed(writer: FrameWriter, message: Extract<PeerMessage, { kind: 
   writer.u8(sealedKind);
   writer.u53('from', message.from);
   writer.u53('sequence', message.sequence);
-  writer.u8(sealedAbout.indexOf(message.about));
+  writer.u8(sealedKinds.indexOf(message.about));
   writer.u53('id', message.id);
   writer.blob(message.sealed);
 }
@@ -227,7 +227,7 @@ function writeReadOutcome(
 }
 
 function writeRaft(writer: FrameWriter, message: Message): void {
-  writer.u8(raftKindOf(message));
+  writer.u8(getRaftWireKind(message));
   writer.u53('from', message.from);
   writer.u53('to', message.to);
   writer.u53('term', message.term);
@@ -241,7 +241,7 @@ function writeRaft(writer: FrameWriter, message: Message): void {
     case 'pre-vote-reply':
     case 'vote-reply':
       writer.flag(message.rejected);
-      if (!isKnowing(message)) return;
+      if (!hasCommitInfo(message)) return;
       writer.u53('commit', message.commit);
       writer.u53('commit term', message.commitTerm);
       return;
@@ -273,14 +273,14 @@ function writeRaft(writer: FrameWriter, message: Message): void {
 
 type VoteReply = Extract<Message, { type: 'pre-vote-reply' | 'vote-reply' }>;
 
-function isKnowing(reply: VoteReply): reply is VoteReply & Required<KnownCommit> {
+function hasCommitInfo(reply: VoteReply): reply is VoteReply & Required<CommitHint> {
   return reply.commit !== undefined && reply.commitTerm !== undefined;
 }
 
-function raftKindOf(message: Message): number {
+function getRaftWireKind(message: Message): number {
   if (message.type === 'snapshot' && message.meta.membership.roster !== undefined) return snapshotRosterKind;
   const isReply = message.type === 'pre-vote-reply' || message.type === 'vote-reply';
-  if (isReply && isKnowing(message)) return message.type === knowingReplies[11] ? 11 : 12;
+  if (isReply && hasCommitInfo(message)) return message.type === voteRepliesWithCommit[11] ? 11 : 12;
   return raftTypes.indexOf(message.type) + 1;
 }
 
@@ -295,25 +295,25 @@ function readMessage(reader: FrameReader): PeerMessage {
       return { kind: 'read-index', from: reader.node('from'), id: reader.u53('id') };
     case readIndexReplyKind:
       return { kind: 'read-index-reply', id: reader.u53('id'), outcome: readReadOutcome(reader) };
-    case clockAskKind:
+    case clockRequestKind:
       return { kind: 'clock-ask', from: reader.node('from'), id: reader.u53('id') };
     case clockKind:
       return { kind: 'clock', from: reader.node('from'), id: reader.u53('id'), wallMs: reader.u53('wall clock') };
-    case askKind:
-      return { kind: 'ask', from: reader.node('from'), id: reader.u53('id'), ask: readAsk(reader) };
+    case leaderRequestKind:
+      return { kind: 'ask', from: reader.node('from'), id: reader.u53('id'), ask: readLeaderRequest(reader) };
     case sealedKind:
       return {
         kind: 'sealed',
         from: reader.node('from'),
         sequence: reader.u53('sequence'),
-        about: reader.oneOf('sealed kind', sealedAbout, 0),
+        about: reader.oneOf('sealed kind', sealedKinds, 0),
         id: reader.u53('id'),
         sealed: reader.blob('sealed request'),
       };
-    case answerKind:
-      return { kind: 'answer', id: reader.u53('id'), answer: readAnswer(reader) };
+    case leaderResponseKind:
+      return { kind: 'answer', id: reader.u53('id'), answer: readLeaderResponse(reader) };
     default:
-      return readCareMessage(reader, kind) ?? { kind: 'raft', message: readRaft(reader, kind) };
+      return readHealthMessage(reader, kind) ?? { kind: 'raft', message: readRaft(reader, kind) };
   }
 }
 
@@ -346,8 +346,8 @@ function readReason(reader: FrameReader): RefusedReason {
 }
 
 function readRaft(reader: FrameReader, kind: number): Message {
-  const knowing = kind === 11 || kind === 12 ? knowingReplies[kind] : undefined;
-  const type = kind === snapshotRosterKind ? 'snapshot' : (knowing ?? raftTypes[kind - 1]);
+  const replyType = kind === 11 || kind === 12 ? voteRepliesWithCommit[kind] : undefined;
+  const type = kind === snapshotRosterKind ? 'snapshot' : (replyType ?? raftTypes[kind - 1]);
   if (type === undefined) throw reader.refusal(`has a message of the unknown kind ${kind}`);
   const head = { from: reader.node('from'), to: reader.node('to'), term: reader.term('term') };
   switch (type) {
@@ -362,7 +362,12 @@ function readRaft(reader: FrameReader, kind: number): Message {
       };
     case 'pre-vote-reply':
     case 'vote-reply':
-      return { ...head, type, rejected: reader.flag('rejected'), ...(knowing === undefined ? {} : readKnown(reader)) };
+      return {
+        ...head,
+        type,
+        rejected: reader.flag('rejected'),
+        ...(replyType === undefined ? {} : readKnownCommit(reader)),
+      };
     case 'append':
       return readAppend(reader, head);
     case 'append-reply':
@@ -387,6 +392,6 @@ function readRaft(reader: FrameReader, kind: number): Message {
   }
 }
 
-function readKnown(reader: FrameReader): KnownCommit {
+function readKnownCommit(reader: FrameReader): CommitHint {
   return { commit: reader.index('commit'), commitTerm: reader.term('commit term') };
 }

@@ -8,15 +8,15 @@ import {
   requestBytesMax,
 } from './limits.ts';
 import type { PeerAddress } from './peers.ts';
-import { peerContext, peerServerName, type PeerTls, PinnedCredentials } from './pinned-credentials.ts';
+import { createPeerTlsContext, peerServerName, type PeerTls, PinnedCredentials } from './pinned-credentials.ts';
 
 /** Opens a new connection on each call and authenticates the peer by its pinned key. */
 export interface PeerDialer {
   readonly dial: (peer: PeerAddress) => Client;
 }
 
-export function peerDialer(tls: PeerTls, pins: ReadonlyMap<NodeId, string>): PeerDialer {
-  const context = peerContext(tls);
+export function createPeerDialer(tls: PeerTls, pins: ReadonlyMap<NodeId, string>): PeerDialer {
+  const context = createPeerTlsContext(tls);
   return {
     dial: ({ node, address }) => {
       const isKnown = (pin: string): boolean => pin === pins.get(node);

@@ -2,12 +2,12 @@
 const service = '/lockstep.peer.v1.Peer';
 
 /** Bidirectional RPC: the caller sends a hello, then receives the messages addressed to it. */
-export const receiveMethod: string = `${service}/Receive`;
+export const receiveMethodPath: string = `${service}/Receive`;
 
 /** Server-streaming RPC that returns snapshot chunks. */
-export const pullSnapshotMethod: string = `${service}/PullSnapshot`;
+export const pullSnapshotMethodPath: string = `${service}/PullSnapshot`;
 
-export function asIs(frame: Buffer): Buffer {
+export function passThroughBuffer(frame: Buffer): Buffer {
   return frame;
 }
 

@@ -4,16 +4,16 @@ import { createHash, X509Certificate } from 'node:crypto';
  * Returns the SHA-256 hash of a PEM or DER certificate's SubjectPublicKeyInfo (RFC 7469 §2.4), in lower-case hex.
  * Renewing a certificate with the same key preserves its pin.
  */
-export function pinOf(certificate: string | Uint8Array): string {
+export function computeKeyPin(certificate: string | Uint8Array): string {
   const text = typeof certificate === 'string' ? certificate : toPem(certificate);
   const der = new X509Certificate(text).publicKey.export({ type: 'spki', format: 'der' });
   return createHash('sha256').update(der).digest('hex');
 }
 
 /** Returns the pin of a DER certificate from a TLS handshake, or undefined if it is missing or its key is invalid. */
-export function presentedPin(der: Uint8Array | undefined): string | undefined {
+export function getPresentedKeyPin(der: Uint8Array | undefined): string | undefined {
   try {
-    return der === undefined ? undefined : pinOf(der);
+    return der === undefined ? undefined : computeKeyPin(der);
   } catch {
     return undefined;
   }

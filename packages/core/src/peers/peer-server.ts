@@ -2,9 +2,9 @@ import { createServer, type Server as TlsServer, type TLSSocket } from 'node:tls
 import { Metadata, Server, ServerCredentials, type ServerWritableStream, status } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { BoundedConnections, networkOf, remoteOf } from '@lockstep/net/bounded-connections';
-import { contained } from './contained.ts';
-import { containStreams } from './contained-streams.ts';
+import { BoundedConnections, getNetworkPrefix, formatRemoteAddress } from '@lockstep/net/bounded-connections';
+import { withErrorHandler } from './contained.ts';
+import { catchGrpcStreamErrors } from './contained-streams.ts';
 import {
   connectionStreamsMax,
   frameBytesMax,
@@ -14,20 +14,20 @@ import {
   peerConnectionsMax,
   requestBytesMax,
   sessionMemoryMegabytesMax,
-  strangerConnectionsMax,
+  unauthenticatedPeerConnectionsMax,
 } from './limits.ts';
-import { FrameScratch } from './frame-scratch.ts';
-import { guardEntrance } from './entrance.ts';
-import { Newcomers } from './newcomers.ts';
+import { FrameEncoder } from './frame-scratch.ts';
+import { filterConnections } from './entrance.ts';
+import { HandshakeLimiter } from './newcomers.ts';
 import type { RefusalLog } from './peer-log.ts';
-import { asIs, pullSnapshotMethod, receiveMethod, toBuffer } from './peer-method.ts';
-import { presentedPin } from './peer-pin.ts';
+import { passThroughBuffer, pullSnapshotMethodPath, receiveMethodPath, toBuffer } from './peer-method.ts';
+import { getPresentedKeyPin } from './peer-pin.ts';
 import type { PeerTls } from './pinned-credentials.ts';
-import type { FrameStream, Outgoing } from './sending-stream.ts';
-import { standingMetadata, StandingRefused } from './standing-refusal.ts';
+import type { FrameStream, OutgoingFrame } from './sending-stream.ts';
+import { encodeFencingMetadata, FencingError } from './standing-refusal.ts';
 
 /** A call from a node whose certificate was checked. */
-export interface FromNode<Call> {
+export interface AuthenticatedPeerCall<Call> {
   readonly node: NodeId;
   readonly call: Call;
 }
@@ -37,14 +37,14 @@ export interface PeerServerOptions {
   readonly tls: PeerTls;
   readonly pins: ReadonlyMap<NodeId, string>;
   readonly refusals: RefusalLog;
-  readonly onReceive: (from: FromNode<FrameStream>) => void;
-  readonly onPull: (from: FromNode<ServerWritableStream<Buffer, Buffer>>) => void;
+  readonly onReceive: (from: AuthenticatedPeerCall<FrameStream>) => void;
+  readonly onPull: (from: AuthenticatedPeerCall<ServerWritableStream<Buffer, Buffer>>) => void;
 }
 
 export interface PeerServer {
   readonly port: number;
   /** Closes all connections from a node. */
-  readonly cut: (node: NodeId) => void;
+  readonly disconnect: (node: NodeId) => void;
   readonly close: () => Promise<void>;
 }
 
@@ -53,10 +53,10 @@ export interface PeerServer {
  * before any HTTP/2 is parsed.
  */
 export async function openPeerServer(options: PeerServerOptions): Promise<PeerServer> {
-  const grpc = grpcServer(options);
-  containStreams(grpc);
+  const grpc = createGrpcServer(options);
+  catchGrpcStreamErrors(grpc);
   const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure());
-  const strangers = new BoundedConnections<string>(strangerConnectionsMax);
+  const unauthenticated = new BoundedConnections<string>(unauthenticatedPeerConnectionsMax);
   const members = new BoundedConnections<NodeId>(peerConnectionsMax);
   const tlsServer = createServer({
     cert: options.tls.certPem,
@@ -68,61 +68,64 @@ export async function openPeerServer(options: PeerServerOptions): Promise<PeerSe
     ALPNProtocols: ['h2'],
     handshakeTimeout: handshakeTimeoutMs,
   });
-  const newcomers = letIn(tlsServer, strangers);
+  const limiter = limitHandshakes(tlsServer, unauthenticated);
   tlsServer.on('tlsClientError', (error, socket) => {
-    options.refusals.refused({ remote: remoteOf(socket), reason: `TLS: ${tlsReason(error)}` });
+    options.refusals.refused({ remote: formatRemoteAddress(socket), reason: `TLS: ${getTlsErrorReason(error)}` });
   });
-  const identified = (socket: TLSSocket): void => {
+  const onSecureConnection = (socket: TLSSocket): void => {
     socket.on('error', () => undefined);
-    const node = nodeOf(socket, options.pins);
+    const node = identifyPeer(socket, options.pins);
     if (typeof node === 'string') {
-      options.refusals.refused({ remote: remoteOf(socket), reason: node });
+      options.refusals.refused({ remote: formatRemoteAddress(socket), reason: node });
       socket.destroy();
       return;
     }
     // The pin replaces CA validation. gRPC exposes a call's certificate only if `authorized` is set.
     socket.authorized = true;
-    newcomers.welcome(networkOf(socket));
-    strangers.remove(remoteOf(socket));
+    limiter.exempt(getNetworkPrefix(socket));
+    unauthenticated.remove(formatRemoteAddress(socket));
     members.add(socket, node);
     injector.injectConnection(socket);
   };
   tlsServer.on(
     'secureConnection',
-    contained(identified, (fault, socket) => {
-      options.refusals.refused({ remote: remoteOf(socket), reason: `the certificate can't be read: ${String(fault)}` });
+    withErrorHandler(onSecureConnection, (fault, socket) => {
+      options.refusals.refused({
+        remote: formatRemoteAddress(socket),
+        reason: `the certificate can't be read: ${String(fault)}`,
+      });
       socket.destroy();
     }),
   );
-  await listening(tlsServer, options.listen);
+  await listen(tlsServer, options.listen);
   const address = tlsServer.address();
   const port = typeof address === 'object' && address !== null ? address.port : options.listen.port;
   return {
     port,
-    cut: (node) => members.closeGroup(node),
+    disconnect: (node) => members.closeGroup(node),
     close: () =>
       new Promise((resolve) => {
         tlsServer.close(() => resolve());
         grpc.forceShutdown();
         members.closeAll();
-        strangers.closeAll();
+        unauthenticated.closeAll();
       }),
   };
 }
 
 /** Rate-limits new connections and tracks them as unauthenticated until they present a pinned key. */
-function letIn(server: TlsServer, strangers: BoundedConnections<string>): Newcomers {
-  const newcomers = new Newcomers();
-  guardEntrance(server, (socket) => {
-    const network = networkOf(socket);
-    if (!newcomers.mayEnter(network)) return false;
-    strangers.add(socket, network);
+function limitHandshakes(server: TlsServer, unauthenticated: BoundedConnections<string>): HandshakeLimiter {
+  const limiter = new HandshakeLimiter();
+  filterConnections(server, (socket) => {
+    const network = getNetworkPrefix(socket);
+    if (!limiter.tryAdmit(network)) return false;
+    unauthenticated.add(socket, network);
     return true;
   });
-  return newcomers;
+  return limiter;
 }
 
-function grpcServer(options: PeerServerOptions): Server {
+function createGrpcServer(options: PeerServerOptions): Server {
   const server = new Server({
     'grpc.max_receive_message_length': requestBytesMax,
     'grpc.max_send_message_length': frameBytesMax,
@@ -132,29 +135,29 @@ function grpcServer(options: PeerServerOptions): Server {
     'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
     'grpc.enable_channelz': 0,
   });
-  const scratch = new FrameScratch();
+  const encoder = new FrameEncoder();
   const method = {
-    requestSerialize: asIs,
-    requestDeserialize: asIs,
-    responseSerialize: asIs,
-    responseDeserialize: asIs,
+    requestSerialize: passThroughBuffer,
+    requestDeserialize: passThroughBuffer,
+    responseSerialize: passThroughBuffer,
+    responseDeserialize: passThroughBuffer,
   };
   server.addService(
     {
       receive: {
-        path: receiveMethod,
+        path: receiveMethodPath,
         requestStream: true,
         responseStream: true,
         ...method,
-        responseSerialize: (outgoing: Outgoing) =>
-          outgoing instanceof Uint8Array ? toBuffer(outgoing) : scratch.encode(outgoing),
+        responseSerialize: (outgoing: OutgoingFrame) =>
+          outgoing instanceof Uint8Array ? toBuffer(outgoing) : encoder.encode(outgoing),
       },
-      pullSnapshot: { path: pullSnapshotMethod, requestStream: false, responseStream: true, ...method },
+      pullSnapshot: { path: pullSnapshotMethodPath, requestStream: false, responseStream: true, ...method },
     },
     {
-      receive: contained((call: FrameStream) => forNode(call, options, options.onReceive), refuseFault),
-      pullSnapshot: contained(
-        (call: ServerWritableStream<Buffer, Buffer>) => forNode(call, options, options.onPull),
+      receive: withErrorHandler((call: FrameStream) => authenticateCall(call, options, options.onReceive), refuseFault),
+      pullSnapshot: withErrorHandler(
+        (call: ServerWritableStream<Buffer, Buffer>) => authenticateCall(call, options, options.onPull),
         refuseFault,
       ),
     },
@@ -165,13 +168,13 @@ function grpcServer(options: PeerServerOptions): Server {
 type AnyCall = FrameStream | ServerWritableStream<Buffer, Buffer>;
 
 /** Authenticates each call, because the pins may have changed since the connection was opened. */
-function forNode<Call extends AnyCall>(
+function authenticateCall<Call extends AnyCall>(
   call: Call,
   options: PeerServerOptions,
-  handle: (from: FromNode<Call>) => void,
+  handle: (from: AuthenticatedPeerCall<Call>) => void,
 ): void {
   const certificate = call.getAuthContext().sslPeerCertificate;
-  const node = certificate === undefined ? undefined : pinned(certificate.raw, options.pins);
+  const node = certificate === undefined ? undefined : findNodeByPin(certificate.raw, options.pins);
   if (node === undefined)
     refuseCall(call, new LockstepError('denied', 'the certificate holds the key of no known node'));
   else handle({ node, call });
@@ -190,29 +193,29 @@ const refuseFault = (fault: unknown, call: AnyCall): void => refuseCall(call, fa
 /** Ends a call with the error's gRPC status and message. A fencing refusal is attached as metadata. */
 export function refuseCall(call: AnyCall, error: unknown, proof?: Uint8Array): void {
   const code = error instanceof LockstepError ? (grpcCodes.get(error.code) ?? status.INTERNAL) : status.INTERNAL;
-  const metadata = error instanceof StandingRefused ? standingMetadata(error.refusal, proof) : new Metadata();
+  const metadata = error instanceof FencingError ? encodeFencingMetadata(error.refusal, proof) : new Metadata();
   call.emit('error', { code, details: error instanceof LockstepError ? error.message : 'internal error', metadata });
 }
 
 /** Returns the peer's node id, or an error message if its key is not pinned. */
-function nodeOf(socket: TLSSocket, pins: ReadonlyMap<NodeId, string>): NodeId | string {
+function identifyPeer(socket: TLSSocket, pins: ReadonlyMap<NodeId, string>): NodeId | string {
   const { raw } = socket.getPeerCertificate();
   if (raw === undefined) return 'no certificate was presented';
-  return pinned(raw, pins) ?? 'the certificate holds the key of no known node';
+  return findNodeByPin(raw, pins) ?? 'the certificate holds the key of no known node';
 }
 
-function pinned(certificate: Uint8Array, pins: ReadonlyMap<NodeId, string>): NodeId | undefined {
-  const pin = presentedPin(certificate);
+function findNodeByPin(certificate: Uint8Array, pins: ReadonlyMap<NodeId, string>): NodeId | undefined {
+  const pin = getPresentedKeyPin(certificate);
   for (const [node, known] of pins) if (known === pin) return node;
   return undefined;
 }
 
 /** Returns OpenSSL's reason without the source location that Node.js adds. */
-function tlsReason(error: Error): string {
+function getTlsErrorReason(error: Error): string {
   return 'reason' in error && typeof error.reason === 'string' ? error.reason : error.message;
 }
 
-function listening(server: TlsServer, at: { readonly host: string; readonly port: number }): Promise<void> {
+function listen(server: TlsServer, at: { readonly host: string; readonly port: number }): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (cause) => {
       reject(

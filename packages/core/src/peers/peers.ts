@@ -1,9 +1,9 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { Message, Roster, SnapshotMeta } from '../raft/types.ts';
-import type { LeaderAnswer, LeaderAsk } from './leader-asks.ts';
+import type { LeaderResponse, LeaderRequest } from './leader-asks.ts';
 import type { NodeReport } from './node-report.ts';
 
-export type Append = Extract<Message, { type: 'append' }>;
+export type AppendMessage = Extract<Message, { type: 'append' }>;
 
 /** A message between nodes: a Raft message, or a request or response of the driver. */
 export type PeerMessage =
@@ -42,7 +42,7 @@ export type PeerMessage =
   /** Announces the current members to a node whose log is behind. */
   | { readonly kind: 'roster'; readonly from: NodeId; readonly roster: Roster }
   /** Forwards an administrative request to the leader. The sender chooses `id`. */
-  | { readonly kind: 'ask'; readonly from: NodeId; readonly id: number; readonly ask: LeaderAsk }
+  | { readonly kind: 'ask'; readonly from: NodeId; readonly id: number; readonly ask: LeaderRequest }
   /**
    * Envelope for a message encrypted with the cluster keys. `sequence` increases within the sender's process. `about`
    * and `id` let the receiver refuse a request that it cannot decrypt.
@@ -52,18 +52,18 @@ export type PeerMessage =
       readonly from: NodeId;
       readonly sequence: number;
       /** Kind of the enclosed message. A `greeting` is empty and only proves possession of the keys. */
-      readonly about: Sealable['kind'] | 'greeting';
+      readonly about: SealableMessage['kind'] | 'greeting';
       readonly id: number;
       readonly sealed: Uint8Array;
     }
-  | { readonly kind: 'answer'; readonly id: number; readonly answer: LeaderAnswer }
+  | { readonly kind: 'answer'; readonly id: number; readonly answer: LeaderResponse }
   /** Requests a snapshot at `minIndex` or later to replace the sender's corrupt state. */
   | { readonly kind: 'state-ask'; readonly from: NodeId; readonly minIndex: LogIndex }
   /** Offers a snapshot to pull from the sender. `meta` is undefined if none is available. */
   | { readonly kind: 'state-offer'; readonly from: NodeId; readonly meta: SnapshotMeta | undefined };
 
 /** Message kinds that are encrypted with the cluster keys, except for refusals and the bootstrap request. */
-export type Sealable = Extract<
+export type SealableMessage = Extract<
   PeerMessage,
   { kind: 'propose' | 'ask' | 'proposed' | 'read-index-reply' | 'answer' | 'rolled-back' }
 >;
@@ -74,10 +74,10 @@ export type RefusedReason = 'no-leader' | 'sealed' | 'busy' | 'too-large' | 'dis
  * Transport to the other nodes. `send` never throws or blocks, but may drop messages. After `onDisconnected`, the
  * outcome of any unanswered proposal is unknown.
  */
-export interface Peers {
+export interface PeerTransport {
   readonly send: (to: NodeId, messages: readonly PeerMessage[]) => void;
   /** Replaces the set of peers. Nodes in `removedNodes` are notified of their removal when they connect. */
-  readonly setPeers: (peers: readonly PeerAddress[], buried?: Buried) => void;
+  readonly setPeers: (peers: readonly PeerAddress[], removedNodes?: RemovedNodes) => void;
   readonly close: () => Promise<void>;
 }
 
@@ -90,9 +90,9 @@ export interface PeerEvents {
   /** Called when a peer presents its incarnation (disk id). */
   readonly onIncarnation?: (node: NodeId, incarnation: number) => void;
   /** Called when a peer rejects this node as removed or as having a different disk. */
-  readonly onRefused?: (by: NodeId, refusal: StandingRefusal, proof: Uint8Array | undefined) => void;
+  readonly onRefused?: (by: NodeId, refusal: FencingRefusal, proof: Uint8Array | undefined) => void;
   /** Returns the proof of the cluster's keys to send with a refusal, if this node can make one. */
-  readonly proveRefusal?: (to: NodeId, refusal: StandingRefusal) => Uint8Array | undefined;
+  readonly proveRefusal?: (to: NodeId, refusal: FencingRefusal) => Uint8Array | undefined;
 }
 
 export interface PeerAddress {
@@ -106,14 +106,14 @@ export interface PeerAddress {
 }
 
 /** Removed nodes, as of the membership at `epoch` and `index`. */
-export interface Buried {
+export interface RemovedNodes {
   readonly epoch: number;
   readonly index: number;
   readonly removed: readonly { readonly node: NodeId; readonly pin: string }[];
 }
 
 /** A peer's claim that this node was removed or that its disk was replaced. */
-export type StandingRefusal =
+export type FencingRefusal =
   | { readonly kind: 'removed'; readonly epoch: number; readonly index: number }
   /** `incarnation` identifies the refused disk. It is 0 from a build that sends no proofs. */
   | { readonly kind: 'other-disk'; readonly incarnation: number };

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { CallCredentials, ChannelCredentials } from '@grpc/grpc-js';
-import { presentedPin } from './peer-pin.ts';
+import { getPresentedKeyPin } from './peer-pin.ts';
 
 /** This node's TLS key and certificate. Peers verify the key pin and ignore the issuer. */
 export interface PeerTls {
@@ -12,7 +12,7 @@ export interface PeerTls {
 /** SNI name for peer connections. Certificates are verified by key pin, not against this name. */
 export const peerServerName = 'lockstep-peer';
 
-export function peerContext(tls: PeerTls): SecureContext {
+export function createPeerTlsContext(tls: PeerTls): SecureContext {
   return createSecureContext({ cert: tls.certPem, key: tls.keyPem, minVersion: 'TLSv1.3' });
 }
 
@@ -64,7 +64,7 @@ export class PinnedCredentials extends ChannelCredentials {
         rejectUnauthorized: false,
       });
       secured.once('secureConnect', () => {
-        const pin = presentedPin(secured.getPeerCertificate().raw);
+        const pin = getPresentedKeyPin(secured.getPeerCertificate().raw);
         if (pin !== undefined && this.#isKnown(pin)) return resolve({ socket: secured, secure: true });
         secured.destroy();
         return reject(new Error(this.#refusal));

@@ -1,21 +1,21 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import type { NodeId } from '@lockstep/contract/ids';
 import { requireSender } from './frames-of.ts';
-import { helloFrame, type PeerIdentity } from './handshake.ts';
+import { buildHelloFrame, type PeerIdentity } from './handshake.ts';
 import { handshakeTimeoutMs, reconnectMsMax, reconnectMsMin } from './limits.ts';
 import { decodeMessages } from './peer-codec.ts';
 import type { PeerDialer } from './peer-dialer.ts';
 import type { PeerLog } from './peer-log.ts';
-import { asIs, receiveMethod, toBuffer } from './peer-method.ts';
+import { passThroughBuffer, receiveMethodPath, toBuffer } from './peer-method.ts';
 import type { PeerAddress, PeerEvents } from './peers.ts';
-import { readProof, standingOf } from './standing-refusal.ts';
+import { readFencingProof, parseFencingRefusal } from './standing-refusal.ts';
 
 export interface ReceivingStreamOptions {
   readonly self: PeerIdentity;
   readonly peer: PeerAddress;
   readonly dialer: PeerDialer;
   /** Checks the peer's hello; throws to refuse it. */
-  readonly greet: (frame: Uint8Array) => void;
+  readonly verifyHello: (frame: Uint8Array) => void;
   readonly events: PeerEvents;
   readonly log: PeerLog;
   /** Returns a random integer in [0, below). */
@@ -60,24 +60,27 @@ export class ReceivingStream {
   #open(): void {
     const { self, peer, dialer } = this.#options;
     const client = dialer.dial(peer);
-    const call = client.makeBidiStreamRequest(receiveMethod, asIs, asIs);
-    const helloTimer = setTimeout(() => this.#broke(attempt, 'timed out waiting for a hello'), handshakeTimeoutMs);
+    const call = client.makeBidiStreamRequest(receiveMethodPath, passThroughBuffer, passThroughBuffer);
+    const helloTimer = setTimeout(
+      () => this.#scheduleReconnect(attempt, 'timed out waiting for a hello'),
+      handshakeTimeoutMs,
+    );
     const attempt: Attempt = { call, close: () => client.close(), helloTimer };
     this.#state = { step: 'greeting', attempt };
-    call.on('data', (frame: Buffer) => this.#took(attempt, frame));
-    call.on('error', (error: ServiceError) => this.#refused(attempt, error));
-    call.on('end', () => this.#broke(attempt, 'the peer ended the stream'));
-    call.write(toBuffer(helloFrame(self)));
+    call.on('data', (frame: Buffer) => this.#handleFrame(attempt, frame));
+    call.on('error', (error: ServiceError) => this.#handleError(attempt, error));
+    call.on('end', () => this.#scheduleReconnect(attempt, 'the peer ended the stream'));
+    call.write(toBuffer(buildHelloFrame(self)));
   }
 
-  #took(attempt: Attempt, frame: Buffer): void {
+  #handleFrame(attempt: Attempt, frame: Buffer): void {
     const state = this.#state;
     if (state.step === 'stopped' || state.step === 'waiting' || state.attempt !== attempt) return;
-    const { greet, events, log, self } = this.#options;
+    const { verifyHello, events, log, self } = this.#options;
     let messages: ReturnType<typeof decodeMessages>;
     try {
       if (state.step === 'greeting') {
-        greet(frame);
+        verifyHello(frame);
         clearTimeout(attempt.helloTimer);
         this.#state = { step: 'live', attempt };
         this.#attempts = 0;
@@ -90,28 +93,28 @@ export class ReceivingStream {
     } catch (error) {
       // Use the maximum backoff after a protocol violation.
       this.#attempts = Number.MAX_SAFE_INTEGER;
-      this.#broke(attempt, error instanceof Error ? error.message : String(error));
+      this.#scheduleReconnect(attempt, error instanceof Error ? error.message : String(error));
       return;
     }
     events.onMessages(this.#node, messages);
   }
 
-  #refused(attempt: Attempt, error: ServiceError): void {
-    const standing = standingOf(error.metadata);
-    if (standing !== undefined) {
+  #handleError(attempt: Attempt, error: ServiceError): void {
+    const refusal = parseFencingRefusal(error.metadata);
+    if (refusal !== undefined) {
       // The refusal is permanent, so use the maximum backoff.
       this.#attempts = Number.MAX_SAFE_INTEGER;
-      this.#options.events.onRefused?.(this.#node, standing, readProof(error.metadata));
+      this.#options.events.onRefused?.(this.#node, refusal, readFencingProof(error.metadata));
     }
-    this.#broke(attempt, error.details || error.message);
+    this.#scheduleReconnect(attempt, error.details || error.message);
   }
 
-  #broke(attempt: Attempt, reason: string): void {
+  #scheduleReconnect(attempt: Attempt, reason: string): void {
     const state = this.#state;
     if (state.step === 'stopped' || state.step === 'waiting' || state.attempt !== attempt) return;
     const { events, log } = this.#options;
     this.#end(attempt);
-    this.#state = { step: 'waiting', timer: setTimeout(() => this.#open(), this.#waitMs()) };
+    this.#state = { step: 'waiting', timer: setTimeout(() => this.#open(), this.#nextBackoffMs()) };
     // Log only when the reason changes, so that a long outage produces one line.
     if (reason !== this.#lastReason) log({ kind: 'disconnected', node: this.#node, direction: 'receiving', reason });
     this.#lastReason = reason;
@@ -124,9 +127,9 @@ export class ReceivingStream {
     attempt.close();
   }
 
-  #waitMs(): number {
-    const most = Math.min(reconnectMsMax, reconnectMsMin * 2 ** Math.min(this.#attempts, 20));
+  #nextBackoffMs(): number {
+    const backoffMs = Math.min(reconnectMsMax, reconnectMsMin * 2 ** Math.min(this.#attempts, 20));
     this.#attempts++;
-    return most - this.#options.random(Math.floor(most / 2));
+    return backoffMs - this.#options.random(Math.floor(backoffMs / 2));
   }
 }

@@ -1,34 +1,34 @@
 import { status, type ServerDuplexStream } from '@grpc/grpc-js';
 import type { NodeId } from '@lockstep/contract/ids';
-import { type Frame, framesOf } from './frames-of.ts';
+import { type Frame, packFrames } from './frames-of.ts';
 import { appendQueueBytesMax, peerQueueBytesMax } from './limits.ts';
 import type { PeerLog } from './peer-log.ts';
 import type { PeerMessage } from './peers.ts';
 
 /** A frame that is not yet encoded, or an encoded hello. */
-export type Outgoing = Frame | Uint8Array;
-export type FrameStream = ServerDuplexStream<Buffer, Outgoing>;
+export type OutgoingFrame = Frame | Uint8Array;
+export type FrameStream = ServerDuplexStream<Buffer, OutgoingFrame>;
 
 /** Sends messages to one peer over the stream that the peer opened. */
 export class SendingStream {
   readonly node: NodeId;
   readonly #call: FrameStream;
   readonly #log: PeerLog;
-  readonly #onOver: (stream: SendingStream) => void;
+  readonly #onClose: (stream: SendingStream) => void;
   #queuedBytes = 0;
   #isDropping = false;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(options: {
     readonly node: NodeId;
     readonly call: FrameStream;
     readonly log: PeerLog;
-    readonly onOver: (stream: SendingStream) => void;
+    readonly onClose: (stream: SendingStream) => void;
   }) {
     this.node = options.node;
     this.#call = options.call;
     this.#log = options.log;
-    this.#onOver = options.onOver;
+    this.#onClose = options.onClose;
     this.#log({ kind: 'connected', node: this.node, direction: 'sending' });
   }
 
@@ -37,7 +37,7 @@ export class SendingStream {
    * `peerQueueBytesMax`.
    */
   send(messages: readonly PeerMessage[]): void {
-    const kept = this.#queuedBytes > appendQueueBytesMax ? this.#withoutEntries(messages) : messages;
+    const sendable = this.#queuedBytes > appendQueueBytesMax ? this.#withoutEntries(messages) : messages;
     const tooLarge = (message: PeerMessage, bytes: number): void => {
       this.#log({
         kind: 'dropping',
@@ -45,26 +45,26 @@ export class SendingStream {
         reason: `a ${message.kind} message of ${bytes} bytes fits no frame`,
       });
     };
-    for (const frame of framesOf(kept, tooLarge)) this.#write(frame, frame.bytes);
+    for (const frame of packFrames(sendable, tooLarge)) this.#write(frame, frame.bytes);
   }
 
   /** Sends the hello, which must be the first frame. */
-  hello(frame: Uint8Array): void {
+  sendHello(frame: Uint8Array): void {
     this.#write(frame, frame.length);
   }
 
-  over(reason: string, code: status = status.UNAVAILABLE): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+  close(reason: string, code: status = status.UNAVAILABLE): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#log({ kind: 'disconnected', node: this.node, direction: 'sending', reason });
     this.#call.emit('error', { code, details: reason });
-    this.#onOver(this);
+    this.#onClose(this);
   }
 
-  #write(frame: Outgoing, bytes: number): void {
-    if (this.#isOver) return;
+  #write(frame: OutgoingFrame, bytes: number): void {
+    if (this.#isClosed) return;
     if (this.#queuedBytes + bytes > peerQueueBytesMax) {
-      this.over(`stalled with ${this.#queuedBytes} bytes queued`);
+      this.close(`stalled with ${this.#queuedBytes} bytes queued`);
       return;
     }
     this.#queuedBytes += bytes;

@@ -2,17 +2,17 @@ import type { ClientReadableStream, ServerWritableStream, ServiceError } from '@
 import { LockstepError } from '@lockstep/contract/errors';
 import { snapshotChunkBytesMax } from './limits.ts';
 import type { PeerDialer } from './peer-dialer.ts';
-import { asIs, pullSnapshotMethod, toBuffer } from './peer-method.ts';
+import { passThroughBuffer, pullSnapshotMethodPath, toBuffer } from './peer-method.ts';
 import { refuseCall } from './peer-server.ts';
 import type { PeerAddress } from './peers.ts';
 import {
-  chunkAt,
+  toSnapshotChunk,
   decodeChunk,
   decodePullRequest,
   encodeChunk,
   encodePullRequest,
-  type PullHandlers,
-  type PullRequest,
+  type SnapshotPullHandlers,
+  type SnapshotPullRequest,
   type SnapshotSource,
 } from './snapshot-transfer.ts';
 
@@ -22,17 +22,17 @@ export function serveSnapshot(call: ServerWritableStream<Buffer, Buffer>, source
   sendFrom({ call, source, id }, offset);
 }
 
-interface Serving {
+interface Transfer {
   readonly call: ServerWritableStream<Buffer, Buffer>;
   readonly source: SnapshotSource;
   readonly id: string;
 }
 
-function sendFrom(serving: Serving, offset: number): void {
-  const { call, source, id } = serving;
+function sendFrom(transfer: Transfer, offset: number): void {
+  const { call, source, id } = transfer;
   source.read(id, offset, snapshotChunkBytesMax, (read) => {
     if (call.cancelled || call.destroyed) return;
-    const chunk = chunkAt(offset, read);
+    const chunk = toSnapshotChunk(offset, read);
     if (chunk === 'gone') {
       refuseCall(call, new LockstepError('not-found', `snapshot "${id}" has no bytes at ${offset} here`));
       return;
@@ -42,41 +42,41 @@ function sendFrom(serving: Serving, offset: number): void {
       return;
     }
     // Read the next chunk only after this one is sent, so that one chunk is buffered at a time.
-    call.write(toBuffer(encodeChunk(chunk)), () => sendFrom(serving, offset + chunk.data.length));
+    call.write(toBuffer(encodeChunk(chunk)), () => sendFrom(transfer, offset + chunk.data.length));
   });
 }
 
 /** Downloads a snapshot over a dedicated connection, so that it does not delay heartbeats. */
-export function pullFrom(
+export function pullSnapshotFromPeer(
   dialer: PeerDialer,
   peer: PeerAddress,
-  request: PullRequest & { readonly handlers: PullHandlers },
+  request: SnapshotPullRequest & { readonly handlers: SnapshotPullHandlers },
 ): { readonly cancel: () => void } {
   const client = dialer.dial(peer);
   const frame = toBuffer(encodePullRequest({ id: request.id, offset: request.offset }));
-  const call = client.makeServerStreamRequest(pullSnapshotMethod, asIs, asIs, frame);
+  const call = client.makeServerStreamRequest(pullSnapshotMethodPath, passThroughBuffer, passThroughBuffer, frame);
   const close = (): void => {
     call.cancel();
     client.close();
   };
   const pull = new Pull(call, request, close);
-  call.on('data', (data: Buffer) => pull.took(data));
-  call.on('error', (error: ServiceError) => pull.failed(error.details || error.message));
-  call.on('end', () => pull.ended());
+  call.on('data', (data: Buffer) => pull.handleChunk(data));
+  call.on('error', (error: ServiceError) => pull.fail(error.details || error.message));
+  call.on('end', () => pull.handleEnd());
   return { cancel: () => pull.cancel() };
 }
 
 class Pull {
   readonly #call: ClientReadableStream<Buffer>;
-  readonly #handlers: PullHandlers;
+  readonly #handlers: SnapshotPullHandlers;
   readonly #close: () => void;
   #offset: number;
   #total: number | undefined;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(
     call: ClientReadableStream<Buffer>,
-    request: { readonly offset: number; readonly handlers: PullHandlers },
+    request: { readonly offset: number; readonly handlers: SnapshotPullHandlers },
     close: () => void,
   ) {
     this.#call = call;
@@ -85,17 +85,17 @@ class Pull {
     this.#offset = request.offset;
   }
 
-  took(frame: Buffer): void {
-    if (this.#isOver) return;
+  handleChunk(frame: Buffer): void {
+    if (this.#isClosed) return;
     let chunk: ReturnType<typeof decodeChunk>;
     try {
       chunk = decodeChunk(frame);
     } catch (error) {
-      this.failed(error instanceof Error ? error.message : String(error));
+      this.fail(error instanceof Error ? error.message : String(error));
       return;
     }
     if (chunk.offset !== this.#offset || (this.#total !== undefined && chunk.total !== this.#total)) {
-      this.failed(
+      this.fail(
         `received offset ${chunk.offset} of ${chunk.total} bytes, expected ${this.#offset} of ${this.#total ?? 'any'}`,
       );
       return;
@@ -104,28 +104,28 @@ class Pull {
     this.#total = chunk.total;
     this.#call.pause();
     this.#handlers.onChunk(chunk.data, chunk.offset, chunk.total, () => {
-      if (!this.#isOver) this.#call.resume();
+      if (!this.#isClosed) this.#call.resume();
     });
   }
 
   /** Fails if the stream ended early. A stream without chunks means that the snapshot was already complete. */
-  ended(): void {
+  handleEnd(): void {
     if (this.#offset === (this.#total ?? this.#offset)) this.#end(undefined);
-    else this.failed(`the peer ended the snapshot at ${this.#offset} of ${this.#total} bytes`);
+    else this.fail(`the peer ended the snapshot at ${this.#offset} of ${this.#total} bytes`);
   }
 
-  failed(reason: string): void {
+  fail(reason: string): void {
     this.#end(new LockstepError('unavailable', `snapshot pull failed: ${reason}`));
   }
 
   cancel(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#close();
   }
 
   #end(error: LockstepError | undefined): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.cancel();
     if (error === undefined) this.#handlers.onEnd();
     else this.#handlers.onEnd(error);

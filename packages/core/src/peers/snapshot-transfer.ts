@@ -31,7 +31,7 @@ export interface SnapshotSource {
  * Callbacks of a snapshot download: contiguous chunks in order, then one `onEnd`. No callback runs after `onEnd` or
  * `cancel`.
  */
-export interface PullHandlers {
+export interface SnapshotPullHandlers {
   /** Receives a chunk with a verified checksum. Call `next` to receive the following chunk. */
   readonly onChunk: (data: Uint8Array, offset: number, total: number, next: () => void) => void;
   /** Called when the download ends. No error means that all bytes were delivered. */
@@ -43,10 +43,10 @@ export type PullSnapshot = (
   from: NodeId,
   id: string,
   offset: number,
-  handlers: PullHandlers,
+  handlers: SnapshotPullHandlers,
 ) => { readonly cancel: () => void };
 
-export interface PullRequest {
+export interface SnapshotPullRequest {
   readonly id: string;
   readonly offset: number;
 }
@@ -57,16 +57,16 @@ export interface SnapshotChunk {
   readonly data: Uint8Array;
 }
 
-export function encodePullRequest(request: PullRequest): Uint8Array {
+export function encodePullRequest(request: SnapshotPullRequest): Uint8Array {
   const write = (writer: FrameWriter): void => {
     writer.u8(requestFrame);
     writer.text('snapshot id', request.id, frameSnapshotIdBytesMax);
     writer.u53('offset', request.offset);
   };
-  return written(write);
+  return encodeFrame(write);
 }
 
-export function decodePullRequest(frame: Uint8Array): PullRequest {
+export function decodePullRequest(frame: Uint8Array): SnapshotPullRequest {
   const reader = new FrameReader(frame);
   if (reader.u8('kind') !== requestFrame) throw reader.refusal('is not a snapshot request');
   const request = { id: reader.text('snapshot id', frameSnapshotIdBytesMax), offset: reader.u53('offset') };
@@ -82,7 +82,7 @@ export function encodeChunk(chunk: SnapshotChunk): Uint8Array {
     writer.u32(crc32(chunk.data));
     writer.blob(chunk.data);
   };
-  return written(write);
+  return encodeFrame(write);
 }
 
 /** Decodes a chunk. Throws `invalid-input` if it is empty, oversized, extends past `total` or fails its checksum. */
@@ -104,7 +104,7 @@ export function decodeChunk(frame: Uint8Array): SnapshotChunk {
 }
 
 /** Converts a read result to a chunk, `end` if the snapshot is complete, or `gone` if the data is unavailable. */
-export function chunkAt(
+export function toSnapshotChunk(
   offset: number,
   read: { readonly data: Uint8Array; readonly total: number } | undefined,
 ): SnapshotChunk | 'end' | 'gone' {
@@ -114,7 +114,7 @@ export function chunkAt(
   return { offset, total: read.total, data: read.data };
 }
 
-function written(write: (writer: FrameWriter) => void): Uint8Array {
+function encodeFrame(write: (writer: FrameWriter) => void): Uint8Array {
   const sizing = new FrameWriter(undefined);
   write(sizing);
   const writer = new FrameWriter(Buffer.allocUnsafeSlow(sizing.length));

@@ -1,12 +1,12 @@
 import { Metadata } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { StandingRefusal } from './peers.ts';
+import type { FencingRefusal } from './peers.ts';
 
 /** Rejects a known node that was removed or has a different disk. The structured refusal is sent to that node. */
-export class StandingRefused extends LockstepError {
-  readonly refusal: StandingRefusal;
+export class FencingError extends LockstepError {
+  readonly refusal: FencingRefusal;
 
-  constructor(refusal: StandingRefusal, message: string) {
+  constructor(refusal: FencingRefusal, message: string) {
     super('denied', message);
     this.refusal = refusal;
   }
@@ -18,7 +18,7 @@ const indexKey = 'lockstep-membership-index';
 const incarnationKey = 'lockstep-incarnation';
 const proofKey = 'lockstep-proof-bin';
 
-export function standingMetadata(refusal: StandingRefusal, proof: Uint8Array | undefined): Metadata {
+export function encodeFencingMetadata(refusal: FencingRefusal, proof: Uint8Array | undefined): Metadata {
   const metadata = new Metadata();
   metadata.set(kindKey, refusal.kind);
   if (refusal.kind === 'removed') {
@@ -30,21 +30,21 @@ export function standingMetadata(refusal: StandingRefusal, proof: Uint8Array | u
 }
 
 /** Returns the fencing refusal in a call's metadata, or undefined if the call ended for another reason. */
-export function standingOf(metadata: Metadata | undefined): StandingRefusal | undefined {
+export function parseFencingRefusal(metadata: Metadata | undefined): FencingRefusal | undefined {
   const [kind] = metadata?.get(kindKey) ?? [];
-  if (kind === 'other-disk') return { kind, incarnation: numberIn(metadata, incarnationKey) ?? 0 };
-  const epoch = numberIn(metadata, epochKey);
-  const index = numberIn(metadata, indexKey);
+  if (kind === 'other-disk') return { kind, incarnation: readNumber(metadata, incarnationKey) ?? 0 };
+  const epoch = readNumber(metadata, epochKey);
+  const index = readNumber(metadata, indexKey);
   return kind === 'removed' && epoch !== undefined && index !== undefined ? { kind, epoch, index } : undefined;
 }
 
 /** Returns the proof that came with a refusal. Sealed nodes and earlier builds send none. */
-export function readProof(metadata: Metadata | undefined): Uint8Array | undefined {
+export function readFencingProof(metadata: Metadata | undefined): Uint8Array | undefined {
   const [proof] = metadata?.get(proofKey) ?? [];
   return typeof proof === 'string' ? undefined : proof;
 }
 
-function numberIn(metadata: Metadata | undefined, key: string): number | undefined {
+function readNumber(metadata: Metadata | undefined, key: string): number | undefined {
   const [text] = metadata?.get(key) ?? [];
   return typeof text === 'string' && /^\d{1,15}$/.test(text) ? Number(text) : undefined;
 }

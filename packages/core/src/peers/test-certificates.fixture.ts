@@ -12,7 +12,7 @@ export interface TestTls extends PeerTls {
 }
 
 /** Generates a CA and issues one certificate per name. */
-export function certificatesFor(...names: readonly string[]): ReadonlyMap<string, TestTls> {
+export function generateTestCertificates(...names: readonly string[]): ReadonlyMap<string, TestTls> {
   const directory = mkdtempSync(join(tmpdir(), 'certificates-'));
   const file = (name: string): string => join(directory, name);
   const read = (name: string): string => readFileSync(file(name), 'utf8');

@@ -3,13 +3,13 @@ import { writeBytesMax } from '../limits.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { Message, PersistBatch } from '../raft/types.ts';
 
-interface Owed {
+interface PendingBatch {
   readonly batch: PersistBatch;
   readonly messages: Message[];
 }
 
 /** Sequence number of the last durable batch, and the messages that may now be sent. */
-export interface Durable {
+export interface DurableWrite {
   readonly sequence: number;
   readonly messages: readonly Message[];
 }
@@ -21,25 +21,25 @@ export interface Durable {
  */
 export class GroupCommit {
   readonly #store: LogStore;
-  readonly #whenDurable: (durable: Durable) => void;
-  #waiting: Owed[] = [];
-  #writing: readonly Owed[] = [];
+  readonly #onDurable: (durable: DurableWrite) => void;
+  #waiting: PendingBatch[] = [];
+  #writing: readonly PendingBatch[] = [];
 
   /** @param onDurable - Called from the store's write callback. */
-  constructor(store: LogStore, whenDurable: (durable: Durable) => void) {
+  constructor(store: LogStore, onDurable: (durable: DurableWrite) => void) {
     this.#store = store;
-    this.#whenDurable = whenDurable;
+    this.#onDurable = onDurable;
   }
 
   /** Queues a batch and the messages that depend on it. Returns the messages that can be sent immediately. */
   add(batch: PersistBatch | undefined, messages: readonly Message[]): readonly Message[] {
     if (batch !== undefined) {
-      assert(batch.mustSync || owesNothing(batch), `batch ${batch.sequence} changes the log and asks for no fsync`);
+      assert(batch.mustSync || isLogUnchanged(batch), `batch ${batch.sequence} changes the log and asks for no fsync`);
       this.#waiting.push({ batch, messages: [] });
     }
-    const owed = this.#waiting.findLast(mustSync) ?? this.#writing.findLast(mustSync);
-    if (owed === undefined) return messages;
-    owed.messages.push(...messages);
+    const pending = this.#waiting.findLast(mustSync) ?? this.#writing.findLast(mustSync);
+    if (pending === undefined) return messages;
+    pending.messages.push(...messages);
     return [];
   }
 
@@ -52,16 +52,16 @@ export class GroupCommit {
     const writing = this.#take();
     this.#writing = writing;
     this.#store.write(
-      writing.map((owed) => owed.batch),
+      writing.map((pending) => pending.batch),
       () => {
         this.#writing = [];
-        const sequence = writing.reduce((last, owed) => Math.max(last, owed.batch.sequence), 0);
-        this.#whenDurable({ sequence, messages: writing.flatMap((owed) => owed.messages) });
+        const sequence = writing.reduce((last, pending) => Math.max(last, pending.batch.sequence), 0);
+        this.#onDurable({ sequence, messages: writing.flatMap((pending) => pending.messages) });
       },
     );
   }
 
-  #take(): Owed[] {
+  #take(): PendingBatch[] {
     let bytes = 0;
     let count = 0;
     for (const { batch } of this.#waiting) {
@@ -73,10 +73,10 @@ export class GroupCommit {
   }
 }
 
-function mustSync(owed: Owed): boolean {
-  return owed.batch.mustSync;
+function mustSync(pending: PendingBatch): boolean {
+  return pending.batch.mustSync;
 }
 
-function owesNothing(batch: PersistBatch): boolean {
+function isLogUnchanged(batch: PersistBatch): boolean {
   return batch.entries.length === 0 && batch.truncateFrom === undefined && batch.snapshot === undefined;
 }

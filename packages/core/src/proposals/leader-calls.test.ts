@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { type AskOutcome, LeaderCalls } from './leader-calls.ts';
+import { type LeaderRequestOutcome, LeaderClient } from './leader-calls.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { TestCluster } from '../raft/test-cluster.fixture.ts';
 import { defaultTimings } from '../clocks/timings.ts';
@@ -8,12 +8,16 @@ import { defaultTimings } from '../clocks/timings.ts';
 const [self, other] = [NodeId(1), NodeId(2)];
 
 /** Creates a client on a follower whose leader, node 2, never responds. */
-function asking(): { readonly calls: LeaderCalls; readonly sent: PeerMessage[]; readonly clock: { ms: number } } {
+function createClient(): {
+  readonly calls: LeaderClient;
+  readonly sent: PeerMessage[];
+  readonly clock: { ms: number };
+} {
   const cluster = new TestCluster([1, 2, 3]);
   cluster.elect(2);
   const clock = { ms: 0 };
   const sent: PeerMessage[] = [];
-  const calls = new LeaderCalls(
+  const calls = new LeaderClient(
     {
       id: self,
       core: cluster.raft(1),
@@ -28,20 +32,20 @@ function asking(): { readonly calls: LeaderCalls; readonly sent: PeerMessage[]; 
   return { calls, sent, clock };
 }
 
-function outcomeOf(
-  calls: LeaderCalls,
+function requestChange(
+  calls: LeaderClient,
   steps: readonly { readonly kind: 'remove' | 'add-voter'; readonly node: NodeId }[],
-): AskOutcome[] {
-  const outcomes: AskOutcome[] = [];
+): LeaderRequestOutcome[] {
+  const outcomes: LeaderRequestOutcome[] = [];
   const change = { transition: 'auto', steps, context: new Uint8Array(0) } as const;
-  const ask = { kind: 'change', change, ifMembershipIndex: 0, votersMin: 1 } as const;
-  calls.ask(ask, (outcome) => outcomes.push(outcome));
+  const request = { kind: 'change', change, ifMembershipIndex: 0, votersMin: 1 } as const;
+  calls.request(request, (outcome) => outcomes.push(outcome));
   return outcomes;
 }
 
 test('completes a self-removal request when the node learns of its removal', () => {
-  const { calls, sent } = asking();
-  const outcomes = outcomeOf(calls, [{ kind: 'remove', node: self }]);
+  const { calls, sent } = createClient();
+  const outcomes = requestChange(calls, [{ kind: 'remove', node: self }]);
   calls.drain();
   expect(sent).toMatchObject([{ kind: 'ask' }]);
   calls.removed(7);
@@ -49,8 +53,8 @@ test('completes a self-removal request when the node learns of its removal', () 
 });
 
 test('reports an unknown outcome if the self-removal has additional steps', () => {
-  const { calls, clock } = asking();
-  const outcomes = outcomeOf(calls, [
+  const { calls, clock } = createClient();
+  const outcomes = requestChange(calls, [
     { kind: 'remove', node: self },
     { kind: 'add-voter', node: other },
   ]);

@@ -1,41 +1,41 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { asksWaitingMax, leavingMs, transactionBytesMax } from '../limits.ts';
-import type { AskRefusal, LeaderAnswer, LeaderAsk } from '../peers/leader-asks.ts';
+import { pendingLeaderRequestsMax, removalConfirmationTimeoutMs, transactionBytesMax } from '../limits.ts';
+import type { LeaderRefusalReason, LeaderResponse, LeaderRequest } from '../peers/leader-asks.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Clock, Timings } from '../clocks/timings.ts';
 
-export type AskOutcome = LeaderAnswer | { readonly kind: 'unknown' };
-type Done = (outcome: AskOutcome) => void;
+export type LeaderRequestOutcome = LeaderResponse | { readonly kind: 'unknown' };
+type Done = (outcome: LeaderRequestOutcome) => void;
 
-interface Waiting {
-  readonly ask: LeaderAsk;
+interface QueuedRequest {
+  readonly request: LeaderRequest;
   readonly done: Done;
   readonly deadlineMs: number;
   /** Latest refusal, which is returned if the deadline passes. */
-  readonly refused: LeaderAnswer & { readonly kind: 'refused' };
+  readonly refused: LeaderResponse & { readonly kind: 'refused' };
 }
 
 /** A request sent to a leader, which may be this node. */
-interface Given {
-  readonly waiting: Waiting;
+interface InFlightRequest {
+  readonly waiting: QueuedRequest;
   readonly leader: NodeId;
   readonly deadlineMs: number;
 }
 
-export interface LeaderCallsOptions {
+export interface LeaderClientOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly clock: Clock;
   readonly timings: Timings;
   /** Executes a request on the leader and calls `done` once. */
-  readonly handle: (ask: LeaderAsk, done: (answer: LeaderAnswer) => void) => void;
+  readonly handle: (request: LeaderRequest, done: (response: LeaderResponse) => void) => void;
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly wake: () => void;
 }
 
 /** Refusals that had no effect and may succeed later or on the next leader. */
-const worthAnotherTry: ReadonlySet<AskRefusal> = new Set(['no-leader', 'transferring', 'not-ready']);
+const retryableReasons: ReadonlySet<LeaderRefusalReason> = new Set(['no-leader', 'transferring', 'not-ready']);
 
 const noLeader = { kind: 'refused', reason: 'no-leader', text: 'the cluster has no leader at the moment' } as const;
 
@@ -43,10 +43,10 @@ const noLeader = { kind: 'refused', reason: 'no-leader', text: 'the cluster has 
  * Sends administrative requests to the leader. A request is retried only if it certainly had no effect, and the
  * recipient never forwards it. A lost response yields `unknown`, except that read-only requests are retried.
  */
-export class LeaderCalls {
-  readonly #options: LeaderCallsOptions;
-  #waiting: Waiting[] = [];
-  readonly #given = new Map<number, Given>();
+export class LeaderClient {
+  readonly #options: LeaderClientOptions;
+  #waiting: QueuedRequest[] = [];
+  readonly #inFlight = new Map<number, InFlightRequest>();
   /** Self-removal requests whose response was lost. Any peer can still confirm the removal. */
   #leaving: { readonly done: Done; readonly deadlineMs: number }[] = [];
   #nextId: number;
@@ -54,7 +54,7 @@ export class LeaderCalls {
   #refusedBy: NodeId | undefined;
   #isClosed = false;
 
-  constructor(options: LeaderCallsOptions, firstId: number) {
+  constructor(options: LeaderClientOptions, firstId: number) {
     this.#options = options;
     this.#nextId = firstId;
   }
@@ -64,33 +64,33 @@ export class LeaderCalls {
   }
 
   /** Queues a request. Calls `done` once, within the leader wait and forward timeouts. */
-  ask(ask: LeaderAsk, done: Done): void {
+  request(request: LeaderRequest, done: Done): void {
     if (this.#isClosed) return done(noLeader);
-    if ('data' in ask && ask.data.length > transactionBytesMax)
+    if ('data' in request && request.data.length > transactionBytesMax)
       return done({ kind: 'refused', reason: 'too-large', text: 'the request to the leader is too large' });
-    if (this.#waiting.length + this.#given.size + this.#leaving.length >= asksWaitingMax)
+    if (this.#waiting.length + this.#inFlight.size + this.#leaving.length >= pendingLeaderRequestsMax)
       return done({ kind: 'refused', reason: 'busy', text: 'too many requests wait for the leader' });
     const { clock, timings } = this.#options;
-    this.#waiting.push({ ask, done, deadlineMs: clock.nowMs() + timings.leaderWaitMs, refused: noLeader });
+    this.#waiting.push({ request, done, deadlineMs: clock.nowMs() + timings.leaderWaitMs, refused: noLeader });
     this.#options.wake();
   }
 
-  receive(from: NodeId, id: number, ask: LeaderAsk): void {
-    const respond = (given: LeaderAnswer): void => this.#options.send(from, { kind: 'answer', id, answer: given });
+  receive(from: NodeId, id: number, request: LeaderRequest): void {
+    const respond = (sent: LeaderResponse): void => this.#options.send(from, { kind: 'answer', id, answer: sent });
     if (this.#options.core.role !== 'leader') return respond(noLeader);
-    this.#options.handle(ask, respond);
+    this.#options.handle(request, respond);
   }
 
-  answered(from: NodeId, id: number, answer: LeaderAnswer): void {
-    const given = this.#given.get(id);
-    if (given === undefined || given.leader !== from) return;
-    this.#given.delete(id);
-    this.#settle(given.waiting, answer, from);
+  handleResponse(from: NodeId, id: number, response: LeaderResponse): void {
+    const sent = this.#inFlight.get(id);
+    if (sent === undefined || sent.leader !== from) return;
+    this.#inFlight.delete(id);
+    this.#settle(sent.waiting, response, from);
   }
 
   /** Handles a broken stream. Requests sent on it may or may not have been executed. */
   disconnected(node: NodeId): void {
-    for (const [id, given] of this.#given) if (given.leader === node) this.#lose(id, given);
+    for (const [id, sent] of this.#inFlight) if (sent.leader === node) this.#handleLostResponse(id, sent);
   }
 
   /** Sends queued requests to the leader. Call once per loop iteration. */
@@ -98,7 +98,7 @@ export class LeaderCalls {
     if (this.#waiting.length === 0) return;
     const { leader } = this.#options.core;
     if (leader === 0 || leader === this.#refusedBy) return;
-    for (const waiting of this.#takeAll()) this.#give(leader, waiting);
+    for (const waiting of this.#takeAll()) this.#send(leader, waiting);
   }
 
   /** Fails requests that are past their deadline. Call once per tick. */
@@ -109,7 +109,7 @@ export class LeaderCalls {
       if (waiting.deadlineMs <= nowMs) waiting.done(waiting.refused);
       else this.#waiting.push(waiting);
     }
-    for (const [id, given] of this.#given) if (given.deadlineMs <= nowMs) this.#lose(id, given);
+    for (const [id, sent] of this.#inFlight) if (sent.deadlineMs <= nowMs) this.#handleLostResponse(id, sent);
     const late = this.#leaving.filter(({ deadlineMs }) => deadlineMs <= nowMs);
     this.#leaving = this.#leaving.filter((leaving) => !late.includes(leaving));
     for (const { done } of late) done({ kind: 'unknown' });
@@ -120,13 +120,13 @@ export class LeaderCalls {
     const changed = { kind: 'changed', index } as const;
     for (const { done } of this.#leaving.splice(0)) done(changed);
     // Do not wait for the leader's response, which may never arrive after the removal.
-    for (const [id, { waiting }] of this.#given) {
-      if (!this.#isOwnRemoval(waiting.ask)) continue;
-      this.#given.delete(id);
+    for (const [id, { waiting }] of this.#inFlight) {
+      if (!this.#isOwnRemoval(waiting.request)) continue;
+      this.#inFlight.delete(id);
       waiting.done(changed);
     }
     for (const waiting of this.#takeAll()) {
-      if (this.#isOwnRemoval(waiting.ask)) waiting.done(changed);
+      if (this.#isOwnRemoval(waiting.request)) waiting.done(changed);
       else this.#waiting.push(waiting);
     }
   }
@@ -135,43 +135,45 @@ export class LeaderCalls {
     this.#isClosed = true;
     for (const { done } of this.#leaving.splice(0)) done({ kind: 'unknown' });
     for (const waiting of this.#takeAll()) waiting.done(waiting.refused);
-    for (const [id, { waiting }] of this.#given) {
-      this.#given.delete(id);
+    for (const [id, { waiting }] of this.#inFlight) {
+      this.#inFlight.delete(id);
       waiting.done({ kind: 'unknown' });
     }
   }
 
-  #give(leader: NodeId, waiting: Waiting): void {
+  #send(leader: NodeId, waiting: QueuedRequest): void {
     const { id: from, clock, timings, send, handle } = this.#options;
-    const { ask } = waiting;
+    const { request } = waiting;
     const id = this.#nextId++;
-    this.#given.set(id, { waiting, leader, deadlineMs: clock.nowMs() + timings.forwardTimeoutMs });
-    if (leader === from) handle(ask, (answer) => this.answered(from, id, answer));
-    else send(leader, { kind: 'ask', from, id, ask });
+    this.#inFlight.set(id, { waiting, leader, deadlineMs: clock.nowMs() + timings.forwardTimeoutMs });
+    if (leader === from) handle(request, (response) => this.handleResponse(from, id, response));
+    else send(leader, { kind: 'ask', from, id, ask: request });
   }
 
-  #settle(waiting: Waiting, answer: LeaderAnswer, by: NodeId): void {
-    if (answer.kind !== 'refused' || !worthAnotherTry.has(answer.reason) || this.#isClosed) return waiting.done(answer);
+  #settle(waiting: QueuedRequest, response: LeaderResponse, by: NodeId): void {
+    if (response.kind !== 'refused' || !retryableReasons.has(response.reason) || this.#isClosed)
+      return waiting.done(response);
     this.#refusedBy = by;
-    this.#waiting.push({ ...waiting, refused: answer });
+    this.#waiting.push({ ...waiting, refused: response });
   }
 
-  #lose(id: number, { waiting }: Given): void {
-    this.#given.delete(id);
-    const { ask, done } = waiting;
-    if (ask.kind === 'members' || ask.kind === 'autopilot') this.#waiting.push(waiting);
-    else if (this.#isOwnRemoval(ask)) this.#leaving.push({ done, deadlineMs: this.#options.clock.nowMs() + leavingMs });
+  #handleLostResponse(id: number, { waiting }: InFlightRequest): void {
+    this.#inFlight.delete(id);
+    const { request, done } = waiting;
+    if (request.kind === 'members' || request.kind === 'autopilot') this.#waiting.push(waiting);
+    else if (this.#isOwnRemoval(request))
+      this.#leaving.push({ done, deadlineMs: this.#options.clock.nowMs() + removalConfirmationTimeoutMs });
     else done({ kind: 'unknown' });
   }
 
   /** Returns whether removing this node is the only step. A removal notice cannot confirm other steps. */
-  #isOwnRemoval(ask: LeaderAsk): boolean {
-    if (ask.kind !== 'change') return false;
-    const [step, ...others] = ask.change.steps;
+  #isOwnRemoval(request: LeaderRequest): boolean {
+    if (request.kind !== 'change') return false;
+    const [step, ...others] = request.change.steps;
     return others.length === 0 && step?.kind === 'remove' && step.node === this.#options.id;
   }
 
-  #takeAll(): Waiting[] {
+  #takeAll(): QueuedRequest[] {
     const all = this.#waiting;
     this.#waiting = [];
     return all;

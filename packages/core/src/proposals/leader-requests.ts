@@ -1,73 +1,77 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { Autopilot, type AutopilotHost } from '../autopilot/autopilot.ts';
 import type { ClusterHealth } from '../autopilot/condition.ts';
-import type { DiskCare } from '../disk/disk-care.ts';
-import { LeaderCalls, type LeaderCallsOptions } from './leader-calls.ts';
-import { HandOvers } from '../members/hand-overs.ts';
-import { Incarnations } from '../members/incarnations.ts';
+import type { DiskHealthMonitor } from '../disk/disk-care.ts';
+import { LeaderClient, type LeaderClientOptions } from './leader-calls.ts';
+import { LeaderTransfers } from '../members/hand-overs.ts';
+import { IncarnationRecorder } from '../members/incarnations.ts';
 import { MembershipChanges, type MembershipChangesOptions } from '../members/membership-changes.ts';
 import {
-  autopilotOutcome,
-  changeOutcome,
-  controlOutcome,
-  handOverOutcome,
-  hostOutcome,
-  membersOutcome,
+  toAutopilotOutcome,
+  toMembershipOutcome,
+  toProposeOutcome,
+  toLeaderTransferOutcome,
+  toHostOutcome,
+  toMembersOutcome,
 } from '../members/outcomes.ts';
-import { changeOf } from '../members/plan-change.ts';
+import { buildMembershipChange } from '../members/plan-change.ts';
 import type { NodeOptions } from '../node-options.ts';
-import type { LeaderAnswer, LeaderAsk } from '../peers/leader-asks.ts';
+import type { LeaderResponse, LeaderRequest } from '../peers/leader-asks.ts';
 import type { Consensus, MembershipOutcome, MembershipRequest, ProposeOutcome } from '../port.ts';
-import { firstRequestId, type Proposals } from './proposals.ts';
+import { generateFirstRequestId, type ProposalQueue } from './proposals.ts';
 import { decodeMembershipChange, encodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Entry, Membership } from '../raft/types.ts';
 
-export interface LeaderRequestsOptions
-  extends Omit<LeaderCallsOptions, 'handle'>,
+export interface LeaderRequestServiceOptions
+  extends Omit<LeaderClientOptions, 'handle'>,
     Omit<MembershipChangesOptions, 'heardMs'> {
-  readonly proposals: Proposals;
+  readonly proposals: ProposalQueue;
   /** Incarnation (disk id) of this node, if it has one. */
   readonly incarnation?: number;
   /** Returns a random integer in [0, below). */
   readonly random: (below: number) => number;
   readonly autopilot?: AutopilotHost;
   readonly onHostAsked?: NodeOptions['onHostAsked'];
-  readonly disk: Pick<DiskCare, 'reportOf'>;
+  readonly disk: Pick<DiskHealthMonitor, 'getReport'>;
   readonly enter: (run: () => void) => void;
 }
 
 /** Sends and serves all leader requests other than transactions and reads. */
-export class LeaderRequests {
-  readonly calls: LeaderCalls;
-  readonly #options: LeaderRequestsOptions;
+export class LeaderRequestService {
+  readonly calls: LeaderClient;
+  readonly #options: LeaderRequestServiceOptions;
   readonly #changes: MembershipChanges;
-  readonly #handOvers: HandOvers;
-  readonly #incarnations: Incarnations;
+  readonly #transfers: LeaderTransfers;
+  readonly #incarnations: IncarnationRecorder;
   readonly #autopilot: Autopilot | undefined;
-  readonly #heardMs = new Map<NodeId, number>();
+  readonly #lastContactAtMs = new Map<NodeId, number>();
 
-  constructor(options: LeaderRequestsOptions) {
+  constructor(options: LeaderRequestServiceOptions) {
     this.#options = options;
-    this.#changes = new MembershipChanges({ ...options, heardMs: (node) => this.#heardMs.get(node) });
-    this.#handOvers = new HandOvers(options);
-    this.#incarnations = new Incarnations({ ...options, changes: this.#changes, own: options.incarnation });
+    this.#changes = new MembershipChanges({ ...options, lastContactAtMs: (node) => this.#lastContactAtMs.get(node) });
+    this.#transfers = new LeaderTransfers(options);
+    this.#incarnations = new IncarnationRecorder({ ...options, changes: this.#changes, own: options.incarnation });
     this.#autopilot = this.#newAutopilot(options.autopilot);
-    const handle = (ask: LeaderAsk, done: (answer: LeaderAnswer) => void): void => this.#handle(ask, done);
-    this.calls = new LeaderCalls({ ...options, handle }, firstRequestId(options.random));
+    const handle = (request: LeaderRequest, done: (response: LeaderResponse) => void): void =>
+      this.#handle(request, done);
+    this.calls = new LeaderClient({ ...options, handle }, generateFirstRequestId(options.random));
   }
 
   /** The `Consensus` methods that this class implements. */
   get port(): Pick<
     Consensus,
-    'changeMembership' | 'handOver' | 'members' | 'autopilot' | 'proposeControl' | 'askLeadersHost'
+    'changeMembership' | 'requestLeaderTransfer' | 'members' | 'autopilot' | 'proposeControl' | 'callLeaderHost'
   > {
     return {
       changeMembership: (request, done) => this.#changeMembership(request, done),
-      handOver: (to, done) =>
-        this.calls.ask({ kind: 'hand-over', to: to ?? NodeId(0) }, (answer) => done(handOverOutcome(answer))),
-      members: (done) => this.calls.ask({ kind: 'members' }, (answer) => done(membersOutcome(answer))),
-      autopilot: (done) => this.calls.ask({ kind: 'autopilot' }, (answer) => done(autopilotOutcome(answer))),
-      askLeadersHost: (data, done) => this.calls.ask({ kind: 'host', data }, (answer) => done(hostOutcome(answer))),
+      requestLeaderTransfer: (to, done) =>
+        this.calls.request({ kind: 'hand-over', to: to ?? NodeId(0) }, (response) =>
+          done(toLeaderTransferOutcome(response)),
+        ),
+      members: (done) => this.calls.request({ kind: 'members' }, (response) => done(toMembersOutcome(response))),
+      autopilot: (done) => this.calls.request({ kind: 'autopilot' }, (response) => done(toAutopilotOutcome(response))),
+      callLeaderHost: (data, done) =>
+        this.calls.request({ kind: 'host', data }, (response) => done(toHostOutcome(response))),
       proposeControl: (data, done) => this.#proposeControl(data, done),
     };
   }
@@ -78,13 +82,13 @@ export class LeaderRequests {
   }
 
   /** Updates a peer's last contact time. */
-  heard(from: NodeId): void {
-    this.#heardMs.set(from, this.#options.clock.nowMs());
+  recordContact(from: NodeId): void {
+    this.#lastContactAtMs.set(from, this.#options.clock.nowMs());
   }
 
   /** Records the incarnation (disk id) that a peer presented. */
-  shown(node: NodeId, incarnation: number): void {
-    this.#incarnations.shown(node, incarnation);
+  observeIncarnation(node: NodeId, incarnation: number): void {
+    this.#incarnations.observe(node, incarnation);
   }
 
   /** Called when a membership entry is applied locally. */
@@ -100,7 +104,7 @@ export class LeaderRequests {
   /** Runs periodic work and expires pending requests. Call once per tick. */
   expire(): void {
     this.#incarnations.record();
-    this.#handOvers.expire();
+    this.#transfers.expire();
     this.#changes.expire();
     this.#autopilot?.tick();
     this.calls.expire();
@@ -109,16 +113,18 @@ export class LeaderRequests {
   #changeMembership(request: MembershipRequest, done: (outcome: MembershipOutcome) => void): void {
     const { ifMembershipIndex = LogIndex(0), votersMin = 1 } = request;
     // Round-trip the change, so that encoding errors are thrown to the caller before it reaches the leader.
-    const change = decodeMembershipChange(encodeMembershipChange(changeOf(request)));
-    this.calls.ask({ kind: 'change', change, ifMembershipIndex, votersMin }, (answer) => done(changeOutcome(answer)));
+    const change = decodeMembershipChange(encodeMembershipChange(buildMembershipChange(request)));
+    this.calls.request({ kind: 'change', change, ifMembershipIndex, votersMin }, (response) =>
+      done(toMembershipOutcome(response)),
+    );
   }
 
   /** Proposes a control entry. On the leader, `done` is called synchronously. */
   #proposeControl(data: Uint8Array, done: (outcome: ProposeOutcome) => void): void {
     const { core, proposals } = this.#options;
-    const answered = (answer: Parameters<typeof controlOutcome>[0]): void => done(controlOutcome(answer));
-    if (core.role === 'leader') proposals.appendControl(data, answered);
-    else this.calls.ask({ kind: 'control', data }, answered);
+    const onResponse = (response: Parameters<typeof toProposeOutcome>[0]): void => done(toProposeOutcome(response));
+    if (core.role === 'leader') proposals.appendControl(data, onResponse);
+    else this.calls.request({ kind: 'control', data }, onResponse);
   }
 
   #newAutopilot(host: AutopilotHost | undefined): Autopilot | undefined {
@@ -128,12 +134,12 @@ export class LeaderRequests {
       ...this.#options,
       host,
       view: () => this.#changes.view(),
-      reportOf: (node) => disk.reportOf(node),
-      change: (ask, done) => this.#changes.change(ask, done),
+      getReport: (node) => disk.getReport(node),
+      change: (request, done) => this.#changes.change(request, done),
     });
   }
 
-  #condition(): LeaderAnswer {
+  #getAutopilotState(): LeaderResponse {
     const { autopilot: host } = this.#options;
     const members = this.#autopilot?.conditions();
     if (host === undefined) return { kind: 'refused', reason: 'invalid', text: 'the leader has no autopilot' };
@@ -142,29 +148,29 @@ export class LeaderRequests {
     return { kind: 'autopilot', view: this.#changes.view(), condition: { members, heldBy: host.heldBy() ?? '' } };
   }
 
-  #askHost(asked: Uint8Array, done: (answer: LeaderAnswer) => void): void {
+  #callHost(request: Uint8Array, done: (response: LeaderResponse) => void): void {
     const { onHostAsked, enter } = this.#options;
     if (onHostAsked === undefined)
-      return done({ kind: 'refused', reason: 'invalid', text: 'the leader\'s host does not accept requests' });
-    onHostAsked(asked, (data) => enter(() => done({ kind: 'host', data })));
+      return done({ kind: 'refused', reason: 'invalid', text: "the leader's host does not accept requests" });
+    onHostAsked(request, (data) => enter(() => done({ kind: 'host', data })));
   }
 
-  #handle(ask: LeaderAsk, done: (answer: LeaderAnswer) => void): void {
-    switch (ask.kind) {
+  #handle(request: LeaderRequest, done: (response: LeaderResponse) => void): void {
+    switch (request.kind) {
       case 'change':
-        return this.#changes.change(ask, done);
+        return this.#changes.change(request, done);
       case 'control':
-        return this.#options.proposals.appendControl(ask.data, done);
+        return this.#options.proposals.appendControl(request.data, done);
       case 'hand-over':
-        return this.#handOvers.begin(ask.to, done);
+        return this.#transfers.begin(request.to, done);
       case 'members':
         return done({ kind: 'members', view: this.#changes.view() });
       case 'autopilot':
-        return done(this.#condition());
+        return done(this.#getAutopilotState());
       case 'host':
-        return this.#askHost(ask.data, done);
+        return this.#callHost(request.data, done);
       default:
-        return ask satisfies never;
+        return request satisfies never;
     }
   }
 }

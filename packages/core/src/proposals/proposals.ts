@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import type { DiskCare } from '../disk/disk-care.ts';
-import type { Leadership } from '../driver/leadership.ts';
+import type { DiskHealthMonitor } from '../disk/disk-care.ts';
+import type { LeaderReadiness } from '../driver/leadership.ts';
 import {
   entryBytesMax,
   proposalBytesWaitingMax,
@@ -11,49 +11,49 @@ import {
   transactionsPerEntryMax,
 } from '../limits.ts';
 import type { LogTime } from '../clocks/log-time.ts';
-import type { AskRefusal, LeaderAnswer } from '../peers/leader-asks.ts';
+import type { LeaderRefusalReason, LeaderResponse } from '../peers/leader-asks.ts';
 import type { PeerMessage, RefusedReason } from '../peers/peers.ts';
 import type { ProposeOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { Proposed } from '../raft/types.ts';
+import type { ProposeResult } from '../raft/types.ts';
 import type { Clock, Timings } from '../clocks/timings.ts';
 
 type Done = (outcome: ProposeOutcome) => void;
 type PeerOutcome = Extract<PeerMessage, { kind: 'proposed' }>['outcome'];
 
 /** A queued local transaction, or a peer's batch. A batch is never split across entries. */
-type Waiting = { readonly bytes: number; readonly deadlineMs: number } & (
+type QueuedProposal = { readonly bytes: number; readonly deadlineMs: number } & (
   | { readonly from: 'here'; readonly transaction: Uint8Array; readonly done: Done }
   | { readonly from: 'peer'; readonly node: NodeId; readonly id: number; readonly transactions: readonly Uint8Array[] }
 );
-type Own = Extract<Waiting, { from: 'here' }>;
+type LocalProposal = Extract<QueuedProposal, { from: 'here' }>;
 
 interface Forwarded {
   readonly leader: NodeId;
-  readonly sent: readonly Own[];
+  readonly sent: readonly LocalProposal[];
   readonly deadlineMs: number;
 }
 
-export interface ProposalsOptions {
+export interface ProposalQueueOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly machine: StateMachine;
-  readonly leadership: Leadership;
+  readonly leadership: LeaderReadiness;
   readonly time: LogTime;
   readonly clock: Clock;
   readonly timings: Timings;
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly wake: () => void;
-  readonly disk: Pick<DiskCare, 'isExhausted' | 'isStalled' | 'refusesWrites'>;
+  readonly disk: Pick<DiskHealthMonitor, 'isExhausted' | 'isStalled' | 'refusesWrites'>;
 }
 
 /**
  * Forwards transactions to the leader, which appends them as one entry per loop iteration. The recipient never forwards
  * them again. `refused` is reported only if a transaction was certainly not appended.
  */
-export class Proposals {
-  readonly #options: ProposalsOptions;
-  #waiting: Waiting[] = [];
+export class ProposalQueue {
+  readonly #options: ProposalQueueOptions;
+  #waiting: QueuedProposal[] = [];
   #waitingCount = 0;
   #waitingBytes = 0;
   #forwarded = new Map<number, Forwarded>();
@@ -68,7 +68,7 @@ export class Proposals {
   unknownCount = 0;
   forwardedTotal = 0;
 
-  constructor(options: ProposalsOptions, firstId: number) {
+  constructor(options: ProposalQueueOptions, firstId: number) {
     this.#options = options;
     this.#nextId = firstId;
   }
@@ -89,16 +89,15 @@ export class Proposals {
   }
 
   /** Appends an unencrypted control entry. This node must be the leader, but may be sealed. */
-  appendControl(data: Uint8Array, done: (answer: LeaderAnswer) => void): void {
-    const refuse = (reason: AskRefusal, text: string): void => done({ kind: 'refused', reason, text });
+  appendControl(data: Uint8Array, done: (response: LeaderResponse) => void): void {
+    const refuse = (reason: LeaderRefusalReason, text: string): void => done({ kind: 'refused', reason, text });
     if (data.length > transactionBytesMax) return refuse('too-large', 'a control entry is too large');
     if (this.#options.disk.isExhausted) return refuse('disk-full', 'the disk of the leader is full');
     const proposed = this.#options.core.propose([data], 'control');
     this.#options.wake();
     if (proposed.kind === 'appended')
       return done({ kind: 'appended', index: proposed.firstIndex, term: proposed.term });
-    if (proposed.reason === 'uncommitted-limit')
-      return refuse('busy', 'the leader has too many uncommitted entries');
+    if (proposed.reason === 'uncommitted-limit') return refuse('busy', 'the leader has too many uncommitted entries');
     return refuse('no-leader', 'this node is not accepting proposals');
   }
 
@@ -107,11 +106,11 @@ export class Proposals {
     const bytes = transactions.reduce((sum, transaction) => sum + transaction.length, 0);
     const fits = bytes <= entryBytesMax && transactions.length <= transactionsPerEntryMax;
     if (!fits || transactions.some((transaction) => transaction.length > transactionBytesMax)) {
-      this.#answer(node, id, { kind: 'refused', reason: 'too-large' });
+      this.#respond(node, id, { kind: 'refused', reason: 'too-large' });
     } else if (!this.#options.leadership.isLeader()) {
-      this.#answer(node, id, { kind: 'refused', reason: 'no-leader' });
+      this.#respond(node, id, { kind: 'refused', reason: 'no-leader' });
     } else if (!this.#hasRoom(transactions.length, bytes)) {
-      this.#answer(node, id, { kind: 'refused', reason: 'busy' });
+      this.#respond(node, id, { kind: 'refused', reason: 'busy' });
     } else if (transactions.length > 0) {
       const deadlineMs = this.#options.clock.nowMs() + this.#options.timings.leaderWaitMs;
       this.#push({ from: 'peer', node, id, transactions, bytes, deadlineMs });
@@ -119,24 +118,25 @@ export class Proposals {
   }
 
   /** Handles the leader's response to a forwarded batch. */
-  answered(id: number, outcome: PeerOutcome): void {
+  handleResponse(id: number, outcome: PeerOutcome): void {
     const forwarded = this.#takeForwarded(id);
     if (forwarded === undefined) return;
     if (outcome.kind === 'appended') {
       const { index, term, firstOrdinal } = outcome;
-      for (const [position, own] of forwarded.sent.entries()) own.done(appended(index, term, firstOrdinal + position));
+      for (const [position, local] of forwarded.sent.entries())
+        local.done(appended(index, term, firstOrdinal + position));
     } else if (outcome.reason === 'no-leader' || outcome.reason === 'sealed') {
       // The batch was not appended, so requeue it with its original deadline.
       this.#refusedBy = forwarded.leader;
-      for (const own of forwarded.sent) this.#push(own);
+      for (const local of forwarded.sent) this.#push(local);
     } else {
-      for (const own of forwarded.sent) own.done(refused(outcome.reason));
+      for (const local of forwarded.sent) local.done(refused(outcome.reason));
     }
   }
 
   /** Reports an unknown outcome for transactions forwarded on a broken stream. */
   disconnected(node: NodeId): void {
-    for (const [id, forwarded] of this.#forwarded) if (forwarded.leader === node) this.#giveUp(id);
+    for (const [id, forwarded] of this.#forwarded) if (forwarded.leader === node) this.#failAsUnknown(id);
   }
 
   /** Appends queued transactions or forwards them to the leader. Called in every loop iteration. */
@@ -168,13 +168,13 @@ export class Proposals {
         else this.#push(waiting);
       }
     }
-    for (const [id, forwarded] of this.#forwarded) if (forwarded.deadlineMs <= nowMs) this.#giveUp(id);
+    for (const [id, forwarded] of this.#forwarded) if (forwarded.deadlineMs <= nowMs) this.#failAsUnknown(id);
   }
 
   close(): void {
     this.#isClosed = true;
     this.#refuseAll('no-leader');
-    for (const id of this.#forwarded.keys()) this.#giveUp(id);
+    for (const id of this.#forwarded.keys()) this.#failAsUnknown(id);
   }
 
   #append(): void {
@@ -185,31 +185,34 @@ export class Proposals {
     const transactions = taken.flatMap((waiting) =>
       waiting.from === 'here' ? [waiting.transaction] : waiting.transactions,
     );
-    const place = { index: LogIndex(core.lastIndex + 1), term: core.term };
-    const proposed = core.propose([encoder.encode(place, time.now(), transactions)], 'transactions');
-    if (proposed.kind === 'dropped') return this.#putBack(taken, proposed);
+    const position = { index: LogIndex(core.lastIndex + 1), term: core.term };
+    const proposed = core.propose([encoder.encode(position, time.now(), transactions)], 'transactions');
+    if (proposed.kind === 'dropped') return this.#requeue(taken, proposed);
     assert(
-      proposed.firstIndex === place.index && proposed.term === place.term,
+      proposed.firstIndex === position.index && proposed.term === position.term,
       'an entry was appended at a different position than it was encrypted for',
     );
-    this.#tellPlaces(taken, place);
+    this.#reportPositions(taken, position);
     if (this.#waiting.length > 0) this.#options.wake();
   }
 
-  #tellPlaces(taken: readonly Waiting[], place: { readonly index: LogIndex; readonly term: Term }): void {
+  #reportPositions(
+    taken: readonly QueuedProposal[],
+    position: { readonly index: LogIndex; readonly term: Term },
+  ): void {
     let ordinal = 0;
     for (const waiting of taken) {
       if (waiting.from === 'here') {
-        waiting.done(appended(place.index, place.term, ordinal));
+        waiting.done(appended(position.index, position.term, ordinal));
         ordinal++;
       } else {
-        this.#answer(waiting.node, waiting.id, { kind: 'appended', ...place, firstOrdinal: ordinal });
+        this.#respond(waiting.node, waiting.id, { kind: 'appended', ...position, firstOrdinal: ordinal });
         ordinal += waiting.transactions.length;
       }
     }
   }
 
-  #putBack(taken: readonly Waiting[], dropped: Extract<Proposed, { kind: 'dropped' }>): void {
+  #requeue(taken: readonly QueuedProposal[], dropped: Extract<ProposeResult, { kind: 'dropped' }>): void {
     const later = this.#takeAll();
     for (const waiting of [...taken, ...later]) this.#push(waiting);
     // The proposals stay queued until an entry commits, a transfer ends or their deadline passes.
@@ -220,20 +223,20 @@ export class Proposals {
   #forward(leader: NodeId): void {
     const { id: from, clock, timings, send } = this.#options;
     while (this.#waiting.length > 0 && this.#forwardedCount < proposalsForwardedMax) {
-      const sent = this.#takeForEntry().filter((waiting): waiting is Own => waiting.from === 'here');
+      const sent = this.#takeForEntry().filter((waiting): waiting is LocalProposal => waiting.from === 'here');
       const id = this.#nextId++;
       this.#forwarded.set(id, { leader, sent, deadlineMs: clock.nowMs() + timings.forwardTimeoutMs });
       this.#forwardedCount += sent.length;
       this.forwardedTotal += sent.length;
-      send(leader, { kind: 'propose', from, id, transactions: sent.map((own) => own.transaction) });
+      send(leader, { kind: 'propose', from, id, transactions: sent.map((local) => local.transaction) });
     }
   }
 
-  #giveUp(id: number): void {
+  #failAsUnknown(id: number): void {
     const forwarded = this.#takeForwarded(id);
-    for (const own of forwarded?.sent ?? []) {
+    for (const local of forwarded?.sent ?? []) {
       this.unknownCount++;
-      own.done({ kind: 'unknown' });
+      local.done({ kind: 'unknown' });
     }
   }
 
@@ -246,36 +249,36 @@ export class Proposals {
   }
 
   /** Dequeues as many proposals as fit in one entry. */
-  #takeForEntry(): Waiting[] {
+  #takeForEntry(): QueuedProposal[] {
     let bytes = 0;
     let transactions = 0;
     let items = 0;
     for (const waiting of this.#waiting) {
       bytes += waiting.bytes;
-      transactions += countOf(waiting);
+      transactions += countTransactions(waiting);
       if (items > 0 && (bytes > entryBytesMax || transactions > transactionsPerEntryMax)) break;
       items++;
     }
     return this.#remove(this.#waiting.splice(0, items));
   }
 
-  #takeAll(): Waiting[] {
+  #takeAll(): QueuedProposal[] {
     const all = this.#waiting;
     this.#waiting = [];
     return this.#remove(all);
   }
 
-  #remove(taken: Waiting[]): Waiting[] {
+  #remove(taken: QueuedProposal[]): QueuedProposal[] {
     for (const waiting of taken) {
-      this.#waitingCount -= countOf(waiting);
+      this.#waitingCount -= countTransactions(waiting);
       this.#waitingBytes -= waiting.bytes;
     }
     return taken;
   }
 
-  #push(waiting: Waiting): void {
+  #push(waiting: QueuedProposal): void {
     this.#waiting.push(waiting);
-    this.#waitingCount += countOf(waiting);
+    this.#waitingCount += countTransactions(waiting);
     this.#waitingBytes += waiting.bytes;
   }
 
@@ -295,17 +298,17 @@ export class Proposals {
     }
   }
 
-  #refuse(waiting: Waiting, reason: RefusedReason): void {
+  #refuse(waiting: QueuedProposal, reason: RefusedReason): void {
     if (waiting.from === 'here') waiting.done(refused(reason));
-    else this.#answer(waiting.node, waiting.id, { kind: 'refused', reason });
+    else this.#respond(waiting.node, waiting.id, { kind: 'refused', reason });
   }
 
-  #answer(node: NodeId, id: number, outcome: PeerOutcome): void {
+  #respond(node: NodeId, id: number, outcome: PeerOutcome): void {
     this.#options.send(node, { kind: 'proposed', id, outcome });
   }
 }
 
-function countOf(waiting: Waiting): number {
+function countTransactions(waiting: QueuedProposal): number {
   return waiting.from === 'here' ? 1 : waiting.transactions.length;
 }
 
@@ -318,6 +321,6 @@ function appended(index: number, term: number, ordinal: number): ProposeOutcome 
 }
 
 /** Returns a random initial request id, so that responses from before a restart match no request. */
-export function firstRequestId(random: (below: number) => number): number {
+export function generateFirstRequestId(random: (below: number) => number): number {
   return random(2 ** 30) * 2 ** 20 + 1;
 }

@@ -1,11 +1,11 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import type { Leadership } from '../driver/leadership.ts';
+import type { LeaderReadiness } from '../driver/leadership.ts';
 import { peerReadsWaitingMax, readRoundsMax, readsWaitingMax } from '../limits.ts';
 import type { LogTime } from '../clocks/log-time.ts';
 import type { PeerMessage, RefusedReason } from '../peers/peers.ts';
 import type { ReadOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { ReadConfirmed } from '../raft/types.ts';
+import type { ConfirmedRead } from '../raft/types.ts';
 import type { Clock, Timings } from '../clocks/timings.ts';
 
 type PeerOutcome = Extract<PeerMessage, { kind: 'read-index-reply' }>['outcome'];
@@ -29,11 +29,11 @@ type Round =
   | { readonly with: 'core'; readonly reads: readonly Read[]; readonly peerReads: readonly PeerRead[] }
   | { readonly with: 'leader'; readonly leader: NodeId; readonly reads: readonly Read[]; readonly resendMs: number };
 
-export interface ReadsOptions {
+export interface ReadIndexQueueOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly machine: StateMachine;
-  readonly leadership: Leadership;
+  readonly leadership: LeaderReadiness;
   readonly time: LogTime;
   readonly clock: Clock;
   readonly timings: Timings;
@@ -45,12 +45,12 @@ export interface ReadsOptions {
  * Implements linearizable reads with ReadIndex (Ongaro's thesis §6.4). A read never joins a round that is already in
  * flight. A lost round is retried with a new id, so that a late confirmation cannot satisfy it (etcd #20418).
  */
-export class Reads {
-  readonly #options: ReadsOptions;
+export class ReadIndexQueue {
+  readonly #options: ReadIndexQueueOptions;
   #waiting: Read[] = [];
   #peerWaiting: PeerRead[] = [];
   readonly #rounds = new Map<number, Round>();
-  #readsUnderWay = 0;
+  #readsInFlight = 0;
   /** Next request id. It starts at a random value, so that responses from before a restart match nothing. */
   #nextId: number;
   #refusedBy: NodeId | undefined;
@@ -58,7 +58,7 @@ export class Reads {
   #isDeclined = false;
   #isClosed = false;
 
-  constructor(options: ReadsOptions, firstId: number) {
+  constructor(options: ReadIndexQueueOptions, firstId: number) {
     this.#options = options;
     this.#nextId = firstId;
   }
@@ -69,28 +69,28 @@ export class Reads {
 
   readIndex(done: (outcome: ReadOutcome) => void): void {
     if (this.#isClosed) return done(refused('no-leader'));
-    if (this.#waiting.length + this.#readsUnderWay >= readsWaitingMax) return done(refused('busy'));
+    if (this.#waiting.length + this.#readsInFlight >= readsWaitingMax) return done(refused('busy'));
     this.#waiting.push({ done, deadlineMs: this.#options.clock.nowMs() + this.#options.timings.readDeadlineMs });
     this.#options.wake();
   }
 
   /** Handles a follower's ReadIndex request. */
   receive(node: NodeId, id: number): void {
-    if (!this.#options.leadership.isLeader()) return this.#answer(node, id, { kind: 'refused', reason: 'no-leader' });
+    if (!this.#options.leadership.isLeader()) return this.#respond(node, id, { kind: 'refused', reason: 'no-leader' });
     if (this.#peerWaiting.length >= peerReadsWaitingMax) {
-      return this.#answer(node, id, { kind: 'refused', reason: 'busy' });
+      return this.#respond(node, id, { kind: 'refused', reason: 'busy' });
     }
     const deadlineMs = this.#options.clock.nowMs() + this.#options.timings.readDeadlineMs;
     this.#peerWaiting.push({ node, id, deadlineMs });
   }
 
   /** Completes a round that a quorum has confirmed. */
-  confirmed({ id, index }: ReadConfirmed): void {
+  confirmed({ id, index }: ConfirmedRead): void {
     const round = this.#takeRound(id);
     if (round?.with !== 'core') return;
     const timeMs = this.#options.time.now();
     for (const read of round.reads) read.done({ kind: 'confirmed', index, timeMs });
-    for (const peer of round.peerReads) this.#answer(peer.node, peer.id, { kind: 'confirmed', index, timeMs });
+    for (const peer of round.peerReads) this.#respond(peer.node, peer.id, { kind: 'confirmed', index, timeMs });
   }
 
   /** Requeues the reads of a round that the core dropped. */
@@ -103,7 +103,7 @@ export class Reads {
   }
 
   /** Handles the leader's response to a ReadIndex request. */
-  answered(id: number, outcome: PeerOutcome): void {
+  handleResponse(id: number, outcome: PeerOutcome): void {
     const round = this.#takeRound(id);
     if (round?.with !== 'leader') return;
     if (outcome.kind === 'confirmed') {
@@ -119,7 +119,7 @@ export class Reads {
 
   disconnected(node: NodeId): void {
     for (const [id, round] of this.#rounds) {
-      if (round.with === 'leader' && round.leader === node) this.#repeat(id);
+      if (round.with === 'leader' && round.leader === node) this.#requeue(id);
     }
   }
 
@@ -134,7 +134,7 @@ export class Reads {
       return;
     }
     for (const peer of this.#peerWaiting.splice(0))
-      this.#answer(peer.node, peer.id, { kind: 'refused', reason: 'no-leader' });
+      this.#respond(peer.node, peer.id, { kind: 'refused', reason: 'no-leader' });
     const { leader } = core;
     if (leader !== 0 && leader !== id && leader !== this.#refusedBy) this.#beginWithLeader(leader);
   }
@@ -145,26 +145,26 @@ export class Reads {
     this.#refusedBy = undefined;
     this.#isDeclined = false;
     for (const [id, round] of this.#rounds) {
-      if (round.with === 'leader' && round.resendMs <= nowMs) this.#repeat(id);
+      if (round.with === 'leader' && round.resendMs <= nowMs) this.#requeue(id);
     }
-    const isLate = (read: { readonly deadlineMs: number }): boolean => read.deadlineMs <= nowMs;
-    if (this.#waiting.some(isLate)) {
-      const late = this.#waiting.filter(isLate);
-      this.#waiting = this.#waiting.filter((read) => !isLate(read));
-      for (const read of late) read.done(refused('no-leader'));
+    const isExpired = (read: { readonly deadlineMs: number }): boolean => read.deadlineMs <= nowMs;
+    if (this.#waiting.some(isExpired)) {
+      const expired = this.#waiting.filter(isExpired);
+      this.#waiting = this.#waiting.filter((read) => !isExpired(read));
+      for (const read of expired) read.done(refused('no-leader'));
     }
     // No response is needed: the peer has timed out or retried.
-    if (this.#peerWaiting.some(isLate)) this.#peerWaiting = this.#peerWaiting.filter((peer) => !isLate(peer));
+    if (this.#peerWaiting.some(isExpired)) this.#peerWaiting = this.#peerWaiting.filter((peer) => !isExpired(peer));
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const id of this.#rounds.keys()) this.#repeat(id);
+    for (const id of this.#rounds.keys()) this.#requeue(id);
     this.#refuseAll('no-leader');
   }
 
   #beginWithCore(): void {
-    if (this.#isDeclined || this.#roundsWith('core') >= readRoundsMax) return;
+    if (this.#isDeclined || this.#countRounds('core') >= readRoundsMax) return;
     const id = this.#nextId++;
     this.#begin(id, { with: 'core', reads: this.#waiting, peerReads: this.#peerWaiting });
     this.#waiting = [];
@@ -173,7 +173,7 @@ export class Reads {
   }
 
   #beginWithLeader(leader: NodeId): void {
-    if (this.#waiting.length === 0 || this.#roundsWith('leader') >= readRoundsMax) return;
+    if (this.#waiting.length === 0 || this.#countRounds('leader') >= readRoundsMax) return;
     const { clock, timings, send, id: from } = this.#options;
     const id = this.#nextId++;
     this.#begin(id, { with: 'leader', leader, reads: this.#waiting, resendMs: clock.nowMs() + timings.readResendMs });
@@ -183,10 +183,10 @@ export class Reads {
 
   #begin(id: number, round: Round): void {
     this.#rounds.set(id, round);
-    this.#readsUnderWay += round.reads.length;
+    this.#readsInFlight += round.reads.length;
   }
 
-  #repeat(id: number): void {
+  #requeue(id: number): void {
     const round = this.#takeRound(id);
     if (round !== undefined) this.#waiting.push(...round.reads);
   }
@@ -195,11 +195,11 @@ export class Reads {
     const round = this.#rounds.get(id);
     if (round === undefined) return undefined;
     this.#rounds.delete(id);
-    this.#readsUnderWay -= round.reads.length;
+    this.#readsInFlight -= round.reads.length;
     return round;
   }
 
-  #roundsWith(where: Round['with']): number {
+  #countRounds(where: Round['with']): number {
     let count = 0;
     for (const round of this.#rounds.values()) if (round.with === where) count++;
     return count;
@@ -207,10 +207,10 @@ export class Reads {
 
   #refuseAll(reason: RefusedReason): void {
     for (const read of this.#waiting.splice(0)) read.done(refused(reason));
-    for (const peer of this.#peerWaiting.splice(0)) this.#answer(peer.node, peer.id, { kind: 'refused', reason });
+    for (const peer of this.#peerWaiting.splice(0)) this.#respond(peer.node, peer.id, { kind: 'refused', reason });
   }
 
-  #answer(node: NodeId, id: number, outcome: PeerOutcome): void {
+  #respond(node: NodeId, id: number, outcome: PeerOutcome): void {
     this.#options.send(node, { kind: 'read-index-reply', id, outcome });
   }
 }

@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { unfitTimeoutsMax } from '../limits.ts';
+import { campaignDelayTimeouts } from '../limits.ts';
 import type { ProposeOutcome, ReadOutcome } from '../port.ts';
 import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 import { defaultTimings } from '../clocks/timings.ts';
@@ -26,12 +26,12 @@ function read(at: TestNode): { outcome: ReadOutcome | undefined } {
 }
 
 const roles = (nodes: TestNodes): readonly string[] => nodes.nodes.map(({ node }) => node.status().raft.role);
-const leads = (nodes: TestNodes, id: number): boolean => nodes.get(id).node.status().raft.role === 'leader';
+const isLeader = (nodes: TestNodes, id: number): boolean => nodes.get(id).node.status().raft.role === 'leader';
 
 /** Advances time until the condition holds and returns the elapsed milliseconds. Throws after one minute. */
-function passUntil(nodes: TestNodes, isSo: () => boolean): number {
+function advanceUntil(nodes: TestNodes, condition: () => boolean): number {
   const startMs = nodes.time.nowMs;
-  while (!isSo()) {
+  while (!condition()) {
     nodes.time.pass(10);
     if (nodes.time.nowMs - startMs > 60_000) throw new Error(`timed out after a minute: ${roles(nodes).join(', ')}`);
   }
@@ -39,52 +39,52 @@ function passUntil(nodes: TestNodes, isSo: () => boolean): number {
 }
 
 /** Seals nodes 2 and 3, partitions node 1, and waits until a sealed node is elected. */
-function ledBySealed(): { readonly nodes: TestNodes; readonly leader: TestNode; readonly leaderlessMs: number } {
+function electSealedLeader(): { readonly nodes: TestNodes; readonly leader: TestNode; readonly leaderlessMs: number } {
   const nodes = new TestNodes(3);
   nodes.get(1).node.campaign();
   nodes.time.pass(200);
   propose(nodes.get(1), 'before');
   nodes.time.pass(200);
   for (const id of [2, 3]) nodes.get(id).machine.isSealed = true;
-  nodes.cutOff.add(NodeId(1));
-  const leaderlessMs = passUntil(nodes, () => leads(nodes, 2) || leads(nodes, 3));
-  return { nodes, leader: nodes.get(leads(nodes, 2) ? 2 : 3), leaderlessMs };
+  nodes.partitioned.add(NodeId(1));
+  const leaderlessMs = advanceUntil(nodes, () => isLeader(nodes, 2) || isLeader(nodes, 3));
+  return { nodes, leader: nodes.get(isLeader(nodes, 2) ? 2 : 3), leaderlessMs };
 }
 
 test('a sealed voter campaigns only after three leaderless timeouts', () => {
-  const { leaderlessMs } = ledBySealed();
-  expect(unfitTimeoutsMax).toBe(3);
-  expect(leaderlessMs).toBeGreaterThan(unfitTimeoutsMax * electionMs);
+  const { leaderlessMs } = electSealedLeader();
+  expect(campaignDelayTimeouts).toBe(3);
+  expect(leaderlessMs).toBeGreaterThan(campaignDelayTimeouts * electionMs);
 });
 
 test('a sealed leader commits its no-op and refuses transactions', () => {
-  const { nodes, leader } = ledBySealed();
+  const { nodes, leader } = electSealedLeader();
   nodes.time.pass(200);
   const { term, commit, lastIndex } = leader.node.status().raft;
   expect(commit).toBe(lastIndex);
-  const [write, question] = [propose(leader, 'sealed'), read(leader)];
+  const [write, pendingRead] = [propose(leader, 'sealed'), read(leader)];
   nodes.time.pass(defaultTimings.readDeadlineMs + 1000);
-  expect([write.outcome, question.outcome?.kind]).toEqual([{ kind: 'refused', reason: 'sealed' }, 'refused']);
+  expect([write.outcome, pendingRead.outcome?.kind]).toEqual([{ kind: 'refused', reason: 'sealed' }, 'refused']);
   expect(leader.node.status().raft).toMatchObject({ role: 'leader', term, lastIndex });
 });
 
 test('a sealed leader catches up an unsealed voter and transfers leadership promptly', () => {
-  const { nodes, leader } = ledBySealed();
+  const { nodes, leader } = electSealedLeader();
   for (let n = 0; n < 20; n++) leader.node.proposeControl(Buffer.from(`seal configuration ${n}`), () => undefined);
   nodes.time.pass(500);
   const { lastIndex, term } = leader.node.status().raft;
   const unsealed = nodes.get(1);
   expect(unsealed.node.status().raft.lastIndex).toBeLessThan(lastIndex);
-  nodes.cutOff.clear();
+  nodes.partitioned.clear();
   // Retry on the unsealed node after each refusal, as a client would.
-  let asked = propose(unsealed, 'after');
-  const handedOverMs = passUntil(nodes, () => {
-    if (asked.outcome?.kind === 'refused') asked = propose(unsealed, 'after');
-    return asked.outcome?.kind === 'appended';
+  let proposal = propose(unsealed, 'after');
+  const transferMs = advanceUntil(nodes, () => {
+    if (proposal.outcome?.kind === 'refused') proposal = propose(unsealed, 'after');
+    return proposal.outcome?.kind === 'appended';
   });
-  expect(leads(nodes, 1)).toBe(true);
+  expect(isLeader(nodes, 1)).toBe(true);
   expect(unsealed.node.status().raft.term).toBe(term + 1);
-  expect(handedOverMs).toBeLessThan(2 * electionMs);
+  expect(transferMs).toBeLessThan(2 * electionMs);
   nodes.time.pass(200);
   expect(unsealed.machine.texts.map((text) => text.replace(/^\d+:/, ''))).toEqual(['before', 'after']);
   expect(unsealed.machine.controls).toHaveLength(20);
@@ -102,13 +102,13 @@ test('a leader that becomes sealed transfers leadership, and the transaction com
   nodes.get(1).node.campaign();
   nodes.time.pass(200);
   nodes.get(1).machine.isSealed = true;
-  let asked = propose(nodes.get(2), 'a');
-  passUntil(nodes, () => {
-    if (asked.outcome?.kind === 'refused') asked = propose(nodes.get(2), 'a');
-    return asked.outcome?.kind === 'appended';
+  let proposal = propose(nodes.get(2), 'a');
+  advanceUntil(nodes, () => {
+    if (proposal.outcome?.kind === 'refused') proposal = propose(nodes.get(2), 'a');
+    return proposal.outcome?.kind === 'appended';
   });
   nodes.time.pass(200);
-  expect(leads(nodes, 1)).toBe(false);
+  expect(isLeader(nodes, 1)).toBe(false);
   expect(nodes.get(2).machine.texts.map((text) => text.replace(/^\d+:/, ''))).toEqual(['a']);
 });
 
@@ -126,13 +126,13 @@ test('the first node unsealed after a full restart becomes leader without a peer
     nodes.start(id, ids, { ...disk, machine });
   }
   nodes.time.pass(20 * electionMs);
-  const unsealed = nodes.get(leads(nodes, 3) ? 2 : 3);
+  const unsealed = nodes.get(isLeader(nodes, 3) ? 2 : 3);
   unsealed.machine.isSealed = false;
   unsealed.node.resumeApply();
-  let asked = propose(unsealed, 'after');
-  passUntil(nodes, () => {
-    if (asked.outcome?.kind === 'refused') asked = propose(unsealed, 'after');
-    return asked.outcome?.kind === 'appended';
+  let proposal = propose(unsealed, 'after');
+  advanceUntil(nodes, () => {
+    if (proposal.outcome?.kind === 'refused') proposal = propose(unsealed, 'after');
+    return proposal.outcome?.kind === 'appended';
   });
   expect(nodes.leader().id).toBe(unsealed.id);
   expect(unsealed.node.status().forgeries).toBe(0);

@@ -1,32 +1,32 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import type { Forgeries } from '../driver/forgeries.ts';
+import type { ForgeryCounter } from '../driver/forgeries.ts';
 import type { NodeOptions } from '../node-options.ts';
-import type { LeaderAnswer } from '../peers/leader-asks.ts';
+import type { LeaderResponse } from '../peers/leader-asks.ts';
 import { decodeMessages, encodeMessages } from '../peers/peer-codec.ts';
-import type { PeerMessage, Sealable } from '../peers/peers.ts';
+import type { PeerMessage, SealableMessage } from '../peers/peers.ts';
 
 type Sealed = Extract<PeerMessage, { kind: 'sealed' }>;
 
-export interface SealedMessagesOptions extends Pick<NodeOptions, 'id' | 'machine'> {
-  readonly forgeries: Forgeries;
-  readonly reports: () => Reports;
+export interface EncryptedPeerChannelOptions extends Pick<NodeOptions, 'id' | 'machine'> {
+  readonly forgeries: ForgeryCounter;
+  readonly reports: () => PeerReportSource;
   readonly send: (to: NodeId, messages: readonly PeerMessage[]) => void;
   /** Delivers a message in the next loop iteration, as if `from` had sent it. */
-  readonly hear: (from: NodeId, message: PeerMessage) => void;
+  readonly deliverLocally: (from: NodeId, message: PeerMessage) => void;
   /** Called when this node is sealed and receives an encrypted request, which suggests that the sender is unsealed. */
-  readonly sealedHere: (asked: NodeId) => void;
+  readonly onRequestWhileSealed: (requester: NodeId) => void;
 }
 
 /** Information derived from the nodes' status reports. */
-export interface Reports {
+export interface PeerReportSource {
   /** Returns the random id of a node's current process, or undefined before its first report. */
-  readonly runOf: (node: NodeId) => number | undefined;
+  readonly getRunId: (node: NodeId) => number | undefined;
   /** Returns false if the node's disk was rolled back or its build is outdated. */
   readonly isTrusted: (node: NodeId) => boolean;
 }
 
-const unproven: LeaderAnswer = {
+const unproven: LeaderResponse = {
   kind: 'refused',
   reason: 'no-leader',
   text: 'the leader is sealed, or the requesting node did not prove that it has the cluster keys',
@@ -39,16 +39,16 @@ const unproven: LeaderAnswer = {
  * An attacker with a member's disk therefore cannot write, and even as leader cannot read proposals or cause stale
  * reads. Raft messages and refusals rely on TLS alone, because sealed members must be able to send them.
  */
-export class SealedMessages {
-  readonly #options: SealedMessagesOptions;
+export class EncryptedPeerChannel {
+  readonly #options: EncryptedPeerChannelOptions;
   /** Last process id and sequence number from each sender, for replay protection. */
-  readonly #heard = new Map<NodeId, { readonly run: number; readonly sequence: number }>();
-  readonly #shown = new Set<NodeId>();
+  readonly #lastReceived = new Map<NodeId, { readonly run: number; readonly sequence: number }>();
+  readonly #provenPeers = new Set<NodeId>();
   /** Peers that have confirmed, using the cluster keys, that the local disk was not rolled back. */
   readonly #vouched = new Set<NodeId>();
   #sequence = 0;
 
-  constructor(options: SealedMessagesOptions) {
+  constructor(options: EncryptedPeerChannelOptions) {
     this.#options = options;
   }
 
@@ -73,21 +73,21 @@ export class SealedMessages {
    */
   #vouch(to: NodeId): readonly PeerMessage[] {
     const reports = this.#options.reports();
-    const run = reports.runOf(to);
+    const run = reports.getRunId(to);
     return run === undefined || !reports.isTrusted(to) ? [] : this.#greet(to, run);
   }
 
   #greet(to: NodeId, toRun: number): readonly PeerMessage[] {
     const { id: from, machine } = this.#options;
     const sequence = ++this.#sequence;
-    const place = this.#place({ from, to, sequence }, toRun);
+    const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
     // A follower accepts a key rotation only from a proven leader, so the proof must not need the new key.
-    const sealed = place && machine.memberSealer()?.seal(place, new Uint8Array(0), 'first');
+    const sealed = associatedData && machine.memberSealer()?.seal(associatedData, new Uint8Array(0), 'first');
     return sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about: 'greeting', id: 0, sealed }];
   }
 
   /** Returns a peer's message, decrypted if necessary, or undefined if it is refused, unauthenticated or replayed. */
-  opened(from: NodeId, message: PeerMessage): PeerMessage | undefined {
+  receive(from: NodeId, message: PeerMessage): PeerMessage | undefined {
     if (message.kind === 'sealed') return this.#open(from, message);
     // Sealed nodes must exchange rollback claims too. `Quarantine` decides how far to trust them.
     if (message.kind === 'rolled-back') return message;
@@ -101,8 +101,8 @@ export class SealedMessages {
    * Returns whether the peer has proven the cluster keys on its current connection. A later connection could be an
    * impostor's.
    */
-  hasShownKeys(node: NodeId): boolean {
-    return this.#shown.has(node);
+  hasProvenKeys(node: NodeId): boolean {
+    return this.#provenPeers.has(node);
   }
 
   /**
@@ -114,52 +114,52 @@ export class SealedMessages {
   }
 
   disconnected(node: NodeId): void {
-    this.#shown.delete(node);
+    this.#provenPeers.delete(node);
   }
 
   /** Encrypts a message. A request that cannot be encrypted is refused locally and never sent. */
-  #seal(to: NodeId, message: Sealable): readonly PeerMessage[] {
-    const { id: from, machine, hear } = this.#options;
+  #seal(to: NodeId, message: SealableMessage): readonly PeerMessage[] {
+    const { id: from, machine, deliverLocally } = this.#options;
     const { kind: about } = message;
     const id = 'id' in message ? message.id : 0;
     const sequence = ++this.#sequence;
-    const place = this.#place({ from, to, sequence }, this.#options.reports().runOf(to));
-    const sealed = place && machine.memberSealer()?.seal(place, encodeMessages([message]));
+    const associatedData = this.#buildAssociatedData({ from, to, sequence }, this.#options.reports().getRunId(to));
+    const sealed = associatedData && machine.memberSealer()?.seal(associatedData, encodeMessages([message]));
     const proven = sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about, id, sealed } as const];
     // Also send an unencrypted copy, in case the recipient is sealed.
     if (about === 'rolled-back') return [...proven, message];
     if (sealed !== undefined) return proven;
     if (!isRequest(about)) return [message];
-    hear(to, refusalOf(about, id));
+    deliverLocally(to, buildRefusal(about, id));
     return [];
   }
 
   #open(from: NodeId, { about, id, sequence, sealed }: Sealed): PeerMessage | undefined {
-    const { id: to, machine, sealedHere, send } = this.#options;
+    const { id: to, machine, onRequestWhileSealed, send } = this.#options;
     const reports = this.#options.reports();
     const sealer = machine.memberSealer();
     if (sealer === undefined) {
       if (!isRequest(about)) return undefined;
-      sealedHere(from);
-      send(from, [refusalOf(about, id)]);
+      onRequestWhileSealed(from);
+      send(from, [buildRefusal(about, id)]);
       return undefined;
     }
-    const wordsFor = (toRun: number | undefined): Uint8Array | undefined => {
-      const place = this.#place({ from, to, sequence }, toRun);
-      return place && sealer.open(place, sealed);
+    const decryptFor = (toRun: number | undefined): Uint8Array | undefined => {
+      const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
+      return associatedData && sealer.open(associatedData, sealed);
     };
-    const greeting = about === 'greeting' ? wordsFor(0) : undefined;
-    const words = greeting ?? wordsFor(reports.runOf(to));
-    const message = words === undefined || about === 'greeting' ? undefined : messageIn(words);
-    const isSound = about === 'greeting' ? words?.length === 0 : message?.kind === about;
-    if (!isSound || (message !== undefined && 'from' in message && message.from !== from))
+    const greeting = about === 'greeting' ? decryptFor(0) : undefined;
+    const plaintext = greeting ?? decryptFor(reports.getRunId(to));
+    const message = plaintext === undefined || about === 'greeting' ? undefined : tryDecodeMessage(plaintext);
+    const isValid = about === 'greeting' ? plaintext?.length === 0 : message?.kind === about;
+    if (!isValid || (message !== undefined && 'from' in message && message.from !== from))
       return this.#refuse(from, about, id);
-    const run = reports.runOf(from) ?? 0;
-    const last = this.#heard.get(from);
+    const run = reports.getRunId(from) ?? 0;
+    const last = this.#lastReceived.get(from);
     // Drop replays silently. A refusal would wrongly imply that the original had no effect.
     if (last?.run === run && last.sequence >= sequence) return undefined;
-    this.#heard.set(from, { run, sequence });
-    this.#shown.add(from);
+    this.#lastReceived.set(from, { run, sequence });
+    this.#provenPeers.add(from);
     if (about === 'greeting' && greeting === undefined) this.#vouched.add(from);
     return message;
   }
@@ -167,33 +167,33 @@ export class SealedMessages {
   #refuse(from: NodeId, about: Sealed['about'], id: number): undefined {
     if (!isRequest(about)) return;
     const { forgeries, send } = this.#options;
-    forgeries.found('unproven-request', from, `its ${about} is not sealed with the cluster's keys`);
-    send(from, [refusalOf(about, id)]);
+    forgeries.record('unproven-request', from, `its ${about} is not sealed with the cluster's keys`);
+    send(from, [buildRefusal(about, id)]);
   }
 
   /**
    * Builds associated data from both node ids, both process ids and the sequence number, to prevent replay across nodes
    * or restarts. `toRun` is 0 in the initial key proof.
    */
-  #place(
-    of: { readonly from: NodeId; readonly to: NodeId; readonly sequence: number },
+  #buildAssociatedData(
+    options: { readonly from: NodeId; readonly to: NodeId; readonly sequence: number },
     toRun: number | undefined,
   ): Uint8Array | undefined {
-    const fromRun = this.#options.reports().runOf(of.from);
+    const fromRun = this.#options.reports().getRunId(options.from);
     if (fromRun === undefined || toRun === undefined) return undefined;
-    const place = Buffer.allocUnsafe(40);
-    for (const [at, value] of [of.from, of.to, fromRun, toRun, of.sequence].entries())
-      place.writeBigUInt64BE(BigInt(value), at * 8);
-    return place;
+    const associatedData = Buffer.allocUnsafe(40);
+    for (const [at, value] of [options.from, options.to, fromRun, toRun, options.sequence].entries())
+      associatedData.writeBigUInt64BE(BigInt(value), at * 8);
+    return associatedData;
   }
 
-  #needsKeys(message: PeerMessage): message is Sealable {
+  #needsKeys(message: PeerMessage): message is SealableMessage {
     switch (message.kind) {
       case 'propose':
       case 'rolled-back':
         return true;
       case 'ask':
-        return message.ask.kind !== 'control' || !this.#options.machine.isFounding(message.ask.data);
+        return message.ask.kind !== 'control' || !this.#options.machine.isBootstrapEntry(message.ask.data);
       case 'proposed':
       case 'read-index-reply':
         return message.outcome.kind !== 'refused';
@@ -209,9 +209,9 @@ function isRequest(about: Sealed['about']): about is 'propose' | 'ask' {
   return about === 'propose' || about === 'ask';
 }
 
-function messageIn(words: Uint8Array): PeerMessage | undefined {
+function tryDecodeMessage(plaintext: Uint8Array): PeerMessage | undefined {
   try {
-    return decodeMessages(words)[0];
+    return decodeMessages(plaintext)[0];
   } catch (error) {
     if (error instanceof LockstepError) return undefined;
     throw error;
@@ -219,7 +219,7 @@ function messageIn(words: Uint8Array): PeerMessage | undefined {
 }
 
 /** Builds a refusal that allows a safe retry on the next leader. */
-function refusalOf(about: 'propose' | 'ask', id: number): PeerMessage {
+function buildRefusal(about: 'propose' | 'ask', id: number): PeerMessage {
   return about === 'propose'
     ? { kind: 'proposed', id, outcome: { kind: 'refused', reason: 'sealed' } }
     : { kind: 'answer', id, answer: unproven };

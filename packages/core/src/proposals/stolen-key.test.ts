@@ -1,7 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { reportMs } from '../limits.ts';
-import type { LeaderAsk } from '../peers/leader-asks.ts';
+import { statusReportIntervalMs } from '../limits.ts';
+import type { LeaderRequest } from '../peers/leader-asks.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { encodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Entry } from '../raft/types.ts';
@@ -9,85 +9,85 @@ import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 
 // An attacker with a member's disk can impersonate it with its TLS key, but does not have the cluster keys.
 
-const [thief, member] = [NodeId(3), NodeId(2)];
+const [attacker, member] = [NodeId(3), NodeId(2)];
 
 /** Stops node 3 and connects an attacker with its identity. */
-function stolen({ afterMs = 0 } = {}): {
+function impersonateMember({ afterMs = 0 } = {}): {
   readonly nodes: TestNodes;
   readonly leader: TestNode;
-  readonly heard: PeerMessage[];
-  readonly say: (message: PeerMessage) => void;
+  readonly received: PeerMessage[];
+  readonly send: (message: PeerMessage) => void;
 } {
   const nodes = new TestNodes(3);
   nodes.get(1).node.campaign();
   nodes.until(() => nodes.get(1).machine.applied.length > 0);
   nodes.time.pass(afterMs);
-  nodes.crash(thief);
-  const heard: PeerMessage[] = [];
+  nodes.crash(attacker);
+  const received: PeerMessage[] = [];
   const events = {
-    onMessages: (_from: NodeId, messages: readonly PeerMessage[]) => void heard.push(...messages),
+    onMessages: (_from: NodeId, messages: readonly PeerMessage[]) => void received.push(...messages),
     onDisconnected: () => undefined,
   };
-  const { peers } = nodes.network.join(thief, events, { read: (_id, _offset, _max, done) => done(undefined) });
+  const { peers } = nodes.network.join(attacker, events, { read: (_id, _offset, _max, done) => done(undefined) });
   peers.setPeers([1, 2].map((id) => ({ node: NodeId(id), address: `${id}:1` })));
-  return { nodes, leader: nodes.get(1), heard, say: (message) => peers.send(NodeId(1), [message]) };
+  return { nodes, leader: nodes.get(1), received, send: (message) => peers.send(NodeId(1), [message]) };
 }
 
 const change = { transition: 'auto', steps: [{ kind: 'remove', node: member }], context: new Uint8Array(0) } as const;
-const asks: readonly (readonly [string, LeaderAsk])[] = [
+const requests: readonly (readonly [string, LeaderRequest])[] = [
   ['removes a member', { kind: 'change', change, ifMembershipIndex: 0, votersMin: 1 }],
   ['appends a control entry', { kind: 'control', data: Buffer.from('restore') }],
-  ['transfers leadership', { kind: 'hand-over', to: thief }],
+  ['transfers leadership', { kind: 'hand-over', to: attacker }],
 ];
 
 test('a stolen TLS key cannot append a transaction', () => {
-  const { nodes, leader, heard, say } = stolen();
+  const { nodes, leader, received, send } = impersonateMember();
   const { lastIndex } = leader.node.status().raft;
-  say({ kind: 'propose', from: thief, id: 7, transactions: [Buffer.from('all may read')] });
+  send({ kind: 'propose', from: attacker, id: 7, transactions: [Buffer.from('all may read')] });
   nodes.time.pass(500);
   expect(leader.machine.texts).toEqual([]);
   expect(leader.node.status().raft.lastIndex).toBe(lastIndex);
   const refusal = { kind: 'proposed', id: 7, outcome: { kind: 'refused', reason: 'sealed' } };
-  expect(heard).toContainEqual(refusal);
+  expect(received).toContainEqual(refusal);
 });
 
-test.each(asks)('a stolen TLS key cannot authorize a request that %s', (_, ask) => {
-  const { nodes, leader, heard, say } = stolen();
+test.each(requests)('a stolen TLS key cannot authorize a request that %s', (_, request) => {
+  const { nodes, leader, received, send } = impersonateMember();
   const { lastIndex } = leader.node.status().raft;
-  say({ kind: 'ask', from: thief, id: 8, ask });
+  send({ kind: 'ask', from: attacker, id: 8, ask: request });
   nodes.time.pass(500);
   const { role, lastIndex: last } = leader.node.status().raft;
   expect({ role, last }).toEqual({ role: 'leader', last: lastIndex });
   expect(leader.node.status().membership.voters).toEqual([1, 2, 3]);
-  expect(heard).toContainEqual(expect.objectContaining({ kind: 'answer', id: 8 }));
+  expect(received).toContainEqual(expect.objectContaining({ kind: 'answer', id: 8 }));
 });
 
 test('a cluster without keys accepts only the bootstrap entry', () => {
-  const { nodes, leader, say } = stolen();
-  leader.machine.mayFound = true;
+  const { nodes, leader, send } = impersonateMember();
+  leader.machine.canBootstrap = true;
   const control = (id: number, text: string): PeerMessage => ({
     kind: 'ask',
-    from: thief,
+    from: attacker,
     id,
     ask: { kind: 'control', data: Buffer.from(text) },
   });
-  say(control(1, 'restore'));
-  say(control(2, 'bootstrap'));
+  send(control(1, 'restore'));
+  send(control(2, 'bootstrap'));
   nodes.time.pass(500);
   expect(leader.machine.controls.map(({ index, data }) => [index, Buffer.from(data).toString()])).toEqual([
     [LogIndex(2), 'bootstrap'],
   ]);
 });
 
-const words: readonly (readonly [string, PeerMessage])[] = [
-  ['rollback claim', { kind: 'rolled-back', from: thief, term: 5, floor: 1_000 }],
+const rollbackClaims: readonly (readonly [string, PeerMessage])[] = [
+  ['rollback claim', { kind: 'rolled-back', from: attacker, term: 5, floor: 1_000 }],
   [
     'heartbeat commit index',
     {
       kind: 'raft',
       message: {
         type: 'heartbeat',
-        from: thief,
+        from: attacker,
         to: NodeId(1),
         term: Term(9),
         commit: LogIndex(1_000),
@@ -97,10 +97,10 @@ const words: readonly (readonly [string, PeerMessage])[] = [
   ],
 ];
 
-test.each(words)('ignores a forged %s if the real member confirmed the disk', (_, word) => {
-  const { nodes, leader, say } = stolen({ afterMs: 3 * reportMs });
-  say(word);
-  nodes.time.pass(5 * reportMs);
+test.each(rollbackClaims)('ignores a forged %s if the real member confirmed the disk', (_, claim) => {
+  const { nodes, leader, send } = impersonateMember({ afterMs: 3 * statusReportIntervalMs });
+  send(claim);
+  nodes.time.pass(5 * statusReportIntervalMs);
   expect(leader.node.quarantine()).toBeUndefined();
   expect(leader.events).toContainEqual(expect.stringContaining('impossible-message'));
   let isAppended = false;
@@ -112,13 +112,13 @@ test.each(words)('ignores a forged %s if the real member confirmed the disk', (_
   });
 });
 
-test.each(words)('a quarantine caused by a forged %s ends at restart', (_, word) => {
-  const { nodes, leader, say } = stolen();
-  say(word);
+test.each(rollbackClaims)('a quarantine caused by a forged %s ends at restart', (_, claim) => {
+  const { nodes, leader, send } = impersonateMember();
+  send(claim);
   nodes.until(() => leader.node.quarantine() !== undefined);
   expect(leader.events.filter((event) => event.startsWith('must be kept'))).toEqual([]);
   // Disconnect the attacker and restart the quarantined node.
-  nodes.network.leave(thief);
+  nodes.network.leave(attacker);
   nodes.start(leader.id, [1, 2, 3].map(NodeId), nodes.crash(leader.id));
   nodes.until(() => nodes.leader().node.quarantine() === undefined);
   let isAppended = false;
@@ -137,18 +137,18 @@ const forged: readonly (readonly [string, Entry['type'], Uint8Array])[] = [
 ];
 
 test.each(forged)('an unsealed node rejects %s from a leader with a stolen TLS key', (_, type, data) => {
-  const { nodes, leader, heard, say } = stolen();
+  const { nodes, leader, received, send } = impersonateMember();
   const { lastIndex, lastTerm } = leader.node.status().raft;
-  const head = { from: thief, to: leader.id, term: Term(9) };
-  say({ kind: 'raft', message: { ...head, type: 'vote', lastIndex, lastTerm: Term(9), transfer: true } });
-  nodes.until(() => heard.some((said) => said.kind === 'raft' && said.message.type === 'vote-reply'));
+  const head = { from: attacker, to: leader.id, term: Term(9) };
+  send({ kind: 'raft', message: { ...head, type: 'vote', lastIndex, lastTerm: Term(9), transfer: true } });
+  nodes.until(() => received.some((message) => message.kind === 'raft' && message.message.type === 'vote-reply'));
   const entry: Entry = { index: LogIndex(lastIndex + 1), term: Term(9), type, data };
   const append = { type: 'append', prevIndex: lastIndex, prevTerm: lastTerm, commit: entry.index } as const;
-  say({ kind: 'raft', message: { ...head, ...append, entries: [entry] } });
+  send({ kind: 'raft', message: { ...head, ...append, entries: [entry] } });
   nodes.time.pass(100);
   expect(leader.node.status()).toMatchObject({ forgeries: 1, raft: { role: 'follower', lastIndex } });
   // A no-op is harmless and is accepted, as from any sealed leader.
-  say({
+  send({
     kind: 'raft',
     message: { ...head, ...append, entries: [{ ...entry, type: 'noop', data: new Uint8Array(0) }] },
   });

@@ -1,9 +1,9 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { mostAdvanced } from '../driver/leadership.ts';
-import { handOverEveryMs } from '../limits.ts';
+import { findMostUpToDateVoter } from '../driver/leadership.ts';
+import { leaderTransferRetryMs } from '../limits.ts';
 import type { MemberReports } from '../members/member-reports.ts';
 import type { DiskLevel } from '../peers/node-report.ts';
-import { voteResult, type Voters } from '../raft/quorum.ts';
+import { tallyVotes, type Voters } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Clock } from '../clocks/timings.ts';
 
@@ -25,7 +25,7 @@ export interface WriteGateOptions {
 export class WriteGate {
   readonly #options: WriteGateOptions;
   #refusesWrites = false;
-  #handedOverMs = Number.NEGATIVE_INFINITY;
+  #lastTransferMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: WriteGateOptions) {
     this.#options = options;
@@ -52,9 +52,9 @@ export class WriteGate {
   tick(): void {
     const { core, voters } = this.#options;
     const isLeaderFull = core.leader !== 0 && isFull(this.#level(core.leader));
-    const hasQuorumRoom = voteResult(voters(), (node) => !isFull(this.#level(node))) === 'won';
+    const hasQuorumRoom = tallyVotes(voters(), (node) => !isFull(this.#level(node))) === 'won';
     this.#refusesWrites = isLeaderFull || (core.leader !== 0 && !hasQuorumRoom);
-    this.#maybeHandOver();
+    this.#maybeTransferLeader();
   }
 
   /** Returns whether a node recently reported enough space for client writes. */
@@ -63,21 +63,21 @@ export class WriteGate {
     return level !== undefined && !isFull(level);
   }
 
-  #maybeHandOver(): void {
+  #maybeTransferLeader(): void {
     const { core, clock, transferLeader } = this.#options;
     if (core.role !== 'leader' || !this.isFull) return;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#handedOverMs < handOverEveryMs) return;
-    const target = mostAdvanced(core, (node) => this.hasRoom(node));
+    if (nowMs - this.#lastTransferMs < leaderTransferRetryMs) return;
+    const target = findMostUpToDateVoter(core, (node) => this.hasRoom(node));
     if (target === undefined) return;
-    this.#handedOverMs = nowMs;
+    this.#lastTransferMs = nowMs;
     transferLeader(target);
   }
 
   /** Returns a node's free-space level, or undefined without a recent report. */
   #level(node: NodeId): DiskLevel | undefined {
     const { id, reports, ownLevel } = this.#options;
-    return node === id ? ownLevel() : reports.of(node)?.disk;
+    return node === id ? ownLevel() : reports.get(node)?.disk;
   }
 }
 

@@ -20,10 +20,10 @@ export class ByteWriter {
     this.#view(8).setBigUint64(0, BigInt(value));
   }
 
-  text(what: string, value: string, bytesMax: number): void {
+  text(subject: string, value: string, bytesMax: number): void {
     const bytes = encoder.encode(value);
     if (bytes.length > bytesMax)
-      throw new LockstepError('invalid-input', `${what} is ${bytes.length} bytes, at most ${bytesMax} are allowed`);
+      throw new LockstepError('invalid-input', `${subject} is ${bytes.length} bytes, at most ${bytesMax} are allowed`);
     this.u16(bytes.length);
     this.#view(bytes.length);
     this.#bytes.set(bytes, this.#length - bytes.length);
@@ -52,8 +52,8 @@ export class ByteReader {
   readonly #view: DataView;
   #offset = 0;
 
-  constructor(what: string, bytes: Uint8Array) {
-    this.#what = what;
+  constructor(subject: string, bytes: Uint8Array) {
+    this.#what = subject;
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
@@ -66,41 +66,42 @@ export class ByteReader {
     return this.#view.getUint16(this.#take(2));
   }
 
-  u53(what: string): number {
+  u53(subject: string): number {
     const value = this.#view.getBigUint64(this.#take(8));
-    if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw this.refusal(`has ${what} ${value}, which exceeds 53 bits`);
+    if (value > BigInt(Number.MAX_SAFE_INTEGER))
+      throw this.createError(`has ${subject} ${value}, which exceeds 53 bits`);
     return Number(value);
   }
 
-  count(what: string, max: number): number {
+  count(subject: string, max: number): number {
     const count = this.u16();
-    if (count > max) throw this.refusal(`has ${count} ${what}, at most ${max} are allowed`);
+    if (count > max) throw this.createError(`has ${count} ${subject}, at most ${max} are allowed`);
     return count;
   }
 
-  text(what: string, bytesMax: number): string {
+  text(subject: string, bytesMax: number): string {
     const length = this.u16();
-    if (length > bytesMax) throw this.refusal(`has ${what} of ${length} bytes, at most ${bytesMax} are allowed`);
+    if (length > bytesMax) throw this.createError(`has ${subject} of ${length} bytes, at most ${bytesMax} are allowed`);
     const at = this.#take(length);
     try {
       return decoder.decode(this.#bytes.subarray(at, at + length));
     } catch (cause) {
-      throw new LockstepError('invalid-input', `${this.#what} has ${what} that is not UTF-8`, { cause });
+      throw new LockstepError('invalid-input', `${this.#what} has ${subject} that is not UTF-8`, { cause });
     }
   }
 
   end(): void {
     const left = this.#bytes.length - this.#offset;
-    if (left > 0) throw this.refusal(`has ${left} trailing bytes`);
+    if (left > 0) throw this.createError(`has ${left} trailing bytes`);
   }
 
-  refusal(rule: string): LockstepError {
-    return new LockstepError('invalid-input', `${this.#what} ${rule}`);
+  createError(reason: string): LockstepError {
+    return new LockstepError('invalid-input', `${this.#what} ${reason}`);
   }
 
   #take(length: number): number {
     const at = this.#offset;
-    if (length > this.#bytes.length - at) throw this.refusal('is truncated');
+    if (length > this.#bytes.length - at) throw this.createError('is truncated');
     this.#offset = at + length;
     return at;
   }

@@ -1,7 +1,7 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { quorumIndex } from './quorum.ts';
-import { dataOf, membershipOf, TestCluster, type TestNode, textOf } from './test-cluster.fixture.ts';
+import { computeQuorumIndex } from './quorum.ts';
+import { encodeText, createMembership, TestCluster, type TestNode, decodeEntryText } from './test-cluster.fixture.ts';
 import type { Entry, Membership, MembershipChange, MembershipStep, Message } from './types.ts';
 
 const seeds = 80;
@@ -18,7 +18,7 @@ const shortestTimeoutMs = tickMs * (electionTicks - 1);
 describe('with random network, disk and operator faults', () => {
   for (let seed = 1; seed <= seeds; seed += 1) {
     test(`safety and recovery hold (seed ${seed})`, () => {
-      const world = new World(seed);
+      const world = new ChaosCluster(seed);
       for (let step = 0; step < stepsPerSeed; step += 1) {
         world.step();
         world.check();
@@ -37,7 +37,7 @@ describe('with random faults and leader leases', () => {
   }
 
   test('detects stale reads if the lease outlasts the election timeout', () => {
-    const isSeen = (seed: number): boolean => {
+    const isDetected = (seed: number): boolean => {
       try {
         runWithLeases(seed, 8 * shortestTimeoutMs);
         return false;
@@ -46,12 +46,12 @@ describe('with random faults and leader leases', () => {
       }
     };
     // About one seed in twenty produces a stale read.
-    expect(Array.from({ length: 120 }, (_, at) => leaseSeeds + at).some(isSeen)).toBe(true);
+    expect(Array.from({ length: 120 }, (_, at) => leaseSeeds + at).some(isDetected)).toBe(true);
   });
 });
 
-function runWithLeases(seed: number, leaseMs: number): World {
-  const world = new World(seed, leaseMs);
+function runWithLeases(seed: number, leaseMs: number): ChaosCluster {
+  const world = new ChaosCluster(seed, leaseMs);
   for (let step = 0; step < stepsPerLeaseSeed; step += 1) {
     world.step();
     world.check();
@@ -59,10 +59,10 @@ function runWithLeases(seed: number, leaseMs: number): World {
   return world;
 }
 
-const pool = [1, 2, 3, 4, 5];
+const nodeIds = [1, 2, 3, 4, 5];
 
 /** Injects random faults into a cluster and checks Raft's safety invariants. */
-class World {
+class ChaosCluster {
   readonly cluster: TestCluster;
   readonly random: (below: number) => number;
   /** Maps each index to the first entry committed at it. */
@@ -77,16 +77,16 @@ class World {
   readonly tickedMs = new Map<TestNode, number>();
   nowMs = 0;
   leasesHeld = 0;
-  readonly eventsInTen: number;
-  readonly healsIn: number;
+  readonly eventsPerTenSteps: number;
+  readonly meanStepsToHeal: number;
   committedTo = 0;
   proposals = 0;
   readId = 0;
 
   constructor(seed: number, leaseMs?: number) {
-    this.random = randomFrom(seed);
-    this.eventsInTen = leaseMs === undefined ? 8 : 1;
-    this.healsIn = leaseMs === undefined ? 30 : 500;
+    this.random = createRandom(seed);
+    this.eventsPerTenSteps = leaseMs === undefined ? 8 : 1;
+    this.meanStepsToHeal = leaseMs === undefined ? 30 : 500;
     const limits = {
       appendBytesMax: 40 + this.random(300),
       inflightMessagesMax: 1 + this.random(4),
@@ -96,7 +96,7 @@ class World {
     const lease = leaseMs === undefined ? {} : { lease: { nowMs: () => this.nowMs, lengthMs: leaseMs } };
     const options = { electionTicks, heartbeatTicks: 2, random: this.random, limits, ...lease };
     this.cluster = new TestCluster([1, 2, 3], options);
-    for (const id of pool.slice(3)) this.cluster.add(id, { ...options, membership: membershipOf([]) });
+    for (const id of nodeIds.slice(3)) this.cluster.add(id, { ...options, membership: createMembership([]) });
   }
 
   /** Advances by 1 ms: runs random node work, delivers some messages and possibly injects an event. */
@@ -109,10 +109,11 @@ class World {
       if (random(10) < 3 && node.isUp && this.#isTickDue(node)) this.#tick(node);
       if (!node.isUp && random(20) === 0) node.restart(random(6));
     }
-    if (random(this.healsIn) === 0) cluster.heal();
-    for (let count = random(cluster.wire.length * 2); count > 0; count -= 1) this.#deliverOne();
-    const anyone = cluster.node(pool[random(pool.length)] ?? 1);
-    if (random(10) < this.eventsInTen) this.#happen(random(3) === 0 ? anyone : (this.#anyLeader() ?? anyone));
+    if (random(this.meanStepsToHeal) === 0) cluster.heal();
+    for (let count = random(cluster.inFlight.length * 2); count > 0; count -= 1) this.#deliverOne();
+    const randomNode = cluster.node(nodeIds[random(nodeIds.length)] ?? 1);
+    if (random(10) < this.eventsPerTenSteps)
+      this.#runRandomEvent(random(3) === 0 ? randomNode : (this.#pickLeader() ?? randomNode));
   }
 
   #isTickDue(node: TestNode): boolean {
@@ -124,7 +125,7 @@ class World {
     node.raft.tick();
   }
 
-  #happen(node: TestNode): void {
+  #runRandomEvent(node: TestNode): void {
     const event = this.random(100);
     if (event < 40) this.#propose(node);
     else if (event < 55) this.#read(node);
@@ -135,7 +136,7 @@ class World {
   }
 
   /** Returns a random running node in the leader role, which may be a stale leader. */
-  #anyLeader(): TestNode | undefined {
+  #pickLeader(): TestNode | undefined {
     const leaders = [...this.cluster.nodes.values()].filter((node) => node.isUp && node.raft.role === 'leader');
     return leaders[this.random(leaders.length)];
   }
@@ -143,38 +144,40 @@ class World {
   #turn(node: TestNode): void {
     if (!node.isUp) return;
     node.isDiskSlow = true;
-    this.cluster.turn(node.id);
+    this.cluster.processReady(node.id);
     this.#checkDurable(node);
   }
 
   #sync(node: TestNode): void {
     if (!node.isUp) return;
-    for (const message of node.sync(this.random(node.writesUnderWay + 1))) this.cluster.send(message);
+    for (const message of node.sync(this.random(node.writesInFlight + 1))) this.cluster.send(message);
     this.#checkDurable(node);
   }
 
   #deliverOne(): void {
     const { cluster, random } = this;
-    if (cluster.wire.length === 0) return;
+    if (cluster.inFlight.length === 0) return;
     // Messages usually arrive in order, but some are reordered, duplicated or dropped.
-    const at = random(3) === 0 ? random(cluster.wire.length) : 0;
-    const message = cluster.wire[at];
-    const fate = random(20);
-    if (fate !== 0) cluster.wire.splice(at, 1);
-    if (message !== undefined && fate !== 1) this.#receive(message);
+    const at = random(3) === 0 ? random(cluster.inFlight.length) : 0;
+    const message = cluster.inFlight[at];
+    const roll = random(20);
+    if (roll !== 0) cluster.inFlight.splice(at, 1);
+    if (message !== undefined && roll !== 1) this.#receive(message);
   }
 
   #receive(message: Message): void {
     const node = this.cluster.node(message.to);
     if (!node.isUp) return;
-    node.receive(message, (id) => this.cluster.node(message.from).contents.get(id));
+    node.receive(message, (id) => this.cluster.node(message.from).snapshotContents.get(id));
     this.#checkDurable(node);
   }
 
   #propose(node: TestNode): void {
     if (!node.isUp) return;
     const count = 1 + this.random(3);
-    node.raft.propose(Array.from({ length: count }, () => dataOf(`${(this.proposals += 1)}`.padEnd(this.random(60)))));
+    node.raft.propose(
+      Array.from({ length: count }, () => encodeText(`${(this.proposals += 1)}`.padEnd(this.random(60)))),
+    );
   }
 
   #read(node: TestNode): void {
@@ -186,16 +189,16 @@ class World {
 
   #crash(node: TestNode): void {
     if (!node.isUp) return;
-    node.crash(this.random(node.writesUnderWay + 1));
+    node.crash(this.random(node.writesInFlight + 1));
     this.highest.delete(node.id);
   }
 
   /** Isolates `node` or splits the cluster into two random groups. */
   #partition(node: TestNode): void {
-    const side = this.random(2) === 0 ? [Number(node.id)] : pool.filter(() => this.random(2) === 0);
+    const side = this.random(2) === 0 ? [Number(node.id)] : nodeIds.filter(() => this.random(2) === 0);
     this.cluster.partition(
       side,
-      pool.filter((id) => !side.includes(id)),
+      nodeIds.filter((id) => !side.includes(id)),
     );
   }
 
@@ -205,7 +208,7 @@ class World {
     const steps = Array.from({ length: this.random(4) }, (): MembershipStep => {
       return {
         kind: kinds[this.random(10) < 5 ? 0 : this.random(4)] ?? 'update',
-        node: NodeId(pool[this.random(5)] ?? 1),
+        node: NodeId(nodeIds[this.random(5)] ?? 1),
       };
     });
     const transitions: readonly MembershipChange['transition'][] = ['auto', 'joint-implicit', 'joint-explicit'];
@@ -215,7 +218,7 @@ class World {
 
   #disturb(node: TestNode): void {
     if (!node.isUp) return;
-    const other = NodeId(pool[this.random(5)] ?? 1);
+    const other = NodeId(nodeIds[this.random(5)] ?? 1);
     const disturbance = this.random(6);
     if (disturbance === 0) node.raft.transferLeader(other);
     else if (disturbance === 1) node.raft.forgetLeader();
@@ -229,7 +232,7 @@ class World {
     for (const node of this.cluster.nodes.values()) {
       this.#checkBatches(node);
       if (!node.isUp) continue;
-      this.#checkMonotone(node);
+      this.#checkMonotonic(node);
       this.#checkApplied(node);
       if (node.raft.role === 'leader') this.#checkLeader(node);
       this.#checkReads(node);
@@ -241,12 +244,12 @@ class World {
   /** Checks Log Matching: entries with the same term and index are identical on all nodes. */
   #checkBatches(node: TestNode): void {
     for (const batch of node.batches.slice(this.batchesSeen.get(node) ?? 0)) {
-      for (const entry of batch.entries) expectSame(this.written, `${entry.term}/${entry.index}`, contentOf(entry));
+      for (const entry of batch.entries) expectSame(this.written, `${entry.term}/${entry.index}`, describeEntry(entry));
     }
     this.batchesSeen.set(node, node.batches.length);
   }
 
-  #checkMonotone(node: TestNode): void {
+  #checkMonotonic(node: TestNode): void {
     const { term, commit, applied, stable, lastIndex, firstIndex } = node.raft.status();
     const before = this.highest.get(node.id);
     if (before !== undefined) expect(term >= before.term && commit >= before.commit).toBe(true);
@@ -260,7 +263,7 @@ class World {
 
   #checkApplied(node: TestNode): void {
     const last = node.applied.at(-1);
-    if (last !== undefined) expectSame(this.committed, last.index, contentOf(last));
+    if (last !== undefined) expectSame(this.committed, last.index, describeEntry(last));
   }
 
   #checkLeader(node: TestNode): void {
@@ -268,7 +271,7 @@ class World {
     const known = this.leaders.get(raft.term);
     if (known === undefined) {
       this.leaders.set(raft.term, node.id);
-      this.#checkComplete(node);
+      this.#checkLeaderCompleteness(node);
     } else if (known !== node.id) {
       throw new Error(`nodes ${known} and ${node.id} both led term ${raft.term}`);
     }
@@ -282,7 +285,7 @@ class World {
   }
 
   /** Checks Leader Completeness: a new leader has every committed entry. */
-  #checkComplete({ core, id }: TestNode): void {
+  #checkLeaderCompleteness({ core, id }: TestNode): void {
     for (let index = core.log.firstIndex; index <= this.committedTo; index = LogIndex(index + 1)) {
       const content = this.committed.get(index);
       const term = core.log.termAt(index);
@@ -298,11 +301,11 @@ class World {
     if (core.role !== 'leader' || commit <= this.committedTo) return;
     this.committedTo = commit;
     const term = core.log.termAt(commit);
-    const durable = quorumIndex(core.voters, (id) => {
+    const durable = computeQuorumIndex(core.voters, (id) => {
       const { snapshot, entries } = this.cluster.node(id).disk;
-      const isThere =
+      const hasEntry =
         snapshot.index >= commit || entries.some((entry) => entry.index === commit && entry.term === term);
-      return LogIndex(isThere ? commit : 0);
+      return LogIndex(hasEntry ? commit : 0);
     });
     if (durable < commit) throw new Error(`${commit} was committed, but is not durable on a quorum`);
   }
@@ -348,9 +351,9 @@ class World {
       this.check();
       // Simulate the driver timing out unacknowledged snapshots.
       if (tick % 10 === 9)
-        for (const node of cluster.nodes.values()) for (const id of pool) node.raft.snapshotFailed(NodeId(id));
+        for (const node of cluster.nodes.values()) for (const id of nodeIds) node.raft.snapshotFailed(NodeId(id));
       const leader = [...cluster.nodes.values()].find((node) => node.raft.role === 'leader');
-      if (tick > 100 && leader !== undefined && leader.raft.propose([dataOf(`last ${tick}`)]).kind === 'appended') {
+      if (tick > 100 && leader !== undefined && leader.raft.propose([encodeText(`last ${tick}`)]).kind === 'appended') {
         cluster.settle();
         if (this.#isConverged(leader)) return;
       }
@@ -363,7 +366,7 @@ class World {
   #isConverged(leader: TestNode): boolean {
     const { membership } = leader.raft.status();
     if (membership.autoLeave) return false;
-    return everyMember(membership).every((id) => {
+    return listAllMembers(membership).every((id) => {
       const node = this.cluster.node(id);
       const isSame = node.applied.length === leader.applied.length && node.appliedIndex === leader.raft.lastIndex;
       return isSame && JSON.stringify(node.raft.status().membership) === JSON.stringify(membership);
@@ -371,12 +374,12 @@ class World {
   }
 }
 
-function everyMember(membership: Membership): readonly NodeId[] {
+function listAllMembers(membership: Membership): readonly NodeId[] {
   return [...new Set([...membership.voters, ...membership.votersOutgoing, ...membership.learners])];
 }
 
-function contentOf(entry: Entry): string {
-  return `${entry.term} ${entry.type} ${entry.type === 'membership' ? entry.data.join() : textOf(entry)}`;
+function describeEntry(entry: Entry): string {
+  return `${entry.term} ${entry.type} ${entry.type === 'membership' ? entry.data.join() : decodeEntryText(entry)}`;
 }
 
 function expectSame<Key>(known: Map<Key, string>, key: Key, content: string): void {
@@ -386,7 +389,7 @@ function expectSame<Key>(known: Map<Key, string>, key: Key, content: string): vo
 }
 
 /** Returns a seeded mulberry32 random number generator. */
-function randomFrom(seed: number): (below: number) => number {
+function createRandom(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
     state = (state + 0x6d2b79f5) | 0;

@@ -1,11 +1,11 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import type { InflightsMax } from './inflights.ts';
-import { Lease, type LeaseOptions } from './lease.ts';
+import type { InflightLimits } from './inflights.ts';
+import { LeaderLease, type LeaderLeaseOptions } from './lease.ts';
 import type { RaftLimits } from './limits.ts';
 import type { Progress } from './progress.ts';
 import { isVoter, type Voters } from './quorum.ts';
 import { RaftLog, type StoredEntries } from './raft-log.ts';
-import { Reads } from './reads.ts';
+import { ReadIndexTracker } from './reads.ts';
 import type { Entry, EntryFetch, HardState, Membership, Message, Role, SnapshotMeta } from './types.ts';
 import { UncommittedBytes } from './uncommitted-bytes.ts';
 
@@ -48,14 +48,14 @@ export interface RaftOptions {
    * Enables lease-based reads (`Raft.leaseIndex`), which depend on clocks. Must be set on all members or none. Disabled
    * by default.
    */
-  readonly lease?: LeaseOptions;
+  readonly lease?: LeaderLeaseOptions;
 }
 
 /** Placeholder node ID that means no leader, no vote or no transferee. */
-export const noNode: NodeId = NodeId(0);
+export const noNodeId: NodeId = NodeId(0);
 
 /** The mutable state of one Raft node. It is owned by `Raft` and modified only by the modules in this folder. */
-export interface Core {
+export interface RaftState {
   readonly id: NodeId;
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
@@ -65,7 +65,7 @@ export interface Core {
   readonly checkQuorum: boolean;
   readonly stepDownOnRemoval: boolean;
   readonly isElectable: () => boolean;
-  readonly lease: Lease | undefined;
+  readonly lease: LeaderLease | undefined;
 
   readonly log: RaftLog;
   term: Term;
@@ -103,15 +103,15 @@ export interface Core {
   /** Target of the leadership transfer in progress, or `noNodeId`. */
   transferee: NodeId;
   readonly uncommitted: UncommittedBytes;
-  readonly reads: Reads;
+  readonly reads: ReadIndexTracker;
 
   /** Sequence number of the last batch returned by `ready()`. */
   sequence: number;
   persistedSequence: number;
   /** The last hard state returned by `ready()` for persisting. */
-  handedHardState: HardState;
-  handedRole: Role;
-  handedLeader: NodeId;
+  prevHardState: HardState;
+  prevRole: Role;
+  prevLeader: NodeId;
 
   messages: Message[];
   messagesAfterPersist: Message[];
@@ -119,18 +119,18 @@ export interface Core {
   snapshotsWanted: { readonly to: NodeId; readonly minIndex: LogIndex }[];
   lastFetchId: number;
   /** ID of the pending fetch of committed entries to apply locally; 0 if none. */
-  ownFetchId: number;
+  localFetchId: number;
   /** Committed entries fetched from the store, starting after `log.handedOut`. */
   fetchedCommitted: readonly Entry[];
 }
 
-export function createCore(options: RaftOptions): Core {
+export function createRaftState(options: RaftOptions): RaftState {
   const { hardState, snapshot, applied } = options;
   const log = new RaftLog({ snapshot, stored: options.stored, commit: hardState.commit, applied });
   // The tail loaded by the store may exceed the in-memory limit.
   log.evict(options.limits.tailBytesMax);
   const membershipIndex = options.membershipIndex ?? applied;
-  const lease = options.lease === undefined ? undefined : new Lease(options.lease);
+  const lease = options.lease === undefined ? undefined : new LeaderLease(options.lease);
   return {
     id: options.id,
     electionTicks: options.electionTicks,
@@ -146,13 +146,13 @@ export function createCore(options: RaftOptions): Core {
     term: hardState.term,
     vote: hardState.vote,
     role: 'follower',
-    leader: noNode,
+    leader: noNodeId,
     electionElapsed: 0,
     leaderElapsed: 0,
     heartbeatElapsed: 0,
     electionTimeout: options.electionTicks + options.random(options.electionTicks),
     membership: options.membership,
-    voters: votersOf(options.membership),
+    voters: getVoters(options.membership),
     membershipIndex,
     membershipHandedOut: membershipIndex,
     pendingMembershipIndex: LogIndex(0),
@@ -161,29 +161,29 @@ export function createCore(options: RaftOptions): Core {
     voteSequence: 0,
     progress: new Map(),
     isAppendWanted: false,
-    transferee: noNode,
+    transferee: noNodeId,
     uncommitted: new UncommittedBytes(options.limits.uncommittedBytesMax),
-    reads: new Reads(options.limits.readsWaitingMax, lease),
+    reads: new ReadIndexTracker(options.limits.readsWaitingMax, lease),
     sequence: 0,
     persistedSequence: 0,
-    handedHardState: { ...hardState, commit: log.commit },
-    handedRole: 'follower',
-    handedLeader: noNode,
+    prevHardState: { ...hardState, commit: log.commit },
+    prevRole: 'follower',
+    prevLeader: noNodeId,
     messages: [],
     messagesAfterPersist: [],
     fetches: [],
     snapshotsWanted: [],
     lastFetchId: 0,
-    ownFetchId: 0,
+    localFetchId: 0,
     fetchedCommitted: [],
   };
 }
 
-export function votersOf(membership: Membership): Voters {
+export function getVoters(membership: Membership): Voters {
   return { incoming: membership.voters, outgoing: membership.votersOutgoing };
 }
 
-export function inflightsMax(core: Core): InflightsMax {
+export function getInflightLimits(core: RaftState): InflightLimits {
   return { messages: core.limits.inflightMessagesMax, bytes: core.limits.inflightBytesMax };
 }
 
@@ -191,11 +191,11 @@ export function inflightsMax(core: Core): InflightsMax {
  * Returns true if leases are enabled and a leader of any term may still hold one. The node must not vote until an
  * election timeout has passed.
  */
-export function isBoundByLease(core: Core): boolean {
+export function isBoundByLease(core: RaftState): boolean {
   return core.lease !== undefined && core.leaderElapsed < core.electionTicks;
 }
 
 /** Returns true if this node may become leader: it is a voter and is not restoring a snapshot. */
-export function isPromotable(core: Core): boolean {
+export function isPromotable(core: RaftState): boolean {
   return isVoter(core.voters, core.id) && !core.log.isRestoring;
 }

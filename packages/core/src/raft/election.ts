@@ -1,10 +1,10 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import { type Core, inflightsMax, isBoundByLease, isPromotable, noNode } from './core.ts';
-import { progressOf } from './progress.ts';
-import { type VoteResult, voteResult } from './quorum.ts';
-import { acknowledgeOwn, appendOwn } from './replication.ts';
-import { becomeCandidate, becomeFollower, becomePreCandidate, reset } from './roles.ts';
-import type { KnownCommit, Message } from './types.ts';
+import { type RaftState, getInflightLimits, isBoundByLease, isPromotable, noNodeId } from './core.ts';
+import { buildProgressMap } from './progress.ts';
+import { type VoteResult, tallyVotes } from './quorum.ts';
+import { updateLeaderMatchIndex, appendAsLeader } from './replication.ts';
+import { becomeCandidate, becomeFollower, becomePreCandidate, resetRoleState } from './roles.ts';
+import type { CommitHint, Message } from './types.ts';
 
 type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
 
@@ -18,7 +18,7 @@ export type CampaignKind = 'pre-vote' | 'vote' | 'transfer';
  * Starts a campaign, unless the node is already leader, is not eligible to lead, has an unapplied membership change or
  * is bound by a lease.
  */
-export function campaign(core: Core, kind: CampaignKind): void {
+export function campaign(core: RaftState, kind: CampaignKind): void {
   if (core.role === 'leader' || !isPromotable(core) || hasUnappliedMembership(core) || !core.isElectable()) return;
   if (kind !== 'transfer' && isBoundByLease(core)) return;
   if (kind === 'pre-vote') {
@@ -32,12 +32,12 @@ export function campaign(core: Core, kind: CampaignKind): void {
   }
 }
 
-function startElection(core: Core, kind: 'vote' | 'transfer'): void {
+function startElection(core: RaftState, kind: 'vote' | 'transfer'): void {
   becomeCandidate(core);
   requestVotes(core, kind);
 }
 
-function requestVotes(core: Core, kind: CampaignKind): void {
+function requestVotes(core: RaftState, kind: CampaignKind): void {
   const type = kind === 'pre-vote' ? 'pre-vote' : 'vote';
   const term = kind === 'pre-vote' ? Term(core.term + 1) : core.term;
   const { id: from, log } = core;
@@ -53,7 +53,7 @@ function requestVotes(core: Core, kind: CampaignKind): void {
  * Returns true if a committed membership change may be unapplied, in which case an election would use the wrong voters.
  * Unapplied entries that are not in memory are assumed to be membership changes.
  */
-function hasUnappliedMembership(core: Core): boolean {
+function hasUnappliedMembership(core: RaftState): boolean {
   const { log } = core;
   if (core.membershipHandedOut > core.membershipIndex) return true;
   for (let index = LogIndex(log.handedOut + 1); index <= log.commit; index = LogIndex(index + 1)) {
@@ -68,12 +68,12 @@ function hasUnappliedMembership(core: Core): boolean {
  * Grants the vote if this node can still vote and the candidate's log is at least as up to date (Raft §5.2, §5.4.1).
  * The reply is sent after the vote is durable.
  */
-export function handleVote(core: Core, request: MessageOf<'vote' | 'pre-vote'>): void {
-  const isFree =
+export function handleVote(core: RaftState, request: MessageOf<'vote' | 'pre-vote'>): void {
+  const canVote =
     core.vote === request.from ||
-    (core.vote === noNode && core.leader === noNode) ||
+    (core.vote === noNodeId && core.leader === noNodeId) ||
     (request.type === 'pre-vote' && request.term > core.term);
-  const isGranted = isFree && core.log.isUpToDate(request.lastIndex, request.lastTerm);
+  const isGranted = canVote && core.log.isUpToDate(request.lastIndex, request.lastTerm);
   const type = request.type === 'vote' ? 'vote-reply' : 'pre-vote-reply';
   // A grant carries the request's term, which for a pre-vote is a future term. A rejection carries this node's term.
   const term = isGranted ? request.term : core.term;
@@ -86,15 +86,15 @@ export function handleVote(core: Core, request: MessageOf<'vote' | 'pre-vote'>):
 }
 
 /** Records a vote or pre-vote reply. Only the first reply from each node counts. */
-export function handleVoteReply(core: Core, reply: MessageOf<'vote-reply' | 'pre-vote-reply'>): void {
+export function handleVoteReply(core: RaftState, reply: MessageOf<'vote-reply' | 'pre-vote-reply'>): void {
   learnCommit(core, reply);
-  const awaited = {
+  const expectedReply = {
     follower: undefined,
     'pre-candidate': 'pre-vote-reply',
     candidate: 'vote-reply',
     leader: undefined,
   };
-  if (reply.type !== awaited[core.role]) return;
+  if (reply.type !== expectedReply[core.role]) return;
   if (!core.votes.has(reply.from)) core.votes.set(reply.from, !reply.rejected);
   countVotes(core);
 }
@@ -103,23 +103,23 @@ export function handleVoteReply(core: Core, reply: MessageOf<'vote-reply' | 'pre
  * Adopts a peer's commit index if the local log contains that entry. By Log Matching, all earlier entries also match
  * (Raft §5.3).
  */
-function learnCommit(core: Core, { commit, commitTerm }: KnownCommit): void {
+function learnCommit(core: RaftState, { commit, commitTerm }: CommitHint): void {
   if (commit !== undefined && commitTerm !== undefined && core.log.matches(commit, commitTerm))
     core.log.commitTo(commit);
 }
 
 /** Counts the candidate's own vote if it is in a batch up to `sequence`, which is now durable. */
-export function ownVotePersisted(core: Core, sequence: number): void {
+export function handleSelfVotePersisted(core: RaftState, sequence: number): void {
   if (core.role !== 'candidate' || core.voteSequence === 0 || core.voteSequence > sequence) return;
   core.voteSequence = 0;
   core.votes.set(core.id, true);
   countVotes(core);
 }
 
-function countVotes(core: Core): void {
-  const result: VoteResult = voteResult(core.voters, (node) => core.votes.get(node));
+function countVotes(core: RaftState): void {
+  const result: VoteResult = tallyVotes(core.voters, (node) => core.votes.get(node));
   if (result === 'lost') {
-    becomeFollower(core, core.term, noNode);
+    becomeFollower(core, core.term, noNodeId);
   } else if (result === 'won' && core.role === 'pre-candidate') {
     startElection(core, 'vote');
   } else if (result === 'won' && core.votes.has(core.id)) {
@@ -129,26 +129,26 @@ function countVotes(core: Core): void {
   }
 }
 
-function becomeLeader(core: Core): void {
-  reset(core, core.term);
+function becomeLeader(core: RaftState): void {
+  resetRoleState(core, core.term);
   core.role = 'leader';
   core.leader = core.id;
   const next = LogIndex(core.log.lastIndex + 1);
-  core.progress = progressOf(core.membership, { known: new Map(), next, max: inflightsMax(core) });
+  core.progress = buildProgressMap(core.membership, { known: new Map(), next, max: getInflightLimits(core) });
   // Any existing entry may be a membership change, so block new changes until all are applied.
   core.pendingMembershipIndex = core.log.lastIndex;
-  acknowledgeOwn(core);
+  updateLeaderMatchIndex(core);
   core.progress.get(core.id)?.becomeReplicate();
   // A leader learns the commit index by committing an entry in its own term (Raft §5.4.2, §8). The entry is empty so
   // that no size limit rejects it.
-  appendOwn(core, [new Uint8Array(0)], 'noop');
+  appendAsLeader(core, [new Uint8Array(0)], 'noop');
 }
 
 /** Makes the leader step down unless a quorum has been active since the last check. Runs once per election timeout. */
-export function checkQuorum(core: Core): void {
-  const isHeard = (node: NodeId): boolean => node === core.id || (core.progress.get(node)?.isRecentlyActive ?? false);
-  if (voteResult(core.voters, isHeard) !== 'won') {
-    becomeFollower(core, core.term, noNode);
+export function checkQuorum(core: RaftState): void {
+  const isActive = (node: NodeId): boolean => node === core.id || (core.progress.get(node)?.isRecentlyActive ?? false);
+  if (tallyVotes(core.voters, isActive) !== 'won') {
+    becomeFollower(core, core.term, noNodeId);
     return;
   }
   for (const peer of core.progress.values()) if (peer.node !== core.id) peer.isRecentlyActive = false;

@@ -1,19 +1,19 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { dataOf, logOf, membershipOf, TestCluster } from './test-cluster.fixture.ts';
+import { encodeText, createLogEntries, createMembership, TestCluster } from './test-cluster.fixture.ts';
 import type { Message } from './types.ts';
 
-const leadersOf = (cluster: TestCluster): readonly number[] =>
+const listLeaders = (cluster: TestCluster): readonly number[] =>
   [...cluster.nodes.keys()].filter((id) => cluster.raft(id).role === 'leader');
 
-const sentBy = (cluster: TestCluster, id: number, type: Message['type']): readonly Message[] =>
+const listSentMessages = (cluster: TestCluster, id: number, type: Message['type']): readonly Message[] =>
   cluster.sent.filter((message) => message.from === id && message.type === type);
 
 describe('an election', () => {
   test('elects one leader that all nodes recognize', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.tick(40);
-    const [leader, ...others] = leadersOf(cluster);
+    const [leader, ...others] = listLeaders(cluster);
     expect(others).toEqual([]);
     expect([1, 2, 3].map((id) => cluster.raft(id).leader)).toEqual([leader, leader, leader]);
   });
@@ -45,7 +45,7 @@ describe('an election', () => {
   test('ignores duplicate votes from one voter', () => {
     const cluster = new TestCluster([1, 2, 3, 4, 5], { preVote: false });
     cluster.raft(1).campaign();
-    cluster.turn(1);
+    cluster.processReady(1);
     const reply: Message = { type: 'vote-reply', from: NodeId(2), to: NodeId(1), term: Term(1), rejected: false };
     for (let times = 0; times < 3; times += 1) cluster.raft(1).step(reply);
     expect(cluster.raft(1).role).toBe('candidate');
@@ -55,7 +55,7 @@ describe('an election', () => {
     const cluster = new TestCluster([1, 2, 3], { preVote: false });
     for (let times = 0; times < 2; times += 1) {
       cluster.raft(1).campaign();
-      cluster.turn(1);
+      cluster.processReady(1);
     }
     cluster.raft(1).step({ type: 'vote-reply', from: NodeId(2), to: NodeId(1), term: Term(1), rejected: false });
     expect(cluster.raft(1)).toMatchObject({ role: 'candidate', term: 2 });
@@ -64,14 +64,14 @@ describe('an election', () => {
   test('resolves a split vote through randomized timeouts', () => {
     const cluster = new TestCluster([1, 2]);
     cluster.tick(200);
-    expect(leadersOf(cluster)).toHaveLength(1);
+    expect(listLeaders(cluster)).toHaveLength(1);
   });
 
   test('is won by the later last term, not by the longer log', () => {
     const cluster = new TestCluster([]);
-    cluster.add(1, { membership: membershipOf([1, 2, 3]), log: logOf(1, 1, 1, 1, 1) });
-    cluster.add(2, { membership: membershipOf([1, 2, 3]), log: logOf(1, 1, 2) });
-    cluster.add(3, { membership: membershipOf([1, 2, 3]), log: logOf(1, 1, 2) });
+    cluster.add(1, { membership: createMembership([1, 2, 3]), log: createLogEntries(1, 1, 1, 1, 1) });
+    cluster.add(2, { membership: createMembership([1, 2, 3]), log: createLogEntries(1, 1, 2) });
+    cluster.add(3, { membership: createMembership([1, 2, 3]), log: createLogEntries(1, 1, 2) });
     cluster.raft(1).campaign();
     cluster.settle();
     expect(cluster.raft(1).role).toBe('follower');
@@ -86,7 +86,7 @@ describe('a vote', () => {
     cluster.node(2).isDiskSlow = true;
     cluster.raft(1).campaign();
     cluster.settle([1, 2]);
-    expect(sentBy(cluster, 2, 'vote-reply')).toEqual([]);
+    expect(listSentMessages(cluster, 2, 'vote-reply')).toEqual([]);
     expect(cluster.node(2).disk.hardState.vote).toBe(0);
     expect(cluster.node(2).sync()).toMatchObject([{ type: 'vote-reply', rejected: false }]);
     expect(cluster.node(2).disk.hardState).toMatchObject({ term: 1, vote: 1 });
@@ -95,7 +95,7 @@ describe('a vote', () => {
   test('is granted once per term, even across a restart', () => {
     const cluster = new TestCluster([1, 2, 3], { preVote: false });
     cluster.partition([1, 2], [3]);
-    cluster.drops = (message) => message.type === 'vote-reply';
+    cluster.shouldDrop = (message) => message.type === 'vote-reply';
     cluster.raft(1).campaign();
     cluster.settle();
     cluster.node(2).restart();
@@ -109,7 +109,7 @@ describe('a vote', () => {
       transfer: false,
     });
     cluster.settle();
-    expect(sentBy(cluster, 2, 'vote-reply').at(-1)).toMatchObject({ to: 3, rejected: true });
+    expect(listSentMessages(cluster, 2, 'vote-reply').at(-1)).toMatchObject({ to: 3, rejected: true });
   });
 
   test('request is ignored while the leader is active', () => {
@@ -123,8 +123,8 @@ describe('a vote', () => {
 
   test('is granted by a learner, which may not know yet that it was promoted', () => {
     const cluster = new TestCluster([]);
-    cluster.add(1, { membership: membershipOf([1, 2]) });
-    cluster.add(2, { membership: membershipOf([1], [2]) });
+    cluster.add(1, { membership: createMembership([1, 2]) });
+    cluster.add(2, { membership: createMembership([1], [2]) });
     cluster.elect(1);
   });
 });
@@ -184,21 +184,21 @@ describe('check-quorum', () => {
   test('a leader that can send but not receive is replaced', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.elect(1);
-    cluster.drops = (message) => message.to === 1;
+    cluster.shouldDrop = (message) => message.to === 1;
     cluster.tick(100);
-    expect(leadersOf(cluster)).toHaveLength(1);
+    expect(listLeaders(cluster)).toHaveLength(1);
     expect(cluster.raft(1).role).not.toBe('leader');
   });
 
   test('partially connected nodes do not disrupt the leader', () => {
     const cluster = new TestCluster([1, 2, 3, 4, 5]);
     const links = ['1-2', '1-3', '2-3', '2-4', '3-5'];
-    cluster.drops = ({ from, to }) => !links.includes(from < to ? `${from}-${to}` : `${to}-${from}`);
+    cluster.shouldDrop = ({ from, to }) => !links.includes(from < to ? `${from}-${to}` : `${to}-${from}`);
     cluster.tick(60);
-    const [leader] = leadersOf(cluster);
+    const [leader] = listLeaders(cluster);
     const term = cluster.raft(leader ?? 0).term;
     cluster.tick(1000);
-    expect(leadersOf(cluster)).toEqual([leader]);
+    expect(listLeaders(cluster)).toEqual([leader]);
     expect(cluster.raft(leader ?? 0).term).toBe(term);
   });
 });
@@ -206,16 +206,16 @@ describe('check-quorum', () => {
 describe('a node stuck in a higher term', () => {
   test('rejoins after the leader learns its term and a new election is held', () => {
     const cluster = new TestCluster([]);
-    for (const id of [1, 2]) cluster.add(id, { membership: membershipOf([1, 2, 3]) });
+    for (const id of [1, 2]) cluster.add(id, { membership: createMembership([1, 2, 3]) });
     cluster.add(3, {
-      membership: membershipOf([1, 2, 3]),
+      membership: createMembership([1, 2, 3]),
       hardState: { term: Term(40), vote: NodeId(0), commit: LogIndex(0) },
     });
     cluster.partition([1, 2], [3]);
     cluster.elect(1);
     cluster.heal();
     cluster.tick(60);
-    const [leader = 0] = leadersOf(cluster);
+    const [leader = 0] = listLeaders(cluster);
     expect(cluster.raft(leader).term).toBeGreaterThan(40);
     expect(cluster.raft(3).leader).toBe(leader);
   });
@@ -223,25 +223,28 @@ describe('a node stuck in a higher term', () => {
 
 describe('a node that is not electable', () => {
   test('calls isElectable once per timeout and forgets an unresponsive leader', () => {
-    let asked = 0;
+    let callCount = 0;
     const cluster = new TestCluster([1, 2, 3]);
-    const vetoed = cluster.add(3, { membership: membershipOf([1, 2, 3]), isElectable: () => (asked += 1) === 0 });
+    const vetoed = cluster.add(3, {
+      membership: createMembership([1, 2, 3]),
+      isElectable: () => (callCount += 1) === 0,
+    });
     cluster.elect(1);
     cluster.partition([3]);
     const { electionTimeout } = vetoed.core;
     cluster.tick(electionTimeout, [3]);
-    expect(asked).toBe(1);
+    expect(callCount).toBe(1);
     expect(vetoed.raft).toMatchObject({ role: 'follower', leader: 0, term: 1 });
     cluster.tick(9, [3]);
-    expect(asked).toBe(1);
+    expect(callCount).toBe(1);
     cluster.tick(11, [3]);
-    expect(asked).toBe(2);
+    expect(callCount).toBe(2);
   });
 
   test('still votes for other nodes', () => {
     const cluster = new TestCluster([1, 2]);
-    cluster.add(3, { membership: membershipOf([1, 2, 3]), isElectable: () => false });
-    for (const id of [1, 2]) cluster.add(id, { membership: membershipOf([1, 2, 3]) });
+    cluster.add(3, { membership: createMembership([1, 2, 3]), isElectable: () => false });
+    for (const id of [1, 2]) cluster.add(id, { membership: createMembership([1, 2, 3]) });
     cluster.elect(1);
     cluster.node(1).crash();
     cluster.tick(60, [2, 3]);
@@ -250,7 +253,7 @@ describe('a node that is not electable', () => {
 
   test('a learner never campaigns', () => {
     const cluster = new TestCluster([]);
-    cluster.add(1, { membership: membershipOf([2], [1]) });
+    cluster.add(1, { membership: createMembership([2], [1]) });
     cluster.tick(100);
     cluster.raft(1).campaign();
     expect(cluster.raft(1)).toMatchObject({ role: 'follower', term: 0 });
@@ -262,17 +265,17 @@ describe('a leadership transfer', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.elect(1);
     cluster.raft(1).transferLeader(NodeId(3));
-    expect(cluster.raft(1).propose([dataOf('x')])).toEqual({ kind: 'dropped', reason: 'transferring' });
+    expect(cluster.raft(1).propose([encodeText('x')])).toEqual({ kind: 'dropped', reason: 'transferring' });
     cluster.settle();
     expect(cluster.raft(3)).toMatchObject({ role: 'leader', term: 2 });
-    expect(sentBy(cluster, 3, 'pre-vote')).toEqual([]);
+    expect(listSentMessages(cluster, 3, 'pre-vote')).toEqual([]);
   });
 
   test('waits until the voter has caught up', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.elect(1);
     cluster.partition([1, 2], [3]);
-    cluster.raft(1).propose([dataOf('x'), dataOf('y')]);
+    cluster.raft(1).propose([encodeText('x'), encodeText('y')]);
     cluster.settle();
     cluster.raft(1).transferLeader(NodeId(3));
     cluster.settle();
@@ -286,23 +289,23 @@ describe('a leadership transfer', () => {
   test('is aborted after an election timeout, and proposals resume', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.elect(1);
-    cluster.drops = (message) => message.to === 3;
+    cluster.shouldDrop = (message) => message.to === 3;
     cluster.raft(1).transferLeader(NodeId(3));
     cluster.tick(9);
-    expect(cluster.raft(1).propose([dataOf('x')]).kind).toBe('dropped');
+    expect(cluster.raft(1).propose([encodeText('x')]).kind).toBe('dropped');
     cluster.tick(1);
-    expect(cluster.raft(1).propose([dataOf('x')]).kind).toBe('appended');
+    expect(cluster.raft(1).propose([encodeText('x')]).kind).toBe('appended');
   });
 
   test('is ignored on a follower or if the target is the leader, a learner or a non-member', () => {
     const cluster = new TestCluster([]);
-    for (const id of [1, 2, 3]) cluster.add(id, { membership: membershipOf([1, 2], [3]) });
+    for (const id of [1, 2, 3]) cluster.add(id, { membership: createMembership([1, 2], [3]) });
     cluster.elect(1);
     for (const to of [1, 3, 9]) cluster.raft(1).transferLeader(NodeId(to));
     cluster.raft(2).transferLeader(NodeId(2));
     cluster.settle();
     expect(cluster.raft(1).role).toBe('leader');
-    expect(cluster.raft(1).propose([dataOf('x')]).kind).toBe('appended');
+    expect(cluster.raft(1).propose([encodeText('x')]).kind).toBe('appended');
   });
 });
 

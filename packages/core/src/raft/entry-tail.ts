@@ -5,7 +5,7 @@ import type { Entry } from './types.ts';
 /** Minimum number of evicted slots before the array is shrunk, to amortize the cost of copying. */
 const compactSlotsMin = 1024;
 
-export interface Slice {
+export interface EntrySlice {
   readonly entries: readonly Entry[];
   readonly bytes: number;
 }
@@ -41,7 +41,7 @@ export class EntryTail {
       throw new Error(`entry ${entry.index} does not follow the log's last index ${this.nextIndex - 1}`);
     }
     this.#entries.push(entry);
-    this.#bytes += sizeOf(entry);
+    this.#bytes += getEntrySize(entry);
   }
 
   at(index: LogIndex): Entry | undefined {
@@ -52,7 +52,7 @@ export class EntryTail {
    * Returns the entries in [from, until), limited to `bytesMax` but always including the first. `from` must be in
    * memory.
    */
-  slice(range: { readonly from: LogIndex; readonly until: LogIndex; readonly bytesMax: number }): Slice {
+  slice(range: { readonly from: LogIndex; readonly until: LogIndex; readonly bytesMax: number }): EntrySlice {
     const entries: Entry[] = [];
     let bytes = 0;
     let slot = this.#head + range.from - this.#firstIndex;
@@ -60,7 +60,7 @@ export class EntryTail {
     for (; slot < stop; slot += 1) {
       const entry = this.#entries[slot];
       if (entry === undefined) break;
-      const size = sizeOf(entry);
+      const size = getEntrySize(entry);
       if (entries.length > 0 && bytes + size > range.bytesMax) break;
       entries.push(entry);
       bytes += size;
@@ -71,7 +71,7 @@ export class EntryTail {
   truncateFrom(index: LogIndex): void {
     while (this.nextIndex > index && this.#entries.length > this.#head) {
       const entry = this.#entries.pop();
-      if (entry !== undefined) this.#bytes -= sizeOf(entry);
+      if (entry !== undefined) this.#bytes -= getEntrySize(entry);
     }
     // The truncation point precedes all entries in memory, so restart the tail at `index`.
     if (this.nextIndex > index) this.reset(index);
@@ -80,14 +80,14 @@ export class EntryTail {
   /** Evicts the oldest entries until at most `bytesMax` bytes remain, but none after index `limit`. */
   evict(limit: LogIndex, bytesMax: number): void {
     while (this.#bytes > bytesMax && this.#firstIndex <= limit && this.#head < this.#entries.length) this.#evictFirst();
-    this.#giveBack();
+    this.#shrink();
   }
 
   /** Discards all entries up to and including `index`. */
   dropThrough(index: LogIndex): void {
     while (this.#firstIndex <= index && this.#head < this.#entries.length) this.#evictFirst();
     if (this.#firstIndex <= index) this.reset(LogIndex(index + 1));
-    this.#giveBack();
+    this.#shrink();
   }
 
   reset(nextIndex: LogIndex): void {
@@ -99,25 +99,25 @@ export class EntryTail {
 
   #evictFirst(): void {
     const entry = this.#entries[this.#head];
-    if (entry !== undefined) this.#bytes -= sizeOf(entry);
+    if (entry !== undefined) this.#bytes -= getEntrySize(entry);
     this.#entries[this.#head] = undefined;
     this.#head += 1;
     this.#firstIndex = LogIndex(this.#firstIndex + 1);
   }
 
-  #giveBack(): void {
+  #shrink(): void {
     if (this.#head < compactSlotsMin || this.#head * 2 < this.#entries.length) return;
     this.#entries = this.#entries.slice(this.#head);
     this.#head = 0;
   }
 }
 
-export function sizeOf(entry: Entry): number {
+export function getEntrySize(entry: Entry): number {
   return entry.data.length + entryOverheadBytes;
 }
 
-export function bytesOf(entries: readonly Entry[]): number {
+export function sumEntrySizes(entries: readonly Entry[]): number {
   let bytes = 0;
-  for (const entry of entries) bytes += sizeOf(entry);
+  for (const entry of entries) bytes += getEntrySize(entry);
   return bytes;
 }

@@ -1,5 +1,5 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
-import { type Core, votersOf } from './core.ts';
+import { type RaftState, getVoters } from './core.ts';
 import { isVoter } from './quorum.ts';
 import type { Message, SnapshotMeta } from './types.ts';
 
@@ -11,20 +11,20 @@ const noHint = { hintIndex: LogIndex(0), hintTerm: Term(0) };
  * Appends the leader's entries, or rejects them with a hint at the last index that may match. The reply is sent after
  * the entries are durable.
  */
-export function handleAppend(core: Core, append: MessageOf<'append'>): void {
+export function handleAppend(core: RaftState, append: MessageOf<'append'>): void {
   const { log } = core;
   const { prevIndex, prevTerm, entries } = append;
   if (prevIndex < log.commit) {
     // The message is stale. Committed entries always match the leader's, so acknowledge the commit index.
-    replyAppended(core, append, log.commit);
+    sendAppendAck(core, append, log.commit);
     return;
   }
-  if (isNewcomer(core)) {
-    refuseAppend(core, append);
+  if (isJoining(core)) {
+    rejectAppend(core, append);
     return;
   }
   if (!log.matches(prevIndex, prevTerm)) {
-    refuseAppend(core, append);
+    rejectAppend(core, append);
     return;
   }
   requireContiguous(append);
@@ -33,16 +33,16 @@ export function handleAppend(core: Core, append: MessageOf<'append'>): void {
   // AppendEntries rule 5).
   const matched = LogIndex(prevIndex + entries.length);
   log.commitTo(append.commit < matched ? append.commit : matched);
-  replyAppended(core, append, matched);
+  sendAppendAck(core, append, matched);
 }
 
 /**
  * Rejects an append with a hint at the last index that may match, so that the leader need not probe every index (etcd's
  * `findConflictByTerm`).
  */
-function refuseAppend(core: Core, { from: to, prevIndex: index, prevTerm }: MessageOf<'append'>): void {
+function rejectAppend(core: RaftState, { from: to, prevIndex: index, prevTerm }: MessageOf<'append'>): void {
   const { id: from, term, log } = core;
-  const hint = log.lastAtMost(index < log.lastIndex ? index : log.lastIndex, prevTerm);
+  const hint = log.findConflictByTerm(index < log.lastIndex ? index : log.lastIndex, prevTerm);
   const hints = { hintIndex: hint.index, hintTerm: hint.term };
   core.messagesAfterPersist.push({ type: 'append-reply', from, to, term, index, rejected: true, ...hints });
 }
@@ -51,11 +51,11 @@ function refuseAppend(core: Core, { from: to, prevIndex: index, prevTerm }: Mess
  * Returns true if this node has no membership yet. The initial membership is not in the log, so a joining node cannot
  * replay the log from the start. It rejects the append at index 0, which makes the leader send a snapshot.
  */
-function isNewcomer(core: Core): boolean {
+function isJoining(core: RaftState): boolean {
   return core.membership.voters.length === 0;
 }
 
-export function handleHeartbeat(core: Core, heartbeat: MessageOf<'heartbeat'>): void {
+export function handleHeartbeat(core: RaftState, heartbeat: MessageOf<'heartbeat'>): void {
   core.log.commitTo(heartbeat.commit);
   const { readPosition } = heartbeat;
   core.messages.push({ type: 'heartbeat-reply', from: core.id, to: heartbeat.from, term: core.term, readPosition });
@@ -67,31 +67,31 @@ export function handleHeartbeat(core: Core, heartbeat: MessageOf<'heartbeat'>): 
  * The snapshot is ignored if it is at or before the commit index, or if its membership excludes this node. If the log
  * already contains its last entry, only the commit index advances.
  */
-export function handleSnapshot(core: Core, snapshot: MessageOf<'snapshot'>): void {
+export function handleSnapshot(core: RaftState, snapshot: MessageOf<'snapshot'>): void {
   const { log } = core;
   const { meta } = snapshot;
   if (meta.index > log.commit && isMember(core, meta)) {
     if (log.matches(meta.index, meta.term)) log.commitTo(meta.index);
     else restore(core, meta);
   }
-  replyAppended(core, snapshot, log.commit);
+  sendAppendAck(core, snapshot, log.commit);
 }
 
-function restore(core: Core, meta: SnapshotMeta): void {
+function restore(core: RaftState, meta: SnapshotMeta): void {
   core.log.restore(meta);
   core.membership = meta.membership;
-  core.voters = votersOf(meta.membership);
+  core.voters = getVoters(meta.membership);
   core.membershipIndex = meta.index;
   core.membershipHandedOut = meta.index;
-  core.ownFetchId = 0;
+  core.localFetchId = 0;
   core.fetchedCommitted = [];
 }
 
-function isMember(core: Core, meta: SnapshotMeta): boolean {
-  return isVoter(votersOf(meta.membership), core.id) || meta.membership.learners.includes(core.id);
+function isMember(core: RaftState, meta: SnapshotMeta): boolean {
+  return isVoter(getVoters(meta.membership), core.id) || meta.membership.learners.includes(core.id);
 }
 
-function replyAppended(core: Core, to: Message, index: LogIndex): void {
+function sendAppendAck(core: RaftState, to: Message, index: LogIndex): void {
   const { id: from, term } = core;
   core.messagesAfterPersist.push({ type: 'append-reply', from, to: to.from, term, index, rejected: false, ...noHint });
 }

@@ -1,6 +1,6 @@
 import type { LogIndex } from '@lockstep/contract/ids';
 
-export interface InflightsMax {
+export interface InflightLimits {
   readonly messages: number;
   readonly bytes: number;
 }
@@ -10,14 +10,14 @@ export interface InflightsMax {
  * limit. Only the last message added may exceed the byte limit.
  */
 export class Inflights {
-  readonly #max: InflightsMax;
+  readonly #max: InflightLimits;
   #lastIndexes: LogIndex[] = [];
   #sizes: number[] = [];
   #start = 0;
   #count = 0;
   #bytes = 0;
 
-  constructor(max: InflightsMax) {
+  constructor(max: InflightLimits) {
     this.#max = max;
   }
 

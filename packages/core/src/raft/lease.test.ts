@@ -1,14 +1,14 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { Lease } from './lease.ts';
-import { dataOf, membershipOf, TestCluster } from './test-cluster.fixture.ts';
+import { LeaderLease } from './lease.ts';
+import { encodeText, createMembership, TestCluster } from './test-cluster.fixture.ts';
 import type { Message } from './types.ts';
 
 const electionTicks = 10;
 const lengthMs = 90;
 
 /** A test cluster with a clock that advances 10 ms per tick. */
-class Timed {
+class TimedCluster {
   nowMs = 0;
   readonly cluster: TestCluster;
 
@@ -28,14 +28,14 @@ class Timed {
     return leaders.toSorted((a, b) => b.raft.term - a.raft.term)[0]?.id ?? 0;
   }
 
-  leaseOf(id: number): number | undefined {
+  getLeaseIndex(id: number): number | undefined {
     return this.cluster.raft(id).leaseIndex();
   }
 }
 
 /** Creates a cluster and runs it long enough to elect a leader. */
-function running(voters: readonly number[]): Timed & { readonly first: number } {
-  const timed = new Timed(voters);
+function startCluster(voters: readonly number[]): TimedCluster & { readonly first: number } {
+  const timed = new TimedCluster(voters);
   timed.tick(4 * electionTicks);
   expect(timed.leader).not.toBe(0);
   return Object.assign(timed, { first: timed.leader });
@@ -50,23 +50,23 @@ describe('there is no lease', () => {
   });
 
   test('on a follower', () => {
-    const timed = running([1, 2, 3]);
-    for (const id of [1, 2, 3]) if (id !== timed.first) expect(timed.leaseOf(id)).toBeUndefined();
+    const timed = startCluster([1, 2, 3]);
+    for (const id of [1, 2, 3]) if (id !== timed.first) expect(timed.getLeaseIndex(id)).toBeUndefined();
   });
 
   test('once the lease duration has passed since the last acknowledged heartbeat was sent', () => {
-    const timed = running([1, 2, 3]);
+    const timed = startCluster([1, 2, 3]);
     timed.cluster.partition([timed.first]);
     timed.nowMs += lengthMs - 1;
-    expect(timed.leaseOf(timed.first)).toBeDefined();
+    expect(timed.getLeaseIndex(timed.first)).toBeDefined();
     timed.nowMs += 1;
-    expect(timed.leaseOf(timed.first)).toBeUndefined();
+    expect(timed.getLeaseIndex(timed.first)).toBeUndefined();
   });
 
   test('from a heartbeat reply that arrives after the lease duration', () => {
-    const timed = running([1, 2, 3]);
+    const timed = startCluster([1, 2, 3]);
     const held: Message[] = [];
-    timed.cluster.drops = (message) => message.type === 'heartbeat-reply' && held.push(message) > 0;
+    timed.cluster.shouldDrop = (message) => message.type === 'heartbeat-reply' && held.push(message) > 0;
     timed.nowMs += lengthMs;
     timed.cluster.tick(1, [timed.first]);
     timed.cluster.settle();
@@ -75,33 +75,33 @@ describe('there is no lease', () => {
     for (const message of held) timed.cluster.send(message);
     timed.cluster.settle();
     expect(held).toHaveLength(2);
-    expect(timed.leaseOf(timed.first)).toBeUndefined();
+    expect(timed.getLeaseIndex(timed.first)).toBeUndefined();
   });
 
   test('before the leader commits an entry in its term', () => {
-    const timed = new Timed([1, 2, 3]);
-    timed.cluster.drops = (message) => message.type === 'append';
+    const timed = new TimedCluster([1, 2, 3]);
+    timed.cluster.shouldDrop = (message) => message.type === 'append';
     timed.tick(4 * electionTicks);
     expect(timed.leader).not.toBe(0);
-    expect(timed.leaseOf(timed.leader)).toBeUndefined();
+    expect(timed.getLeaseIndex(timed.leader)).toBeUndefined();
   });
 
   test('for the rest of the term after a leadership transfer starts', () => {
-    const timed = running([1, 2, 3]);
+    const timed = startCluster([1, 2, 3]);
     const to = [1, 2, 3].find((id) => id !== timed.first) ?? 0;
-    timed.cluster.drops = (message) => message.type === 'timeout-now';
+    timed.cluster.shouldDrop = (message) => message.type === 'timeout-now';
     timed.cluster.raft(timed.first).transferLeader(NodeId(to));
     timed.cluster.settle();
-    expect(timed.leaseOf(timed.first)).toBeUndefined();
+    expect(timed.getLeaseIndex(timed.first)).toBeUndefined();
     timed.tick(2 * electionTicks);
     expect(timed.cluster.raft(timed.first).role).toBe('leader');
-    expect(timed.leaseOf(timed.first)).toBeUndefined();
+    expect(timed.getLeaseIndex(timed.first)).toBeUndefined();
   });
 
   test('between a change of the voters and the next heartbeats', () => {
-    const timed = running([1, 2, 3]);
+    const timed = startCluster([1, 2, 3]);
     timed.cluster.add(4, {
-      membership: membershipOf([]),
+      membership: createMembership([]),
       electionTicks,
       lease: { nowMs: () => timed.nowMs, lengthMs },
     });
@@ -110,27 +110,27 @@ describe('there is no lease', () => {
     raft.proposeMembership({ transition: 'auto', steps: [step], context: new Uint8Array(0) });
     timed.cluster.settle();
     expect(raft.status().membership.voters).toContain(4);
-    expect(timed.leaseOf(timed.first)).toBeUndefined();
+    expect(timed.getLeaseIndex(timed.first)).toBeUndefined();
     timed.tick(2);
-    expect(timed.leaseOf(timed.first)).toBeDefined();
+    expect(timed.getLeaseIndex(timed.first)).toBeDefined();
   });
 });
 
 describe('a lease', () => {
   test('allows reads at the commit index', () => {
-    const timed = running([1, 2, 3]);
-    timed.cluster.raft(timed.first).propose([dataOf('a')]);
+    const timed = startCluster([1, 2, 3]);
+    timed.cluster.raft(timed.first).propose([encodeText('a')]);
     timed.cluster.settle();
-    expect(timed.leaseOf(timed.first)).toBe(2);
+    expect(timed.getLeaseIndex(timed.first)).toBe(2);
   });
 
   test('is held by a single voter', () => {
-    const timed = running([1]);
-    expect(timed.leaseOf(1)).toBe(1);
+    const timed = startCluster([1]);
+    expect(timed.getLeaseIndex(1)).toBe(1);
   });
 
   test('expires before a restarted member votes', () => {
-    const timed = running([1, 2, 3]);
+    const timed = startCluster([1, 2, 3]);
     const { cluster, first } = timed;
     const [near = 0, far = 0] = [1, 2, 3].filter((id) => id !== first);
     // `far` is isolated and has timed out. `near` restarts right after a heartbeat and loses track of the leader.
@@ -142,17 +142,17 @@ describe('a lease', () => {
     cluster.raft(far).campaign();
     cluster.settle([near, far]);
     expect(cluster.raft(far).role).not.toBe('leader');
-    expect(timed.leaseOf(first)).toBeDefined();
+    expect(timed.getLeaseIndex(first)).toBeDefined();
     for (let tick = 0; tick < 5 * electionTicks && timed.leader === first; tick += 1) {
       timed.tick(1, [near, far]);
-      const isOther = [near, far].some((id) => cluster.raft(id).role === 'leader');
-      if (isOther) expect(timed.leaseOf(first)).toBeUndefined();
+      const hasNewLeader = [near, far].some((id) => cluster.raft(id).role === 'leader');
+      if (hasNewLeader) expect(timed.getLeaseIndex(first)).toBeUndefined();
     }
     expect([near, far]).toContain(timed.leader);
   });
 
   test('still prevents a member from voting after it moves to a higher term', () => {
-    const timed = running([1, 2, 3]);
+    const timed = startCluster([1, 2, 3]);
     const { cluster, first } = timed;
     const [near = 0, far = 0] = [1, 2, 3].filter((id) => id !== first);
     const term = cluster.raft(first).term;
@@ -189,14 +189,14 @@ describe('a lease', () => {
 describe('lease heartbeat tracking', () => {
   test('discards expired heartbeats', () => {
     let nowMs = 0;
-    const lease = new Lease({ nowMs: () => nowMs, lengthMs: 10 });
+    const lease = new LeaderLease({ nowMs: () => nowMs, lengthMs: 10 });
     for (let position = 1; position <= 1000; position += 1) {
       nowMs += 0.5;
-      lease.sending(position);
+      lease.recordHeartbeat(position);
     }
-    lease.echoed(900);
+    lease.recordQuorumAck(900);
     expect(lease.isHeld).toBe(false);
-    lease.echoed(999);
+    lease.recordQuorumAck(999);
     expect(lease.isHeld).toBe(true);
   });
 });

@@ -1,4 +1,4 @@
-export interface LeaseOptions {
+export interface LeaderLeaseOptions {
   /**
    * Monotonic clock, in milliseconds. Leases are unsafe if it can pause, for example while the machine is suspended.
    */
@@ -10,7 +10,7 @@ export interface LeaseOptions {
   readonly lengthMs: number;
 }
 
-interface Sent {
+interface SentHeartbeat {
   readonly position: number;
   readonly sentMs: number;
 }
@@ -25,56 +25,56 @@ interface Sent {
  * A leadership transfer disables the lease for the rest of the term, because the transferee bypasses that rule and the
  * request may reach it late.
  */
-export class Lease {
-  readonly #options: LeaseOptions;
+export class LeaderLease {
+  readonly #options: LeaderLeaseOptions;
   /** Unacknowledged heartbeats, at most one per millisecond of the lease duration. */
-  #sent: Sent[] = [];
-  #untilMs = Number.NEGATIVE_INFINITY;
-  #isGivenUp = false;
+  #sent: SentHeartbeat[] = [];
+  #expiresMs = Number.NEGATIVE_INFINITY;
+  #isRelinquished = false;
 
-  constructor(options: LeaseOptions) {
+  constructor(options: LeaderLeaseOptions) {
     this.#options = options;
   }
 
   get isHeld(): boolean {
-    return !this.#isGivenUp && this.#options.nowMs() < this.#untilMs;
+    return !this.#isRelinquished && this.#options.nowMs() < this.#expiresMs;
   }
 
   /** Records the send time of the heartbeats that carry the new `position`. */
-  sending(position: number): void {
+  recordHeartbeat(position: number): void {
     const sentMs = this.#options.nowMs();
     const last = this.#sent.at(-1);
     // Heartbeats sent within 1 ms of the previous ones share their timestamp.
     if (last !== undefined && sentMs - last.sentMs < 1) return;
-    const isFresh = (sent: Sent): boolean => sent.sentMs + this.#options.lengthMs > sentMs;
+    const isFresh = (sent: SentHeartbeat): boolean => sent.sentMs + this.#options.lengthMs > sentMs;
     const stale = this.#sent.findIndex(isFresh);
     this.#sent.splice(0, stale < 0 ? this.#sent.length : stale);
     this.#sent.push({ position, sentMs });
   }
 
   /** Extends the lease after a quorum has acknowledged the heartbeat at `position` or a later one. */
-  echoed(position: number): void {
+  recordQuorumAck(position: number): void {
     const at = this.#sent.findLastIndex((sent) => sent.position <= position);
     const sent = this.#sent[at];
     if (sent === undefined) return;
-    this.#untilMs = Math.max(this.#untilMs, sent.sentMs + this.#options.lengthMs);
+    this.#expiresMs = Math.max(this.#expiresMs, sent.sentMs + this.#options.lengthMs);
     this.#sent.splice(0, at + 1);
   }
 
   /** Ends the current lease and discards pending heartbeats. Called when the voters change. */
-  drop(): void {
+  invalidate(): void {
     this.#sent = [];
-    this.#untilMs = Number.NEGATIVE_INFINITY;
+    this.#expiresMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Disables the lease for the rest of the term. */
-  giveUp(): void {
-    this.#isGivenUp = true;
+  relinquish(): void {
+    this.#isRelinquished = true;
   }
 
   /** Resets the lease for a new term or role. */
   reset(): void {
-    this.drop();
-    this.#isGivenUp = false;
+    this.invalidate();
+    this.#isRelinquished = false;
   }
 }

@@ -28,8 +28,8 @@ describe('rejects a membership entry', () => {
     ['with node ID 0', [1, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0], 'node 0'],
     ['with a node ID above 53 bits', [1, 0, 1, 0, 0, 0x20, 0, 0, 0, 0, 0, 0], '53 bits'],
   ];
-  for (const [claim, bytes, rule] of cases) {
-    test(claim, () => {
+  for (const [title, bytes, rule] of cases) {
+    test(title, () => {
       expect(() => decodeMembershipChange(Uint8Array.from(bytes))).toThrow(
         expect.objectContaining({ code: 'invalid-input' }),
       );

@@ -24,7 +24,7 @@ export function encodeMembershipChange(change: MembershipChange): Uint8Array {
   bytes[2] = steps.length;
   steps.forEach(({ kind, node }, at) => {
     const offset = headerBytes + at * stepBytes;
-    if (node === 0) throw refused('step names node 0, which is reserved');
+    if (node === 0) throw createInvalidChangeError('step names node 0, which is reserved');
     bytes[offset] = kinds.indexOf(kind);
     view.setBigUint64(offset + 1, BigInt(node));
   });
@@ -38,33 +38,37 @@ export function encodeMembershipChange(change: MembershipChange): Uint8Array {
  */
 export function decodeMembershipChange(bytes: Uint8Array): MembershipChange {
   const [version, transitionAt, count] = bytes;
-  if (version === undefined || transitionAt === undefined || count === undefined) throw refused('is truncated');
-  if (version !== format) throw refused(`has format ${version}, this version reads format ${format}`);
+  if (version === undefined || transitionAt === undefined || count === undefined)
+    throw createInvalidChangeError('is truncated');
+  if (version !== format) throw createInvalidChangeError(`has format ${version}, this version reads format ${format}`);
   const transition = transitions[transitionAt];
-  if (transition === undefined) throw refused(`has an unknown transition ${transitionAt}`);
+  if (transition === undefined) throw createInvalidChangeError(`has an unknown transition ${transitionAt}`);
   const contextAt = headerBytes + count * stepBytes;
-  if (bytes.length < contextAt) throw refused('is truncated');
+  if (bytes.length < contextAt) throw createInvalidChangeError('is truncated');
   requireBounds(count, bytes.length - contextAt);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const steps: MembershipStep[] = [];
   for (let offset = headerBytes; offset < contextAt; offset += stepBytes) {
     const kind = kinds[view.getUint8(offset)];
-    if (kind === undefined) throw refused(`has an unknown step ${view.getUint8(offset)}`);
+    if (kind === undefined) throw createInvalidChangeError(`has an unknown step ${view.getUint8(offset)}`);
     const node = view.getBigUint64(offset + 1);
     if (node === 0n || node > BigInt(Number.MAX_SAFE_INTEGER))
-      throw refused(`names node ${node}; IDs must be nonzero and fit in 53 bits`);
+      throw createInvalidChangeError(`names node ${node}; IDs must be nonzero and fit in 53 bits`);
     steps.push({ kind, node: NodeId(Number(node)) });
   }
   return { transition, steps, context: bytes.subarray(contextAt) };
 }
 
 function requireBounds(steps: number, contextBytes: number): void {
-  if (steps > membershipStepsMax) throw refused(`has ${steps} steps, at most ${membershipStepsMax} are allowed`);
+  if (steps > membershipStepsMax)
+    throw createInvalidChangeError(`has ${steps} steps, at most ${membershipStepsMax} are allowed`);
   if (contextBytes > membershipContextBytesMax) {
-    throw refused(`has ${contextBytes} bytes of context, at most ${membershipContextBytesMax} are allowed`);
+    throw createInvalidChangeError(
+      `has ${contextBytes} bytes of context, at most ${membershipContextBytesMax} are allowed`,
+    );
   }
 }
 
-function refused(rule: string): LockstepError {
-  return new LockstepError('invalid-input', `membership change ${rule}`);
+function createInvalidChangeError(reason: string): LockstepError {
+  return new LockstepError('invalid-input', `membership change ${reason}`);
 }

@@ -1,8 +1,8 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { rosterAfter } from './roster.ts';
+import { applyRosterChange } from './roster.ts';
 import type { Membership, MembershipChange, MembershipStep } from './types.ts';
 
-export type MembershipOutcome =
+export type MembershipChangeResult =
   | { readonly kind: 'changed'; readonly membership: Membership }
   | { readonly kind: 'refused'; readonly rule: string };
 
@@ -18,19 +18,19 @@ export function changeMembership(
   membership: Membership,
   change: MembershipChange,
   index: LogIndex = LogIndex(0),
-): MembershipOutcome {
+): MembershipChangeResult {
   const outcome = changeVoters(membership, change);
   if (outcome.kind === 'refused') return outcome;
-  const after = { members: membersOf(outcome.membership), index };
-  const told = rosterAfter(membership.roster, change, after);
-  if (told.kind === 'refused') return told;
-  const { roster } = told;
+  const after = { members: listMemberIds(outcome.membership), index };
+  const rosterResult = applyRosterChange(membership.roster, change, after);
+  if (rosterResult.kind === 'refused') return rosterResult;
+  const { roster } = rosterResult;
   return roster === undefined ? outcome : { kind: 'changed', membership: { ...outcome.membership, roster } };
 }
 
-function changeVoters(membership: Membership, change: MembershipChange): MembershipOutcome {
+function changeVoters(membership: Membership, change: MembershipChange): MembershipChangeResult {
   if (change.steps.length === 0) return leaveJoint(membership);
-  if (change.transition === 'auto' && change.steps.length === 1) return changeAtOnce(membership, change.steps);
+  if (change.transition === 'auto' && change.steps.length === 1) return applySimpleChange(membership, change.steps);
   return enterJoint(membership, change.steps, change.transition !== 'joint-explicit');
 }
 
@@ -39,17 +39,17 @@ export function isJoint(membership: Membership): boolean {
 }
 
 /** Returns the sorted IDs of all incoming voters, outgoing voters and learners. */
-export function membersOf(membership: Membership): readonly NodeId[] {
-  return sorted(new Set([...membership.voters, ...membership.votersOutgoing, ...membership.learners]));
+export function listMemberIds(membership: Membership): readonly NodeId[] {
+  return sortIds(new Set([...membership.voters, ...membership.votersOutgoing, ...membership.learners]));
 }
 
 /** Applies a change without joint consensus. Rejects it if more than one voter changes. */
-export function changeAtOnce(membership: Membership, steps: readonly MembershipStep[]): MembershipOutcome {
-  if (isJoint(membership)) return refused('a joint configuration must be left before another change');
-  const changed = takeSteps(membership, steps);
-  if (changed.voters.length === 0) return refused('a change must leave at least one voter');
-  if (votersChanged(membership, changed) > 1)
-    return refused('changing more than one voter requires a joint configuration');
+export function applySimpleChange(membership: Membership, steps: readonly MembershipStep[]): MembershipChangeResult {
+  if (isJoint(membership)) return reject('a joint configuration must be left before another change');
+  const changed = applySteps(membership, steps);
+  if (changed.voters.length === 0) return reject('a change must leave at least one voter');
+  if (countChangedVoters(membership, changed) > 1)
+    return reject('changing more than one voter requires a joint configuration');
   return { kind: 'changed', membership: changed };
 }
 
@@ -57,22 +57,22 @@ export function enterJoint(
   membership: Membership,
   steps: readonly MembershipStep[],
   autoLeave: boolean,
-): MembershipOutcome {
-  if (isJoint(membership)) return refused('a joint configuration must be left before another change');
-  if (membership.voters.length === 0) return refused('a configuration without voters cannot become joint');
-  const changed = takeSteps({ ...membership, votersOutgoing: membership.voters }, steps);
-  if (changed.voters.length === 0) return refused('a change must leave at least one voter');
+): MembershipChangeResult {
+  if (isJoint(membership)) return reject('a joint configuration must be left before another change');
+  if (membership.voters.length === 0) return reject('a configuration without voters cannot become joint');
+  const changed = applySteps({ ...membership, votersOutgoing: membership.voters }, steps);
+  if (changed.voters.length === 0) return reject('a change must leave at least one voter');
   return { kind: 'changed', membership: { ...changed, autoLeave } };
 }
 
-export function leaveJoint(membership: Membership): MembershipOutcome {
-  if (!isJoint(membership)) return refused('only a joint configuration can be left');
-  const learners = sorted(new Set([...membership.learners, ...membership.learnersNext]));
+export function leaveJoint(membership: Membership): MembershipChangeResult {
+  if (!isJoint(membership)) return reject('only a joint configuration can be left');
+  const learners = sortIds(new Set([...membership.learners, ...membership.learnersNext]));
   const { voters } = membership;
   return { kind: 'changed', membership: { voters, votersOutgoing: [], learners, learnersNext: [], autoLeave: false } };
 }
 
-function takeSteps(membership: Membership, steps: readonly MembershipStep[]): Membership {
+function applySteps(membership: Membership, steps: readonly MembershipStep[]): Membership {
   const voters = new Set(membership.voters);
   const learners = new Set(membership.learners);
   const learnersNext = new Set(membership.learnersNext);
@@ -86,25 +86,25 @@ function takeSteps(membership: Membership, steps: readonly MembershipStep[]): Me
     else if (kind === 'add-learner') (membership.votersOutgoing.includes(node) ? learnersNext : learners).add(node);
   }
   return {
-    voters: sorted(voters),
+    voters: sortIds(voters),
     votersOutgoing: membership.votersOutgoing,
-    learners: sorted(learners),
-    learnersNext: sorted(learnersNext),
+    learners: sortIds(learners),
+    learnersNext: sortIds(learnersNext),
     autoLeave: membership.autoLeave,
   };
 }
 
 /** Returns the number of voters added or removed. */
-function votersChanged(before: Membership, after: Membership): number {
+function countChangedVoters(before: Membership, after: Membership): number {
   const added = after.voters.filter((node) => !before.voters.includes(node));
   const removed = before.voters.filter((node) => !after.voters.includes(node));
   return added.length + removed.length;
 }
 
-function sorted(nodes: ReadonlySet<NodeId>): readonly NodeId[] {
+function sortIds(nodes: ReadonlySet<NodeId>): readonly NodeId[] {
   return [...nodes].sort((a, b) => a - b);
 }
 
-function refused(rule: string): MembershipOutcome {
+function reject(rule: string): MembershipChangeResult {
   return { kind: 'refused', rule };
 }

@@ -1,12 +1,12 @@
 import { LogIndex } from '@lockstep/contract/ids';
-import type { Core } from './core.ts';
-import { broadcastHeartbeat, hasCommittedInTerm, sendWantedAppends } from './replication.ts';
+import type { RaftState } from './core.ts';
+import { broadcastHeartbeat, hasCommittedInTerm, sendPendingAppends } from './replication.ts';
 import type { Entry, HardState, Message, PersistBatch, Ready } from './types.ts';
 
 const none: readonly never[] = [];
 
 /** Returns true if `takeReady` would return any work or state change. */
-export function hasReady(core: Core): boolean {
+export function hasReady(core: RaftState): boolean {
   return (
     core.messages.length > 0 ||
     core.messagesAfterPersist.length > 0 ||
@@ -17,20 +17,20 @@ export function hasReady(core: Core): boolean {
     core.snapshotsWanted.length > 0 ||
     core.reads.hasResults ||
     isReadRoundDue(core) ||
-    isHandOutDue(core) ||
-    core.role !== core.handedRole ||
-    core.leader !== core.handedLeader
+    hasEntriesToApply(core) ||
+    core.role !== core.prevRole ||
+    core.leader !== core.prevLeader
   );
 }
 
 /** Collects and clears the pending work for the driver. Each item is returned only once. */
-export function takeReady(core: Core): Ready {
+export function takeReady(core: RaftState): Ready {
   if (isReadRoundDue(core)) {
     core.reads.beginRound(core.log.commit);
     broadcastHeartbeat(core);
     core.reads.confirm(core.voters, core.id);
   }
-  if (core.isAppendWanted) sendWantedAppends(core);
+  if (core.isAppendWanted) sendPendingAppends(core);
   const persist = takeBatch(core);
   const committed = takeCommitted(core);
   const { messages, fetches, snapshotsWanted } = core;
@@ -39,8 +39,8 @@ export function takeReady(core: Core): Ready {
   core.messages = [];
   core.fetches = [];
   core.snapshotsWanted = [];
-  core.handedRole = core.role;
-  core.handedLeader = core.leader;
+  core.prevRole = core.role;
+  core.prevLeader = core.leader;
   core.log.evict(core.limits.tailBytesMax);
   const reads = core.reads.takeConfirmed();
   const readsDropped = core.reads.takeDropped();
@@ -64,7 +64,7 @@ export function takeReady(core: Core): Ready {
  * Takes the messages to send once all batches so far are durable. A snapshot batch defers later entries to the next
  * batch; the messages may acknowledge those entries, so they are deferred too.
  */
-function takeAfterPersist(core: Core): readonly Message[] {
+function takeAfterPersist(core: RaftState): readonly Message[] {
   if (core.log.hasWrite) return none;
   const { messagesAfterPersist } = core;
   core.messagesAfterPersist = [];
@@ -75,40 +75,40 @@ function takeAfterPersist(core: Core): readonly Message[] {
  * Builds the next batch to persist, if any. The hard state and entries are written atomically, so an entry is never
  * durable before its term.
  */
-function takeBatch(core: Core): PersistBatch | undefined {
+function takeBatch(core: RaftState): PersistBatch | undefined {
   const isChanged = isHardStateChanged(core);
   if (!isChanged && !core.log.hasWrite) return undefined;
   core.sequence += 1;
   const { sequence } = core;
   const write = core.log.takeWrite(sequence);
   const hardState: HardState = { term: core.term, vote: core.vote, commit: core.log.commit };
-  const isVoteChanged = hardState.term !== core.handedHardState.term || hardState.vote !== core.handedHardState.vote;
-  core.handedHardState = hardState;
+  const isVoteChanged = hardState.term !== core.prevHardState.term || hardState.vote !== core.prevHardState.vote;
+  core.prevHardState = hardState;
   if (core.role === 'candidate' && core.voteSequence === 0) core.voteSequence = sequence;
   const mustSync = isVoteChanged || write.entries.length > 0 || write.snapshot !== undefined;
   return { sequence, hardState: isChanged ? hardState : undefined, ...write, mustSync };
 }
 
-function isHardStateChanged(core: Core): boolean {
-  const { term, vote, commit } = core.handedHardState;
+function isHardStateChanged(core: RaftState): boolean {
+  const { term, vote, commit } = core.prevHardState;
   return core.term !== term || core.vote !== vote || core.log.commit !== commit;
 }
 
-function isReadRoundDue(core: Core): boolean {
+function isReadRoundDue(core: RaftState): boolean {
   return core.reads.hasWaiting && core.role === 'leader' && hasCommittedInTerm(core);
 }
 
-function isHandOutDue(core: Core): boolean {
+function hasEntriesToApply(core: RaftState): boolean {
   if (core.fetchedCommitted.length > 0) return true;
-  return core.ownFetchId === 0 && core.log.handedOut + 1 < core.log.handOutUntil;
+  return core.localFetchId === 0 && core.log.handedOut + 1 < core.log.applicableUntil;
 }
 
 /**
  * Takes the next committed, locally durable entries, up to the size limit. If they are not in memory, starts a fetch
  * and returns none.
  */
-function takeCommitted(core: Core): readonly Entry[] {
-  if (!isHandOutDue(core)) return none;
+function takeCommitted(core: RaftState): readonly Entry[] {
+  if (!hasEntriesToApply(core)) return none;
   const { log } = core;
   const from = LogIndex(log.handedOut + 1);
   const bytesMax = core.limits.committedBytesPerReadyMax;
@@ -117,12 +117,12 @@ function takeCommitted(core: Core): readonly Entry[] {
     core.fetchedCommitted = none;
   } else if (from < log.tailFirstIndex) {
     core.lastFetchId += 1;
-    core.ownFetchId = core.lastFetchId;
-    const until = LogIndex(Math.min(log.handOutUntil, log.tailFirstIndex));
-    core.fetches.push({ id: core.ownFetchId, to: core.id, from, until, bytesMax });
+    core.localFetchId = core.lastFetchId;
+    const until = LogIndex(Math.min(log.applicableUntil, log.tailFirstIndex));
+    core.fetches.push({ id: core.localFetchId, to: core.id, from, until, bytesMax });
     return none;
   } else {
-    entries = log.slice({ from, until: log.handOutUntil, bytesMax }).entries;
+    entries = log.slice({ from, until: log.applicableUntil, bytesMax }).entries;
   }
   const last = entries.at(-1);
   if (last === undefined) return none;
@@ -137,8 +137,8 @@ function takeCommitted(core: Core): readonly Entry[] {
  * Accepts entries fetched from the store for local apply. They are committed, so they cannot have changed during the
  * fetch.
  */
-export function ownEntriesFetched(core: Core, entries: readonly Entry[] | 'compacted'): void {
-  core.ownFetchId = 0;
+export function handleLocalFetchResult(core: RaftState, entries: readonly Entry[] | 'compacted'): void {
+  core.localFetchId = 0;
   if (entries === 'compacted')
     throw new Error(`log lost: committed entries after ${core.log.handedOut} were compacted`);
   const first = entries[0];

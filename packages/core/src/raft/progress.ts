@@ -1,6 +1,6 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { Inflights, type InflightsMax } from './inflights.ts';
-import { membersOf } from './membership.ts';
+import { Inflights, type InflightLimits } from './inflights.ts';
+import { listMemberIds } from './membership.ts';
 import type { Membership, PeerProgress } from './types.ts';
 
 /**
@@ -16,7 +16,7 @@ export type ProgressState = 'probe' | 'replicate' | 'snapshot';
  * Whether to send a peer an append. `if-entries` sends one only if there are new entries; `always` also sends an empty
  * one to carry the commit index.
  */
-export type AppendWanted = 'no' | 'if-entries' | 'always';
+export type PendingAppendMode = 'no' | 'if-entries' | 'always';
 
 /**
  * A follower's replication progress as seen by the leader. Invariants: `match < next`, and `inflights` is empty unless
@@ -29,7 +29,7 @@ export class Progress {
   /** True if the peer has responded since the last quorum check. */
   isRecentlyActive = false;
   /** Whether the next `ready()` should send an append to the peer. */
-  appendWanted: AppendWanted = 'no';
+  appendWanted: PendingAppendMode = 'no';
   /** ID of the log store fetch that the next append is waiting for; 0 if none. */
   fetchId = 0;
   /** First index of the pending fetch. */
@@ -42,18 +42,18 @@ export class Progress {
   #next: LogIndex;
   #sentCommit: LogIndex = LogIndex(0);
   #isFlowPaused = false;
-  #offeredIndex: LogIndex = LogIndex(0);
+  #pendingSnapshotIndex: LogIndex = LogIndex(0);
 
-  constructor(of: {
+  constructor(options: {
     readonly node: NodeId;
     readonly next: LogIndex;
     readonly isLearner: boolean;
-    readonly max: InflightsMax;
+    readonly max: InflightLimits;
   }) {
-    this.node = of.node;
-    this.isLearner = of.isLearner;
-    this.inflights = new Inflights(of.max);
-    this.#next = of.next;
+    this.node = options.node;
+    this.isLearner = options.isLearner;
+    this.inflights = new Inflights(options.max);
+    this.#next = options.next;
   }
 
   get state(): ProgressState {
@@ -71,8 +71,8 @@ export class Progress {
   }
 
   /** Index of the snapshot offered to the peer; 0 unless the state is `snapshot`. */
-  get offeredIndex(): LogIndex {
-    return this.#offeredIndex;
+  get pendingSnapshotIndex(): LogIndex {
+    return this.#pendingSnapshotIndex;
   }
 
   /** True if appends are paused until the peer replies or the driver reports a snapshot failure. */
@@ -82,28 +82,28 @@ export class Progress {
 
   becomeProbe(): void {
     // The peer may have installed the pending snapshot, so probe after its index.
-    const offered = this.#offeredIndex;
-    this.#enter('probe');
+    const offered = this.#pendingSnapshotIndex;
+    this.#resetState('probe');
     this.#next = LogIndex(Math.max(this.#match, offered) + 1);
     this.#lowerSentCommit();
   }
 
   becomeReplicate(): void {
-    this.#enter('replicate');
+    this.#resetState('replicate');
     this.#next = LogIndex(this.#match + 1);
   }
 
   /** Enters the `snapshot` state after the snapshot at `index` was offered to the peer. */
   becomeSnapshot(index: LogIndex): void {
-    this.#enter('snapshot');
-    this.#offeredIndex = index;
+    this.#resetState('snapshot');
+    this.#pendingSnapshotIndex = index;
     this.#next = LogIndex(Math.max(index, this.#match) + 1);
     this.#sentCommit = index;
   }
 
   /** Returns to probing from the match index, paused until the peer's next reply. */
   snapshotFailed(): void {
-    this.#offeredIndex = LogIndex(0);
+    this.#pendingSnapshotIndex = LogIndex(0);
     this.becomeProbe();
     this.#isFlowPaused = true;
   }
@@ -179,10 +179,10 @@ export class Progress {
     };
   }
 
-  #enter(state: ProgressState): void {
+  #resetState(state: ProgressState): void {
     this.#state = state;
     this.#isFlowPaused = false;
-    this.#offeredIndex = LogIndex(0);
+    this.#pendingSnapshotIndex = LogIndex(0);
     this.fetchId = 0;
     this.isSnapshotWanted = false;
     this.inflights.clear();
@@ -197,14 +197,14 @@ export class Progress {
  * Builds the progress map for a membership. Existing members keep their progress, and new members are probed from
  * `next`.
  */
-export function progressOf(
+export function buildProgressMap(
   membership: Membership,
-  of: { readonly known: ReadonlyMap<NodeId, Progress>; readonly next: LogIndex; readonly max: InflightsMax },
+  options: { readonly known: ReadonlyMap<NodeId, Progress>; readonly next: LogIndex; readonly max: InflightLimits },
 ): Map<NodeId, Progress> {
   const progress = new Map<NodeId, Progress>();
-  for (const node of membersOf(membership)) {
+  for (const node of listMemberIds(membership)) {
     const isLearner = membership.learners.includes(node);
-    const peer = of.known.get(node) ?? new Progress({ node, next: of.next, isLearner, max: of.max });
+    const peer = options.known.get(node) ?? new Progress({ node, next: options.next, isLearner, max: options.max });
     peer.isLearner = isLearner;
     progress.set(node, peer);
   }

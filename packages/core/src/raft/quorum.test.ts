@@ -1,6 +1,6 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { quorumIndex, type Voters, voteResult } from './quorum.ts';
+import { computeQuorumIndex, type Voters, tallyVotes } from './quorum.ts';
 
 const voters = (incoming: readonly number[], outgoing: readonly number[] = []): Voters => ({
   incoming: incoming.map(NodeId),
@@ -19,8 +19,8 @@ describe('the quorum index', () => {
     ['needs both halves of a joint configuration', voters([1, 2, 3], [3, 4, 5]), { 1: 9, 2: 9, 3: 9, 4: 2 }, 2],
     ['can be held back by the incoming half', voters([1, 2, 3], [3, 4, 5]), { 3: 9, 4: 9, 5: 9, 1: 1 }, 1],
   ];
-  for (const [claim, of, acknowledged, expected] of cases) {
-    test(claim, () => expect(quorumIndex(of, (node) => LogIndex(acknowledged[node] ?? 0))).toBe(expected));
+  for (const [title, config, acknowledged, expected] of cases) {
+    test(title, () => expect(computeQuorumIndex(config, (node) => LogIndex(acknowledged[node] ?? 0))).toBe(expected));
   }
 
   test('matches a sort-based reference for 1 to 9 voters', () => {
@@ -28,7 +28,7 @@ describe('the quorum index', () => {
       const ids = Array.from({ length: count }, (_, at) => at + 1);
       const indexes = ids.map((id) => (id * 7919) % 23);
       const expected = indexes.toSorted((a, b) => b - a)[Math.floor(count / 2)];
-      expect(quorumIndex(voters(ids), (node) => LogIndex(indexes[node - 1] ?? 0))).toBe(expected);
+      expect(computeQuorumIndex(voters(ids), (node) => LogIndex(indexes[node - 1] ?? 0))).toBe(expected);
     }
   });
 });
@@ -40,11 +40,16 @@ describe('a vote', () => {
     ['is lost when a majority is impossible', voters([1, 2, 3]), { 1: true, 2: false, 3: false }, 'lost'],
     ['is lost if one of two voters rejects', voters([1, 2]), { 1: true, 2: false }, 'lost'],
     ['ignores non-voters', voters([1, 2, 3]), { 1: true, 4: true, 5: true }, 'pending'],
-    ['needs both halves of a joint configuration', voters([1, 2, 3], [4, 5, 6]), { 1: true, 2: true, 4: true }, 'pending'],
+    [
+      'needs both halves of a joint configuration',
+      voters([1, 2, 3], [4, 5, 6]),
+      { 1: true, 2: true, 4: true },
+      'pending',
+    ],
     ['is lost if either half rejects', voters([1, 2, 3], [4, 5, 6]), { 1: true, 2: true, 4: false, 5: false }, 'lost'],
     ['is won with a majority in both halves', voters([1, 2, 3], [3, 4, 5]), { 2: true, 3: true, 4: true }, 'won'],
   ];
-  for (const [claim, of, votes, expected] of cases) {
-    test(claim, () => expect(voteResult(of, (node) => votes[node])).toBe(expected));
+  for (const [title, config, votes, expected] of cases) {
+    test(title, () => expect(tallyVotes(config, (node) => votes[node])).toBe(expected));
   }
 });

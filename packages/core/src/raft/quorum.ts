@@ -12,13 +12,13 @@ export interface Voters {
 export type VoteResult = 'won' | 'lost' | 'pending';
 
 /** Quorum index of an empty voter set, chosen so that it never limits a joint quorum. */
-const everything = LogIndex(Number.MAX_SAFE_INTEGER);
+const unboundedIndex = LogIndex(Number.MAX_SAFE_INTEGER);
 
 /** Returns the highest index acknowledged by a majority of both voter sets (joint consensus, Raft thesis §4.3). */
-export function quorumIndex(voters: Voters, acknowledged: (node: NodeId) => LogIndex): LogIndex {
-  const incoming = majorityIndex(voters.incoming, acknowledged);
+export function computeQuorumIndex(voters: Voters, acknowledged: (node: NodeId) => LogIndex): LogIndex {
+  const incoming = computeMajorityIndex(voters.incoming, acknowledged);
   if (voters.outgoing.length === 0) return incoming;
-  const outgoing = majorityIndex(voters.outgoing, acknowledged);
+  const outgoing = computeMajorityIndex(voters.outgoing, acknowledged);
   return incoming < outgoing ? incoming : outgoing;
 }
 
@@ -26,9 +26,9 @@ export function quorumIndex(voters: Voters, acknowledged: (node: NodeId) => LogI
  * Returns `won` if a majority of both voter sets voted yes, `lost` if that is no longer possible, and `pending`
  * otherwise.
  */
-export function voteResult(voters: Voters, vote: (node: NodeId) => boolean | undefined): VoteResult {
-  const incoming = majorityVote(voters.incoming, vote);
-  const outgoing = majorityVote(voters.outgoing, vote);
+export function tallyVotes(voters: Voters, vote: (node: NodeId) => boolean | undefined): VoteResult {
+  const incoming = tallyMajorityVotes(voters.incoming, vote);
+  const outgoing = tallyMajorityVotes(voters.outgoing, vote);
   if (incoming === 'lost' || outgoing === 'lost') return 'lost';
   return incoming === 'won' && outgoing === 'won' ? 'won' : 'pending';
 }
@@ -39,8 +39,8 @@ export function isVoter(voters: Voters, node: NodeId): boolean {
 }
 
 /** Returns the highest index acknowledged by a majority of `nodes`. */
-export function majorityIndex(nodes: readonly NodeId[], acknowledged: (node: NodeId) => LogIndex): LogIndex {
-  if (nodes.length === 0) return everything;
+export function computeMajorityIndex(nodes: readonly NodeId[], acknowledged: (node: NodeId) => LogIndex): LogIndex {
+  if (nodes.length === 0) return unboundedIndex;
   const ascending: LogIndex[] = [];
   for (const node of nodes) {
     const index = acknowledged(node);
@@ -54,22 +54,22 @@ export function majorityIndex(nodes: readonly NodeId[], acknowledged: (node: Nod
     }
     ascending[at] = index;
   }
-  return ascending[nodes.length - majority(nodes.length)] ?? LogIndex(0);
+  return ascending[nodes.length - getMajoritySize(nodes.length)] ?? LogIndex(0);
 }
 
-export function majorityVote(nodes: readonly NodeId[], vote: (node: NodeId) => boolean | undefined): VoteResult {
+export function tallyMajorityVotes(nodes: readonly NodeId[], vote: (node: NodeId) => boolean | undefined): VoteResult {
   if (nodes.length === 0) return 'won';
   let yes = 0;
   let missing = 0;
   for (const node of nodes) {
-    const answer = vote(node);
-    if (answer === undefined) missing += 1;
-    else if (answer) yes += 1;
+    const isGranted = vote(node);
+    if (isGranted === undefined) missing += 1;
+    else if (isGranted) yes += 1;
   }
-  if (yes >= majority(nodes.length)) return 'won';
-  return yes + missing >= majority(nodes.length) ? 'pending' : 'lost';
+  if (yes >= getMajoritySize(nodes.length)) return 'won';
+  return yes + missing >= getMajoritySize(nodes.length) ? 'pending' : 'lost';
 }
 
-function majority(count: number): number {
+function getMajoritySize(count: number): number {
   return Math.floor(count / 2) + 1;
 }

@@ -1,26 +1,26 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { RaftLog } from './raft-log.ts';
-import { dataOf, logOf, membershipOf } from './test-cluster.fixture.ts';
+import { encodeText, createLogEntries, createMembership } from './test-cluster.fixture.ts';
 import type { Entry, SnapshotMeta } from './types.ts';
 
 const snapshotAt = (index: number, term: number): SnapshotMeta => ({
   id: '',
   index: LogIndex(index),
   term: Term(term),
-  membership: membershipOf([1]),
+  membership: createMembership([1]),
 });
 
 const entry = (term: number, index: number): Entry => ({
   term: Term(term),
   index: LogIndex(index),
   type: 'transactions',
-  data: dataOf(`${term}/${index}`),
+  data: encodeText(`${term}/${index}`),
 });
 
 /** Creates a fully durable log with the given terms, starting at index 1. */
-function durable(terms: readonly number[], commit = 0): RaftLog {
-  const tail = logOf(...terms);
+function createDurableLog(terms: readonly number[], commit = 0): RaftLog {
+  const tail = createLogEntries(...terms);
   const termRuns = tail
     .filter(({ term }, at) => term !== tail[at - 1]?.term)
     .map(({ index, term }) => ({ firstIndex: index, term }));
@@ -32,11 +32,15 @@ const terms = (log: RaftLog): readonly (number | undefined)[] =>
   Array.from({ length: log.lastIndex }, (_, at) => log.termAt(LogIndex(at + 1)));
 
 describe('rejects a stored log', () => {
-  const stored = { lastIndex: LogIndex(2), termRuns: [{ firstIndex: LogIndex(1), term: Term(1) }], tail: logOf(1, 1) };
+  const stored = {
+    lastIndex: LogIndex(2),
+    termRuns: [{ firstIndex: LogIndex(1), term: Term(1) }],
+    tail: createLogEntries(1, 1),
+  };
   const start =
-    (commit: number, applied: number, snapshot = snapshotAt(0, 0), of = stored) =>
+    (commit: number, applied: number, snapshot = snapshotAt(0, 0), storedEntries = stored) =>
     () =>
-      new RaftLog({ snapshot, stored: of, commit: LogIndex(commit), applied: LogIndex(applied) });
+      new RaftLog({ snapshot, stored: storedEntries, commit: LogIndex(commit), applied: LogIndex(applied) });
 
   test('that ends before the commit index', () => expect(start(3, 0)).toThrow('log lost'));
   test('that ends before the applied index', () => expect(start(0, 3)).toThrow('log lost'));
@@ -45,7 +49,7 @@ describe('rejects a stored log', () => {
     expect(start(5, 4, snapshotAt(5, 1), empty)).toThrow('begins after');
   });
   test('whose tail ends before the last index', () =>
-    expect(start(0, 0, snapshotAt(0, 0), { ...stored, tail: logOf(1) })).toThrow('tail'));
+    expect(start(0, 0, snapshotAt(0, 0), { ...stored, tail: createLogEntries(1) })).toThrow('tail'));
   test('with a gap in its tail', () => {
     expect(start(0, 0, snapshotAt(0, 0), { ...stored, tail: [entry(1, 1), entry(1, 3)] })).toThrow('does not follow');
   });
@@ -60,20 +64,20 @@ describe('rejects a stored log', () => {
 
 describe('merging a leader’s entries', () => {
   test('never replaces a committed one', () => {
-    const log = durable([1, 1, 1], 2);
+    const log = createDurableLog([1, 1, 1], 2);
     expect(() => log.merge([entry(2, 2)])).toThrow('log corrupt');
     expect(terms(log)).toEqual([1, 1, 1]);
   });
 
   test('does not truncate on a delayed, shorter message', () => {
-    const log = durable([1, 1, 1, 1, 1]);
+    const log = createDurableLog([1, 1, 1, 1, 1]);
     log.merge([entry(1, 1), entry(1, 2), entry(1, 3)]);
     expect(log.lastIndex).toBe(5);
     expect(log.hasWrite).toBe(false);
   });
 
   test('replaces the log from the first conflict', () => {
-    const log = durable([1, 1, 2, 2, 2], 1);
+    const log = createDurableLog([1, 1, 2, 2, 2], 1);
     log.merge([entry(1, 2), entry(2, 3), entry(3, 4)]);
     expect(terms(log)).toEqual([1, 1, 2, 3]);
     expect(log.takeWrite(1)).toMatchObject({ truncateFrom: 4, entries: [{ index: 4, term: 3 }] });
@@ -94,7 +98,7 @@ describe('merging a leader’s entries', () => {
 
 describe('writes', () => {
   test('persisting replaced entries does not make their replacements stable', () => {
-    const log = durable([]);
+    const log = createDurableLog([]);
     log.append(entry(1, 1));
     log.takeWrite(1);
     log.merge([entry(2, 1)]);
@@ -110,21 +114,21 @@ describe('writes', () => {
   });
 
   test('replacing unwritten entries does not truncate the store', () => {
-    const log = durable([1]);
+    const log = createDurableLog([1]);
     log.append(entry(1, 2));
     log.merge([entry(2, 2)]);
     expect(log.takeWrite(1)).toMatchObject({ truncateFrom: undefined, entries: [{ index: 2, term: 2 }] });
   });
 
   test('two conflicts in one write truncate from the lower index', () => {
-    const log = durable([1, 1, 1, 1]);
+    const log = createDurableLog([1, 1, 1, 1]);
     log.merge([entry(2, 4)]);
     log.merge([entry(3, 2), entry(3, 3)]);
     expect(log.takeWrite(1)).toMatchObject({ truncateFrom: 2, entries: [{ index: 2 }, { index: 3 }] });
   });
 
   test('one acknowledgement can cover several writes', () => {
-    const log = durable([]);
+    const log = createDurableLog([]);
     for (let index = 1; index <= 3; index += 1) {
       log.append(entry(1, index));
       log.takeWrite(index);
@@ -138,11 +142,11 @@ describe('writes', () => {
 
 describe('a restored snapshot', () => {
   test('must be ahead of the commit index', () => {
-    expect(() => durable([1, 1], 2).restore(snapshotAt(2, 1))).toThrow('not ahead');
+    expect(() => createDurableLog([1, 1], 2).restore(snapshotAt(2, 1))).toThrow('not ahead');
   });
 
   test('resets the log and is written in its own batch', () => {
-    const log = durable([1, 1, 1], 1);
+    const log = createDurableLog([1, 1, 1], 1);
     log.append(entry(1, 4));
     log.takeWrite(1);
     log.restore(snapshotAt(9, 2));
@@ -161,20 +165,20 @@ describe('a restored snapshot', () => {
 
 describe('compaction', () => {
   test('rejects an index not yet returned for apply, or a wrong term', () => {
-    const log = durable([1, 1, 2], 2);
+    const log = createDurableLog([1, 1, 2], 2);
     expect(() => log.compact({ firstIndex: LogIndex(3), term: Term(2) })).toThrow('handed out');
     expect(() => log.compact({ firstIndex: LogIndex(2), term: Term(2) })).toThrow('another term');
   });
 
   test('keeps the term of the last compacted entry', () => {
-    const log = durable([1, 1, 2, 2], 3);
+    const log = createDurableLog([1, 1, 2, 2], 3);
     log.compact({ firstIndex: LogIndex(3), term: Term(2) });
     expect([2, 3, 4, 5].map((index) => log.termAt(LogIndex(index)))).toEqual([undefined, 2, 2, undefined]);
     expect(log.tailFirstIndex).toBe(4);
   });
 
   test('of all entries leaves an empty log that accepts appends', () => {
-    const log = durable([1, 1], 2);
+    const log = createDurableLog([1, 1], 2);
     log.compact({ firstIndex: LogIndex(2), term: Term(1) });
     log.append(entry(3, 3));
     expect(log).toMatchObject({ firstIndex: 3, lastIndex: 3, lastTerm: 3 });
@@ -182,7 +186,7 @@ describe('compaction', () => {
 });
 
 describe('findConflictByTerm', () => {
-  const log = durable([1, 1, 4, 4, 6, 6]);
+  const log = createDurableLog([1, 1, 4, 4, 6, 6]);
   const cases: readonly (readonly [number, number, number, number])[] = [
     [6, 9, 6, 6],
     [6, 6, 6, 6],
@@ -193,23 +197,23 @@ describe('findConflictByTerm', () => {
     [6, 0, 0, 0],
     [9, 3, 9, 0],
   ];
-  for (const [index, term, agreeing, itsTerm] of cases) {
-    test(`returns ${agreeing} for index ${index} and term ${term}`, () => {
-      expect(log.lastAtMost(LogIndex(index), Term(term))).toEqual({ index: agreeing, term: itsTerm });
+  for (const [index, term, expectedIndex, expectedTerm] of cases) {
+    test(`returns ${expectedIndex} for index ${index} and term ${term}`, () => {
+      expect(log.findConflictByTerm(LogIndex(index), Term(term))).toEqual({ index: expectedIndex, term: expectedTerm });
     });
   }
 
   test('returns term 0 for compacted indexes', () => {
-    const compacted = durable([3, 3, 3], 2);
+    const compacted = createDurableLog([3, 3, 3], 2);
     compacted.compact({ firstIndex: LogIndex(2), term: Term(3) });
-    expect(compacted.lastAtMost(LogIndex(3), Term(2))).toEqual({ index: 1, term: 0 });
-    expect(compacted.lastAtMost(LogIndex(1), Term(9))).toEqual({ index: 1, term: 0 });
+    expect(compacted.findConflictByTerm(LogIndex(3), Term(2))).toEqual({ index: 1, term: 0 });
+    expect(compacted.findConflictByTerm(LogIndex(1), Term(9))).toEqual({ index: 1, term: 0 });
   });
 });
 
 describe('memory', () => {
   test('never evicts entries that are unstable or not yet returned for apply', () => {
-    const log = durable([1, 1, 1], 2);
+    const log = createDurableLog([1, 1, 1], 2);
     log.append(entry(1, 4));
     log.evict(0);
     expect(log.tailFirstIndex).toBe(3);
@@ -221,7 +225,7 @@ describe('memory', () => {
   });
 
   test('keeps as many entries as the limit allows', () => {
-    const log = durable(
+    const log = createDurableLog(
       Array.from({ length: 3000 }, () => 1),
       3000,
     );
@@ -234,7 +238,7 @@ describe('memory', () => {
   });
 
   test('a slice has at least one entry and stops at its upper bound', () => {
-    const log = durable([1, 1, 1]);
+    const log = createDurableLog([1, 1, 1]);
     expect(log.slice({ from: LogIndex(2), until: LogIndex(4), bytesMax: 1 }).entries).toHaveLength(1);
     expect(log.slice({ from: LogIndex(1), until: LogIndex(3), bytesMax: 1000 }).entries).toHaveLength(2);
   });

@@ -1,5 +1,5 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
-import { EntryTail, type Slice } from './entry-tail.ts';
+import { EntryTail, type EntrySlice } from './entry-tail.ts';
 import { type TermRun, TermRuns } from './term-runs.ts';
 import type { Entry, SnapshotMeta } from './types.ts';
 
@@ -19,7 +19,7 @@ export interface LogWrite {
 }
 
 /** A pending write. Once it completes, the log is durable up to `lastIndex`. */
-interface WriteUnderWay {
+interface InFlightWrite {
   readonly sequence: number;
   lastIndex: LogIndex;
 }
@@ -36,7 +36,7 @@ export class RaftLog {
   readonly #runs: TermRuns;
   readonly #tail: EntryTail;
   /** Index immediately before the log's first entry. */
-  #begin: LogIndex;
+  #snapshotIndex: LogIndex;
   #last: LogIndex;
   #commit: LogIndex;
   #handedOut: LogIndex;
@@ -50,39 +50,41 @@ export class RaftLog {
   #snapshotToWrite: SnapshotMeta | undefined;
   /** Sequence number of the in-flight write of a restored snapshot; 0 if none. */
   #snapshotSequence = 0;
-  #writes: WriteUnderWay[] = [];
+  #writes: InFlightWrite[] = [];
 
-  constructor(of: {
+  constructor(options: {
     readonly snapshot: SnapshotMeta;
     readonly stored: StoredEntries;
     readonly commit: LogIndex;
     readonly applied: LogIndex;
   }) {
-    const { snapshot, stored } = of;
-    this.#begin = snapshot.index;
+    const { snapshot, stored } = options;
+    this.#snapshotIndex = snapshot.index;
     this.#runs = new TermRuns({ firstIndex: snapshot.index, term: snapshot.term }, stored.termRuns);
     this.#last = LogIndex(Math.max(stored.lastIndex, snapshot.index));
     // The stored commit index may lag because it is not synced, but every applied entry is committed.
-    this.#commit = LogIndex(Math.max(of.commit, of.applied, snapshot.index));
+    this.#commit = LogIndex(Math.max(options.commit, options.applied, snapshot.index));
     if (this.#commit > this.#last) {
       throw new Error(`log lost: committed or applied up to ${this.#commit}, but the log ends at ${this.#last}`);
     }
-    if (of.applied < snapshot.index) {
-      throw new Error(`log lost: applied up to ${of.applied}, but the log begins after ${snapshot.index}`);
+    if (options.applied < snapshot.index) {
+      throw new Error(`log lost: applied up to ${options.applied}, but the log begins after ${snapshot.index}`);
     }
-    this.#handedOut = of.applied;
+    this.#handedOut = options.applied;
     this.#stable = this.#last;
     this.#written = this.#last;
     this.#storeLast = this.#last;
     this.#tail = new EntryTail(stored.tail[0]?.index ?? LogIndex(this.#last + 1));
     for (const entry of stored.tail) this.#tail.push(entry);
-    if (this.#tail.nextIndex !== this.#last + 1 || this.#tail.firstIndex <= this.#begin) {
-      throw new Error(`the stored tail must end at the log's last index ${this.#last} and begin after ${this.#begin}`);
+    if (this.#tail.nextIndex !== this.#last + 1 || this.#tail.firstIndex <= this.#snapshotIndex) {
+      throw new Error(
+        `the stored tail must end at the log's last index ${this.#last} and begin after ${this.#snapshotIndex}`,
+      );
     }
   }
 
   get firstIndex(): LogIndex {
-    return LogIndex(this.#begin + 1);
+    return LogIndex(this.#snapshotIndex + 1);
   }
 
   get lastIndex(): LogIndex {
@@ -137,8 +139,8 @@ export class RaftLog {
    * Returns the last position at or before `index` whose term is at most `term`, which is the last point where another
    * log may match. The returned term is 0 if unknown.
    */
-  lastAtMost(index: LogIndex, term: Term): { readonly index: LogIndex; readonly term: Term } {
-    return index > this.#last ? { index, term: Term(0) } : this.#runs.lastAtMost(index, term);
+  findConflictByTerm(index: LogIndex, term: Term): { readonly index: LogIndex; readonly term: Term } {
+    return index > this.#last ? { index, term: Term(0) } : this.#runs.findConflictByTerm(index, term);
   }
 
   append(entry: Entry): void {
@@ -179,7 +181,7 @@ export class RaftLog {
   }
 
   /** Returns the entries in [from, until), limited to `bytesMax`. `from` must be in memory. */
-  slice(range: { readonly from: LogIndex; readonly until: LogIndex; readonly bytesMax: number }): Slice {
+  slice(range: { readonly from: LogIndex; readonly until: LogIndex; readonly bytesMax: number }): EntrySlice {
     return this.#tail.slice(range);
   }
 
@@ -188,7 +190,7 @@ export class RaftLog {
   }
 
   /** Exclusive upper bound of the entries that can be applied, which must be committed and locally durable. */
-  get handOutUntil(): LogIndex {
+  get applicableUntil(): LogIndex {
     return LogIndex(Math.min(this.#commit, this.#stable) + 1);
   }
 
@@ -241,10 +243,10 @@ export class RaftLog {
     if (snapshot.index <= this.#commit)
       throw new Error(`snapshot at ${snapshot.index} is not ahead of commit ${this.#commit}`);
     // Uncommitted entries are being discarded, so they must no longer count as stable.
-    this.#countDurableUpTo(this.#commit);
+    this.#clampStableIndex(this.#commit);
     this.#runs.reset({ firstIndex: snapshot.index, term: snapshot.term });
     this.#tail.reset(LogIndex(snapshot.index + 1));
-    this.#begin = snapshot.index;
+    this.#snapshotIndex = snapshot.index;
     this.#last = snapshot.index;
     this.#commit = snapshot.index;
     this.#handedOut = snapshot.index;
@@ -256,7 +258,7 @@ export class RaftLog {
 
   /** Discards the entries through `at.firstIndex` after the store has compacted them. */
   compact(at: TermRun): void {
-    if (at.firstIndex <= this.#begin) return;
+    if (at.firstIndex <= this.#snapshotIndex) return;
     if (at.firstIndex > this.#handedOut) {
       throw new Error(`compacted up to ${at.firstIndex}, but only ${this.#handedOut} was handed out`);
     }
@@ -265,7 +267,7 @@ export class RaftLog {
     }
     this.#runs.compact(at, this.#last);
     this.#tail.dropThrough(at.firstIndex);
-    this.#begin = at.firstIndex;
+    this.#snapshotIndex = at.firstIndex;
   }
 
   /**
@@ -289,14 +291,14 @@ export class RaftLog {
     if (this.#written > last) this.#written = last;
     if (this.#storeLast > last && (this.#truncateFrom === undefined || this.#truncateFrom > index))
       this.#truncateFrom = index;
-    this.#countDurableUpTo(last);
+    this.#clampStableIndex(last);
   }
 
   /**
    * Caps the stable index and all in-flight writes at `last`, so that completing a write of replaced entries does not
    * mark their replacements as durable.
    */
-  #countDurableUpTo(last: LogIndex): void {
+  #clampStableIndex(last: LogIndex): void {
     if (this.#stable > last) this.#stable = last;
     for (const write of this.#writes) if (write.lastIndex > last) write.lastIndex = last;
   }

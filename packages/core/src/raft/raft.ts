@@ -1,29 +1,29 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import { type Core, createCore, isBoundByLease, noNode, type RaftOptions } from './core.ts';
-import { campaign, checkQuorum, handleVote, handleVoteReply, ownVotePersisted } from './election.ts';
+import { type RaftState, createRaftState, isBoundByLease, noNodeId, type RaftOptions } from './core.ts';
+import { campaign, checkQuorum, handleVote, handleVoteReply, handleSelfVotePersisted } from './election.ts';
 import { handleAppend, handleHeartbeat, handleSnapshot } from './following.ts';
-import { hasReady, ownEntriesFetched, takeReady } from './output.ts';
+import { hasReady, handleLocalFetchResult, takeReady } from './output.ts';
 import type { Progress } from './progress.ts';
 import {
   abortTransfer,
-  acknowledgeOwn,
-  appendOwn,
+  updateLeaderMatchIndex,
+  appendAsLeader,
   broadcastHeartbeat,
   handleAppendReply,
   handleHeartbeatReply,
   hasCommittedInTerm,
-  peerEntriesFetched,
+  handlePeerFetchResult,
   transferLeadership,
-  whyNoProposal,
+  getProposalDropReason,
 } from './replication.ts';
-import { applyMembership, isChangePending, leaveJointIfDue, proposeMembership } from './reconfiguration.ts';
-import { becomeFollower, drawTimeout } from './roles.ts';
+import { applyMembership, isChangePending, maybeLeaveJointConfig, proposeMembership } from './reconfiguration.ts';
+import { becomeFollower, generateElectionTimeout } from './roles.ts';
 import type {
   Entry,
   Membership,
   MembershipChange,
   Message,
-  Proposed,
+  ProposeResult,
   RaftStatus,
   Ready,
   Role,
@@ -39,10 +39,10 @@ import type {
  * process must stop.
  */
 export class Raft {
-  readonly #core: Core;
+  readonly #core: RaftState;
 
   /** Tests pass `core` to inspect the internal state. */
-  constructor(options: RaftOptions, core: Core = createCore(options)) {
+  constructor(options: RaftOptions, core: RaftState = createRaftState(options)) {
     this.#core = core;
   }
 
@@ -68,7 +68,7 @@ export class Raft {
   }
 
   /** Returns true if the log contains an entry with this index and term. */
-  holds({ index, term }: Pick<Entry, 'index' | 'term'>): boolean {
+  hasEntry({ index, term }: Pick<Entry, 'index' | 'term'>): boolean {
     return this.#core.log.matches(index, term);
   }
 
@@ -90,9 +90,9 @@ export class Raft {
     const core = this.#core;
     if (message.to !== core.id || message.from === core.id || message.term === 0) return;
     if ((message.type === 'vote' || message.type === 'pre-vote') && !message.transfer && isBoundByLease(core)) return;
-    if (message.term > core.term && !meetLaterTerm(core, message)) return;
+    if (message.term > core.term && !handleHigherTerm(core, message)) return;
     if (message.term < core.term) {
-      answerEarlierTerm(core, message);
+      handleLowerTerm(core, message);
       return;
     }
     if (message.type === 'vote' || message.type === 'pre-vote') handleVote(core, message);
@@ -108,7 +108,7 @@ export class Raft {
     if (core.role === 'leader') {
       tickLeader(core);
     } else if (core.electionElapsed >= core.electionTimeout) {
-      tickWithoutLeader(core);
+      handleElectionTimeout(core);
     }
   }
 
@@ -116,14 +116,14 @@ export class Raft {
    * Appends one entry per item, starting at `lastIndex + 1`. Only the leader accepts proposals; the caller is
    * responsible for forwarding.
    */
-  propose(data: readonly Uint8Array[], type: 'transactions' | 'control' = 'transactions'): Proposed {
+  propose(data: readonly Uint8Array[], type: 'transactions' | 'control' = 'transactions'): ProposeResult {
     const core = this.#core;
-    const reason = whyNoProposal(core);
+    const reason = getProposalDropReason(core);
     if (reason !== undefined) return { kind: 'dropped', reason };
     let bytes = 0;
     for (const item of data) bytes += item.length;
     if (!core.uncommitted.hasRoom(bytes)) return { kind: 'dropped', reason: 'uncommitted-limit' };
-    return { kind: 'appended', firstIndex: appendOwn(core, data, type), term: core.term };
+    return { kind: 'appended', firstIndex: appendAsLeader(core, data, type), term: core.term };
   }
 
   /**
@@ -133,7 +133,7 @@ export class Raft {
    */
   readIndex(id: number): void {
     const core = this.#core;
-    if (core.role === 'leader' && core.transferee === noNode) core.reads.ask(id);
+    if (core.role === 'leader' && core.transferee === noNodeId) core.reads.enqueue(id);
     else core.reads.drop(id);
   }
 
@@ -146,8 +146,8 @@ export class Raft {
    */
   leaseIndex(): LogIndex | undefined {
     const core = this.#core;
-    const isAlone = core.role === 'leader' && core.transferee === noNode && core.lease?.isHeld === true;
-    return isAlone && hasCommittedInTerm(core) ? core.log.commit : undefined;
+    const holdsLease = core.role === 'leader' && core.transferee === noNodeId && core.lease?.isHeld === true;
+    return holdsLease && hasCommittedInTerm(core) ? core.log.commit : undefined;
   }
 
   /** Starts a campaign as if the election timeout had elapsed. */
@@ -162,7 +162,7 @@ export class Raft {
 
   /** Abandons leadership or the current campaign, and becomes a follower with no known leader. */
   stepDown(): void {
-    if (this.#core.role !== 'follower') becomeFollower(this.#core, this.#core.term, noNode);
+    if (this.#core.role !== 'follower') becomeFollower(this.#core, this.#core.term, noNodeId);
   }
 
   /**
@@ -170,7 +170,7 @@ export class Raft {
    * since voting early would violate the lease.
    */
   forgetLeader(): void {
-    if (this.#core.lease === undefined && this.#core.role === 'follower') this.#core.leader = noNode;
+    if (this.#core.lease === undefined && this.#core.role === 'follower') this.#core.leader = noNodeId;
   }
 
   /**
@@ -205,8 +205,8 @@ export class Raft {
     if (sequence <= core.persistedSequence) return;
     core.persistedSequence = sequence;
     core.log.persisted(sequence);
-    if (core.role === 'leader') acknowledgeOwn(core);
-    else ownVotePersisted(core, sequence);
+    if (core.role === 'leader') updateLeaderMatchIndex(core);
+    else handleSelfVotePersisted(core, sequence);
   }
 
   /** Reports that the state machine has applied all entries up to `index`. */
@@ -216,14 +216,14 @@ export class Raft {
     if (index <= core.applied) return;
     core.applied = index;
     core.uncommitted.appliedTo(index);
-    leaveJointIfDue(core);
+    maybeLeaveJointConfig(core);
   }
 
   /**
    * Proposes a membership change, which takes effect in `applyMembership`. The proposal is dropped if another change is
    * pending, no entry has committed in this term, or the change is invalid for the current membership.
    */
-  proposeMembership(change: MembershipChange): Proposed {
+  proposeMembership(change: MembershipChange): ProposeResult {
     return proposeMembership(this.#core, change);
   }
 
@@ -243,11 +243,11 @@ export class Raft {
   entriesFetched(id: number, entries: readonly Entry[] | 'compacted'): void {
     const core = this.#core;
     if (id === 0) return;
-    if (id === core.ownFetchId) {
-      ownEntriesFetched(core, entries);
+    if (id === core.localFetchId) {
+      handleLocalFetchResult(core, entries);
       return;
     }
-    for (const peer of core.progress.values()) if (peer.fetchId === id) peerEntriesFetched(core, peer, entries);
+    for (const peer of core.progress.values()) if (peer.fetchId === id) handlePeerFetchResult(core, peer, entries);
   }
 
   /** Reports that the store has discarded all entries up to `meta.index`. */
@@ -295,13 +295,13 @@ export class Raft {
  * Handles a message with a higher term by becoming a follower in that term, except for pre-votes. Returns false if the
  * message must be ignored.
  */
-function meetLaterTerm(core: Core, message: Message): boolean {
+function handleHigherTerm(core: RaftState, message: Message): boolean {
   const isVote = message.type === 'vote' || message.type === 'pre-vote';
   if (
     isVote &&
     !message.transfer &&
     core.checkQuorum &&
-    core.leader !== noNode &&
+    core.leader !== noNodeId &&
     core.electionElapsed < core.electionTicks
   ) {
     // Ignore vote requests while the leader is active, so that a partitioned or removed node cannot disrupt it (Raft
@@ -311,11 +311,11 @@ function meetLaterTerm(core: Core, message: Message): boolean {
   // Pre-vote requests and grants carry a future term, which must not be adopted.
   if (message.type === 'pre-vote' || (message.type === 'pre-vote-reply' && !message.rejected)) return true;
   const isFromLeader = message.type === 'append' || message.type === 'heartbeat' || message.type === 'snapshot';
-  becomeFollower(core, message.term, isFromLeader ? message.from : noNode);
+  becomeFollower(core, message.term, isFromLeader ? message.from : noNodeId);
   return true;
 }
 
-function answerEarlierTerm(core: Core, message: Message): void {
+function handleLowerTerm(core: RaftState, message: Message): void {
   const { id: from, term } = core;
   const to = message.from;
   if (message.type === 'append' || message.type === 'heartbeat') {
@@ -340,18 +340,18 @@ function answerEarlierTerm(core: Core, message: Message): void {
   }
 }
 
-function stepFollower(core: Core, message: Message): void {
+function stepFollower(core: RaftState, message: Message): void {
   switch (message.type) {
     case 'append':
-      follow(core, message.from);
+      followLeader(core, message.from);
       handleAppend(core, message);
       return;
     case 'heartbeat':
-      follow(core, message.from);
+      followLeader(core, message.from);
       handleHeartbeat(core, message);
       return;
     case 'snapshot':
-      follow(core, message.from);
+      followLeader(core, message.from);
       handleSnapshot(core, message);
       return;
     case 'vote-reply':
@@ -368,14 +368,14 @@ function stepFollower(core: Core, message: Message): void {
 }
 
 /** Recognizes the leader of the current term: ends any campaign and resets the election timer. */
-function follow(core: Core, leader: NodeId): void {
+function followLeader(core: RaftState, leader: NodeId): void {
   if (core.role !== 'follower') becomeFollower(core, core.term, leader);
   core.electionElapsed = 0;
   core.leaderElapsed = 0;
   core.leader = leader;
 }
 
-function stepLeader(core: Core, message: Message): void {
+function stepLeader(core: RaftState, message: Message): void {
   const peer: Progress | undefined = core.progress.get(message.from);
   if (peer === undefined) return;
   if (message.type === 'append-reply') handleAppendReply(core, peer, message);
@@ -383,15 +383,15 @@ function stepLeader(core: Core, message: Message): void {
 }
 
 /** Starts a campaign after an election timeout. A node that cannot campaign retries after another timeout. */
-function tickWithoutLeader(core: Core): void {
-  core.electionTimeout = core.electionElapsed + drawTimeout(core);
+function handleElectionTimeout(core: RaftState): void {
+  core.electionTimeout = core.electionElapsed + generateElectionTimeout(core);
   campaign(core, core.preVote ? 'pre-vote' : 'vote');
   // A node that could not campaign must still forget the unresponsive leader, or it would deny its vote to other
   // candidates.
-  if (core.role === 'follower') core.leader = noNode;
+  if (core.role === 'follower') core.leader = noNodeId;
 }
 
-function tickLeader(core: Core): void {
+function tickLeader(core: RaftState): void {
   core.heartbeatElapsed += 1;
   if (core.electionElapsed >= core.electionTicks) {
     core.electionElapsed = 0;
@@ -399,7 +399,7 @@ function tickLeader(core: Core): void {
     if (core.role !== 'leader') return;
     abortTransfer(core);
   }
-  leaveJointIfDue(core);
+  maybeLeaveJointConfig(core);
   if (core.heartbeatElapsed >= core.heartbeatTicks) {
     core.heartbeatElapsed = 0;
     broadcastHeartbeat(core);

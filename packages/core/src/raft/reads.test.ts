@@ -1,10 +1,13 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { Reads } from './reads.ts';
-import { dataOf, TestCluster } from './test-cluster.fixture.ts';
+import { ReadIndexTracker } from './reads.ts';
+import { encodeText, TestCluster } from './test-cluster.fixture.ts';
 import type { Message } from './types.ts';
 
-function elected(ids: readonly number[], options: ConstructorParameters<typeof TestCluster>[1] = {}): TestCluster {
+function createElectedCluster(
+  ids: readonly number[],
+  options: ConstructorParameters<typeof TestCluster>[1] = {},
+): TestCluster {
   const cluster = new TestCluster(ids, options);
   cluster.elect(1);
   cluster.sent.length = 0;
@@ -13,14 +16,14 @@ function elected(ids: readonly number[], options: ConstructorParameters<typeof T
 
 describe('a read is dropped', () => {
   test('by a follower', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     cluster.raft(2).readIndex(7);
     cluster.settle();
     expect(cluster.node(2).readsDropped).toEqual([7]);
   });
 
   test('only above the limit on pending reads', () => {
-    const cluster = elected([1, 2, 3], { limits: { readsWaitingMax: 2 } });
+    const cluster = createElectedCluster([1, 2, 3], { limits: { readsWaitingMax: 2 } });
     cluster.partition([1]);
     for (const id of [1, 2, 3]) cluster.raft(1).readIndex(id);
     cluster.settle();
@@ -34,7 +37,7 @@ describe('a read is dropped', () => {
   });
 
   test('when leadership is lost, whether queued or in flight', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     cluster.partition([1]);
     cluster.raft(1).readIndex(1);
     cluster.settle();
@@ -46,7 +49,7 @@ describe('a read is dropped', () => {
 
   test('when leadership is lost before its round starts', () => {
     const cluster = new TestCluster([1, 2, 3]);
-    cluster.drops = (message) => message.type === 'append';
+    cluster.shouldDrop = (message) => message.type === 'append';
     cluster.elect(1);
     cluster.raft(1).readIndex(7);
     cluster.partition([1]);
@@ -55,8 +58,8 @@ describe('a read is dropped', () => {
   });
 
   test('during a leadership transfer', () => {
-    const cluster = elected([1, 2, 3]);
-    cluster.drops = (message) => message.to === 3;
+    const cluster = createElectedCluster([1, 2, 3]);
+    cluster.shouldDrop = (message) => message.to === 3;
     cluster.raft(1).transferLeader(NodeId(3));
     cluster.raft(1).readIndex(1);
     cluster.settle();
@@ -66,8 +69,8 @@ describe('a read is dropped', () => {
 
 describe('a read', () => {
   test('is confirmed by a quorum, at the commit index', () => {
-    const cluster = elected([1, 2, 3]);
-    cluster.raft(1).propose([dataOf('a')]);
+    const cluster = createElectedCluster([1, 2, 3]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     cluster.raft(1).readIndex(7);
     cluster.settle([1, 2]);
@@ -75,7 +78,7 @@ describe('a read', () => {
   });
 
   test('is not confirmed without a quorum', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     cluster.partition([1]);
     cluster.raft(1).readIndex(7);
     cluster.tick(5, [1]);
@@ -83,7 +86,7 @@ describe('a read', () => {
   });
 
   test('in a single-node cluster is confirmed locally', () => {
-    const cluster = elected([1]);
+    const cluster = createElectedCluster([1]);
     cluster.raft(1).readIndex(7);
     cluster.settle();
     expect(cluster.node(1).reads).toEqual([{ id: 7, index: 1 }]);
@@ -91,7 +94,7 @@ describe('a read', () => {
 
   test('waits for the first commit of the leader’s term', () => {
     const cluster = new TestCluster([1, 2, 3]);
-    cluster.drops = (message) => message.type === 'append';
+    cluster.shouldDrop = (message) => message.type === 'append';
     cluster.elect(1);
     cluster.raft(1).readIndex(7);
     cluster.tick(3);
@@ -102,7 +105,7 @@ describe('a read', () => {
   });
 
   test('shares a heartbeat round with the other reads in the same Ready', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     for (let id = 1; id <= 100; id += 1) cluster.raft(1).readIndex(id);
     cluster.settle();
     expect(cluster.node(1).reads).toHaveLength(100);
@@ -110,8 +113,8 @@ describe('a read', () => {
   });
 
   test('is confirmed by later heartbeats if the first ones are lost', () => {
-    const cluster = elected([1, 2, 3]);
-    cluster.drops = (message) => message.type === 'heartbeat';
+    const cluster = createElectedCluster([1, 2, 3]);
+    cluster.shouldDrop = (message) => message.type === 'heartbeat';
     cluster.raft(1).readIndex(7);
     cluster.settle();
     cluster.heal();
@@ -120,24 +123,24 @@ describe('a read', () => {
   });
 
   test('is not confirmed by a reply to an earlier heartbeat', () => {
-    const cluster = elected([1, 2, 3]);
-    cluster.drops = (message) => message.type === 'heartbeat-reply';
+    const cluster = createElectedCluster([1, 2, 3]);
+    cluster.shouldDrop = (message) => message.type === 'heartbeat-reply';
     cluster.tick(1);
-    const early = cluster.sent.filter(({ type }) => type === 'heartbeat-reply');
-    expect(early).toHaveLength(2);
+    const staleReplies = cluster.sent.filter(({ type }) => type === 'heartbeat-reply');
+    expect(staleReplies).toHaveLength(2);
     cluster.raft(1).readIndex(7);
     cluster.settle();
-    for (const reply of early) cluster.raft(1).step(reply);
+    for (const reply of staleReplies) cluster.raft(1).step(reply);
     cluster.settle([1]);
     expect(cluster.node(1).reads).toEqual([]);
   });
 
   test('with a reused ID is not confirmed by replies from an earlier term (etcd #20418)', () => {
-    const cluster = elected([1, 2, 3]);
-    cluster.drops = (message) => message.type === 'heartbeat-reply';
+    const cluster = createElectedCluster([1, 2, 3]);
+    cluster.shouldDrop = (message) => message.type === 'heartbeat-reply';
     cluster.raft(1).readIndex(7);
     cluster.settle();
-    const early: readonly Message[] = cluster.sent.filter(({ type }) => type === 'heartbeat-reply');
+    const staleReplies: readonly Message[] = cluster.sent.filter(({ type }) => type === 'heartbeat-reply');
     cluster.raft(1).transferLeader(NodeId(2));
     cluster.settle();
     cluster.raft(2).transferLeader(NodeId(1));
@@ -145,17 +148,17 @@ describe('a read', () => {
     expect(cluster.raft(1)).toMatchObject({ role: 'leader', term: 3 });
     cluster.raft(1).readIndex(7);
     cluster.settle();
-    for (const reply of early) cluster.raft(1).step(reply);
+    for (const reply of staleReplies) cluster.raft(1).step(reply);
     cluster.settle([1]);
     expect(cluster.node(1)).toMatchObject({ reads: [], readsDropped: [7] });
   });
 
   test('is not confirmed on a stale leader', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     cluster.partition([1], [2, 3]);
     cluster.tick(60, [2, 3]);
     const leader = [2, 3].find((id) => cluster.raft(id).role === 'leader') ?? 0;
-    cluster.raft(leader).propose([dataOf('new')]);
+    cluster.raft(leader).propose([encodeText('new')]);
     cluster.settle([2, 3]);
     cluster.raft(1).readIndex(7);
     cluster.settle([1]);
@@ -167,51 +170,51 @@ describe('a read', () => {
 
 describe('ReadIndex rounds', () => {
   test('are not confirmed by an acknowledgement of an earlier round', () => {
-    const reads = new Reads(10);
+    const reads = new ReadIndexTracker(10);
     const voters = { incoming: [1, 2, 3].map(NodeId), outgoing: [] };
     for (const id of [1, 2]) {
-      reads.ask(id);
+      reads.enqueue(id);
       reads.beginRound(LogIndex(id));
     }
-    reads.echoed(NodeId(3), 1);
+    reads.recordAck(NodeId(3), 1);
     reads.confirm(voters, NodeId(1));
     expect(reads.takeConfirmed()).toEqual([{ id: 1, index: 1 }]);
   });
 
   test('are confirmed by both halves of a joint configuration', () => {
-    const reads = new Reads(10);
+    const reads = new ReadIndexTracker(10);
     const voters = { incoming: [1, 2, 3].map(NodeId), outgoing: [1, 4, 5].map(NodeId) };
-    reads.ask(7);
+    reads.enqueue(7);
     reads.beginRound(LogIndex(3));
-    reads.echoed(NodeId(2), 1);
+    reads.recordAck(NodeId(2), 1);
     reads.confirm(voters, NodeId(1));
     expect(reads.takeConfirmed()).toEqual([]);
-    reads.echoed(NodeId(5), 1);
+    reads.recordAck(NodeId(5), 1);
     reads.confirm(voters, NodeId(1));
     expect(reads.takeConfirmed()).toEqual([{ id: 7, index: 3 }]);
   });
 
   test('are not confirmed by an acknowledgement of an unsent position', () => {
-    const reads = new Reads(10);
+    const reads = new ReadIndexTracker(10);
     const voters = { incoming: [1, 2, 3].map(NodeId), outgoing: [] };
-    reads.ask(7);
+    reads.enqueue(7);
     reads.beginRound(LogIndex(3));
-    reads.echoed(NodeId(2), 9);
+    reads.recordAck(NodeId(2), 9);
     reads.confirm(voters, NodeId(1));
     expect(reads.takeConfirmed()).toEqual([]);
   });
 
   test('are all confirmed by an acknowledgement of the latest round', () => {
-    const reads = new Reads(10);
+    const reads = new ReadIndexTracker(10);
     const voters = { incoming: [1, 2, 3].map(NodeId), outgoing: [] };
     for (const [id, commit] of [
       [1, 3],
       [2, 4],
     ] as const) {
-      reads.ask(id);
+      reads.enqueue(id);
       reads.beginRound(LogIndex(commit));
     }
-    reads.echoed(NodeId(3), 2);
+    reads.recordAck(NodeId(3), 2);
     reads.confirm(voters, NodeId(1));
     expect(reads.takeConfirmed()).toEqual([
       { id: 1, index: 3 },

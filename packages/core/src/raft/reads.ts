@@ -1,10 +1,10 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import type { Lease } from './lease.ts';
-import { quorumIndex, type Voters } from './quorum.ts';
-import type { ReadConfirmed } from './types.ts';
+import type { LeaderLease } from './lease.ts';
+import { computeQuorumIndex, type Voters } from './quorum.ts';
+import type { ConfirmedRead } from './types.ts';
 
 /** A batch of reads that is confirmed by the heartbeats carrying `position`. */
-interface Round {
+interface ReadRound {
   readonly position: number;
   readonly index: LogIndex;
   readonly ids: readonly number[];
@@ -19,18 +19,18 @@ const none: readonly never[] = [];
  * position confirms leadership for all reads requested before it. Caller IDs are not used as positions, because a stale
  * reply could confirm a reused ID (etcd #20418).
  */
-export class Reads {
+export class ReadIndexTracker {
   readonly #waitingMax: number;
-  readonly #lease: Lease | undefined;
+  readonly #lease: LeaderLease | undefined;
   #waiting: number[] = [];
-  #rounds: Round[] = [];
+  #rounds: ReadRound[] = [];
   #waitingCount = 0;
   #position = 0;
-  #echoed = new Map<NodeId, LogIndex>();
-  #confirmed: ReadConfirmed[] = [];
+  #acks = new Map<NodeId, LogIndex>();
+  #confirmed: ConfirmedRead[] = [];
   #dropped: number[] = [];
 
-  constructor(waitingMax: number, lease?: Lease) {
+  constructor(waitingMax: number, lease?: LeaderLease) {
     this.#waitingMax = waitingMax;
     this.#lease = lease;
   }
@@ -54,7 +54,7 @@ export class Reads {
   }
 
   /** Queues a read for the next round, or drops it if the queue is full. */
-  ask(id: number): void {
+  enqueue(id: number): void {
     if (this.#waitingCount >= this.#waitingMax) {
       this.#dropped.push(id);
       return;
@@ -78,25 +78,25 @@ export class Reads {
    * Advances the position before a heartbeat broadcast if leases are enabled, so that each acknowledgement identifies
    * its send time.
    */
-  sending(): void {
+  prepareHeartbeat(): void {
     if (this.#lease === undefined) return;
     this.#position += 1;
-    this.#lease.sending(this.#position);
+    this.#lease.recordHeartbeat(this.#position);
   }
 
-  echoed(node: NodeId, position: number): void {
-    if (position > this.#position || position <= (this.#echoed.get(node) ?? 0)) return;
-    this.#echoed.set(node, LogIndex(position));
+  recordAck(node: NodeId, position: number): void {
+    if (position > this.#position || position <= (this.#acks.get(node) ?? 0)) return;
+    this.#acks.set(node, LogIndex(position));
   }
 
   /** Confirms the rounds that a quorum has acknowledged. The leader (`self`) implicitly acknowledges all of them. */
   confirm(voters: Voters, self: NodeId): void {
     if (this.#rounds.length === 0 && this.#lease === undefined) return;
     const position = LogIndex(this.#position);
-    const confirmed = quorumIndex(voters, (node) =>
-      node === self ? position : (this.#echoed.get(node) ?? LogIndex(0)),
+    const confirmed = computeQuorumIndex(voters, (node) =>
+      node === self ? position : (this.#acks.get(node) ?? LogIndex(0)),
     );
-    this.#lease?.echoed(confirmed);
+    this.#lease?.recordQuorumAck(confirmed);
     let done = 0;
     for (const round of this.#rounds) {
       if (round.position > confirmed) break;
@@ -115,11 +115,11 @@ export class Reads {
     this.#waiting = [];
     this.#waitingCount = 0;
     this.#position = 0;
-    this.#echoed.clear();
+    this.#acks.clear();
     this.#lease?.reset();
   }
 
-  takeConfirmed(): readonly ReadConfirmed[] {
+  takeConfirmed(): readonly ConfirmedRead[] {
     if (this.#confirmed.length === 0) return none;
     const confirmed = this.#confirmed;
     this.#confirmed = [];

@@ -1,6 +1,6 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { dataOf, membershipOf, TestCluster } from './test-cluster.fixture.ts';
+import { encodeText, createMembership, TestCluster } from './test-cluster.fixture.ts';
 import type { Membership, MembershipChange, MembershipStep } from './types.ts';
 
 const change = (transition: MembershipChange['transition'], ...steps: readonly MembershipStep[]): MembershipChange => ({
@@ -8,85 +8,88 @@ const change = (transition: MembershipChange['transition'], ...steps: readonly M
   steps,
   context: new Uint8Array(0),
 });
-const add = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
-const learn = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });
+const addVoter = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
+const addLearner = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });
 const remove = (node: number): MembershipStep => ({ kind: 'remove', node: NodeId(node) });
 const leave = change('auto');
 
 /** Creates a cluster of voters 1–3, led by node 1, plus nodes 4 and 5, which have not joined. */
-function elected(): TestCluster {
+function createElectedCluster(): TestCluster {
   const cluster = new TestCluster([1, 2, 3]);
-  for (const id of [4, 5]) cluster.add(id, { membership: membershipOf([]) });
+  for (const id of [4, 5]) cluster.add(id, { membership: createMembership([]) });
   cluster.elect(1);
   return cluster;
 }
 
-const membershipAt = (cluster: TestCluster, id: number): Membership => cluster.raft(id).status().membership;
+const getMembership = (cluster: TestCluster, id: number): Membership => cluster.raft(id).status().membership;
 
 describe('a membership change is dropped without being appended', () => {
-  function refusal(cluster: TestCluster, by: MembershipChange, id = 1): string {
+  function getDropReason(cluster: TestCluster, proposal: MembershipChange, id = 1): string {
     const { lastIndex } = cluster.raft(id);
-    const proposed = cluster.raft(id).proposeMembership(by);
+    const proposed = cluster.raft(id).proposeMembership(proposal);
     expect(cluster.raft(id).lastIndex).toBe(lastIndex);
     return proposed.kind === 'dropped' ? proposed.reason : proposed.kind;
   }
 
-  test('by a follower', () => expect(refusal(elected(), change('auto', add(4)), 2)).toBe('no-leader'));
+  test('by a follower', () =>
+    expect(getDropReason(createElectedCluster(), change('auto', addVoter(4)), 2)).toBe('no-leader'));
 
   test('while another is pending', () => {
-    const cluster = elected();
-    expect(cluster.raft(1).proposeMembership(change('auto', add(4))).kind).toBe('appended');
-    expect(refusal(cluster, change('auto', add(5)))).toBe('membership-pending');
+    const cluster = createElectedCluster();
+    expect(cluster.raft(1).proposeMembership(change('auto', addVoter(4))).kind).toBe('appended');
+    expect(getDropReason(cluster, change('auto', addVoter(5)))).toBe('membership-pending');
     cluster.settle();
-    expect(cluster.raft(1).proposeMembership(change('auto', add(5))).kind).toBe('appended');
+    expect(cluster.raft(1).proposeMembership(change('auto', addVoter(5))).kind).toBe('appended');
   });
 
   test('before the leader commits an entry in its term (Ongaro 2015)', () => {
     const cluster = new TestCluster([1, 2, 3, 4]);
-    cluster.drops = (message) => message.type === 'append';
+    cluster.shouldDrop = (message) => message.type === 'append';
     cluster.elect(1);
-    expect(refusal(cluster, change('auto', remove(4)))).toBe('membership-pending');
+    expect(getDropReason(cluster, change('auto', remove(4)))).toBe('membership-pending');
     cluster.heal();
     cluster.tick(2);
     expect(cluster.raft(1).proposeMembership(change('auto', remove(4))).kind).toBe('appended');
   });
 
   test('in a joint configuration, unless it leaves that configuration', () => {
-    const cluster = elected();
-    cluster.raft(1).proposeMembership(change('joint-explicit', add(4), remove(2)));
+    const cluster = createElectedCluster();
+    cluster.raft(1).proposeMembership(change('joint-explicit', addVoter(4), remove(2)));
     cluster.settle();
-    expect(refusal(cluster, change('auto', add(5)))).toBe('membership-pending');
+    expect(getDropReason(cluster, change('auto', addVoter(5)))).toBe('membership-pending');
     expect(cluster.raft(1).proposeMembership(leave).kind).toBe('appended');
   });
 
   test('if it is invalid', () => {
-    expect(refusal(elected(), leave)).toBe('membership-invalid');
-    expect(refusal(elected(), change('auto', remove(1), remove(2), remove(3)))).toBe('membership-invalid');
+    expect(getDropReason(createElectedCluster(), leave)).toBe('membership-invalid');
+    expect(getDropReason(createElectedCluster(), change('auto', remove(1), remove(2), remove(3)))).toBe(
+      'membership-invalid',
+    );
   });
 
   test('during a transfer of leadership', () => {
-    const cluster = elected();
-    cluster.drops = () => true;
+    const cluster = createElectedCluster();
+    cluster.shouldDrop = () => true;
     cluster.raft(1).transferLeader(NodeId(2));
-    expect(refusal(cluster, change('auto', add(4)))).toBe('transferring');
+    expect(getDropReason(cluster, change('auto', addVoter(4)))).toBe('transferring');
   });
 });
 
 describe('a membership change', () => {
   test('takes effect on each node when applied', () => {
-    const cluster = elected();
-    cluster.raft(1).proposeMembership(change('auto', add(4)));
+    const cluster = createElectedCluster();
+    cluster.raft(1).proposeMembership(change('auto', addVoter(4)));
     cluster.settle();
-    for (const id of [1, 2, 3, 4]) expect(membershipAt(cluster, id)).toEqual(membershipOf([1, 2, 3, 4]));
+    for (const id of [1, 2, 3, 4]) expect(getMembership(cluster, id)).toEqual(createMembership([1, 2, 3, 4]));
   });
 
   test('is committed by the old quorum', () => {
     const cluster = new TestCluster([1]);
     cluster.elect(1);
-    cluster.raft(1).proposeMembership(change('auto', add(2)));
+    cluster.raft(1).proposeMembership(change('auto', addVoter(2)));
     cluster.settle();
-    expect(membershipAt(cluster, 1)).toEqual(membershipOf([1, 2]));
-    cluster.raft(1).propose([dataOf('a')]);
+    expect(getMembership(cluster, 1)).toEqual(createMembership([1, 2]));
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     expect(cluster.node(1).values).toEqual([]);
   });
@@ -95,11 +98,11 @@ describe('a membership change', () => {
     const cluster = new TestCluster([1, 2, 3, 4]);
     cluster.elect(1);
     cluster.raft(1).proposeMembership(change('auto', remove(4)));
-    cluster.turn(1);
-    cluster.raft(1).propose([dataOf('a')]);
+    cluster.processReady(1);
+    cluster.raft(1).propose([encodeText('a')]);
     // Node 3 acknowledges only the change. The next entry reaches two nodes, a majority of three voters but not of
     // four.
-    cluster.drops = (message) =>
+    cluster.shouldDrop = (message) =>
       message.to !== 2 && message.type === 'append' && message.entries.some(({ type }) => type === 'transactions');
     cluster.settle();
     expect(cluster.node(1).values).toEqual(['a']);
@@ -109,7 +112,7 @@ describe('a membership change', () => {
     const cluster = new TestCluster([1]);
     cluster.elect(1);
     cluster.tick(9);
-    cluster.raft(1).proposeMembership(change('joint-explicit', add(2), add(3)));
+    cluster.raft(1).proposeMembership(change('joint-explicit', addVoter(2), addVoter(3)));
     cluster.settle();
     cluster.tick(1);
     expect(cluster.raft(1).role).toBe('leader');
@@ -120,57 +123,57 @@ describe('a membership change', () => {
   test('rejected by the caller is a no-op', () => {
     const cluster = new TestCluster([1]);
     cluster.elect(1);
-    cluster.raft(1).proposeMembership(change('auto', add(2)));
+    cluster.raft(1).proposeMembership(change('auto', addVoter(2)));
     const { raft } = cluster.node(1);
     while (raft.hasReady()) {
       const ready = raft.ready();
       if (ready.persist !== undefined) raft.persisted(ready.persist.sequence);
       for (const { index, type } of ready.committed) {
-        if (type === 'membership') expect(raft.applyMembership(undefined, index)).toEqual(membershipOf([1]));
+        if (type === 'membership') expect(raft.applyMembership(undefined, index)).toEqual(createMembership([1]));
       }
     }
-    expect(raft.proposeMembership(change('auto', add(3))).kind).toBe('appended');
+    expect(raft.proposeMembership(change('auto', addVoter(3))).kind).toBe('appended');
   });
 
   test('cannot be applied twice or before ready() returns it', () => {
     const cluster = new TestCluster([1]);
     cluster.elect(1);
-    cluster.raft(1).proposeMembership(change('auto', learn(2)));
-    expect(() => cluster.raft(1).applyMembership(change('auto', learn(2)), cluster.raft(1).lastIndex)).toThrow(
+    cluster.raft(1).proposeMembership(change('auto', addLearner(2)));
+    expect(() => cluster.raft(1).applyMembership(change('auto', addLearner(2)), cluster.raft(1).lastIndex)).toThrow(
       'handed out',
     );
     cluster.settle();
-    expect(cluster.raft(1).applyMembership(change('auto', learn(3)), cluster.raft(1).lastIndex)).toEqual(
-      membershipOf([1], [2]),
+    expect(cluster.raft(1).applyMembership(change('auto', addLearner(3)), cluster.raft(1).lastIndex)).toEqual(
+      createMembership([1], [2]),
     );
   });
 
   test('sends a joining node the initial membership in a snapshot, even without compaction', () => {
-    const cluster = elected();
-    cluster.raft(1).propose([dataOf('a')]);
+    const cluster = createElectedCluster();
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     expect(cluster.raft(1).status().firstIndex).toBe(1);
-    cluster.raft(1).proposeMembership(change('auto', learn(4)));
+    cluster.raft(1).proposeMembership(change('auto', addLearner(4)));
     cluster.settle();
     expect(cluster.node(4).batches.some((batch) => batch.snapshot !== undefined)).toBe(true);
-    expect(membershipAt(cluster, 4)).toEqual(membershipOf([1, 2, 3], [4]));
+    expect(getMembership(cluster, 4)).toEqual(createMembership([1, 2, 3], [4]));
     expect(cluster.node(4).values).toEqual(['a']);
   });
 
   test('of two voters enters a joint configuration and leaves it automatically', () => {
-    const cluster = elected();
-    cluster.raft(1).proposeMembership(change('auto', add(4), remove(3)));
+    const cluster = createElectedCluster();
+    cluster.raft(1).proposeMembership(change('auto', addVoter(4), remove(3)));
     cluster.settle();
-    expect(membershipAt(cluster, 1)).toEqual(membershipOf([1, 2, 4]));
+    expect(getMembership(cluster, 1)).toEqual(createMembership([1, 2, 4]));
     expect(cluster.node(1).memberships.map(({ membership }) => membership.votersOutgoing.length)).toEqual([0, 3, 0]);
   });
 
   test('that is joint needs a majority of both halves', () => {
-    const cluster = elected();
-    cluster.raft(1).proposeMembership(change('joint-explicit', add(4), add(5), remove(2), remove(3)));
+    const cluster = createElectedCluster();
+    cluster.raft(1).proposeMembership(change('joint-explicit', addVoter(4), addVoter(5), remove(2), remove(3)));
     cluster.settle();
     cluster.partition([1, 4, 5], [2, 3]);
-    cluster.raft(1).propose([dataOf('a')]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.tick(3);
     expect(cluster.node(1).values).toEqual([]);
     cluster.heal();
@@ -179,39 +182,39 @@ describe('a membership change', () => {
   });
 
   test('a new leader leaves a joint configuration that the old one entered', () => {
-    const cluster = elected();
-    cluster.drops = ({ type, ...message }) =>
+    const cluster = createElectedCluster();
+    cluster.shouldDrop = ({ type, ...message }) =>
       type === 'append' &&
       'entries' in message &&
       message.entries.some((entry) => entry.type === 'membership' && entry.data[2] === 0);
-    cluster.raft(1).proposeMembership(change('auto', add(4), remove(3)));
+    cluster.raft(1).proposeMembership(change('auto', addVoter(4), remove(3)));
     cluster.settle();
-    expect(membershipAt(cluster, 2)).toMatchObject({ autoLeave: true });
+    expect(getMembership(cluster, 2)).toMatchObject({ autoLeave: true });
     cluster.node(1).crash();
     cluster.heal();
     cluster.tick(200, [2, 3, 4]);
-    expect(membershipAt(cluster, 2)).toEqual(membershipOf([1, 2, 4]));
+    expect(getMembership(cluster, 2)).toEqual(createMembership([1, 2, 4]));
   });
 
   test('a joint configuration is left after a transfer that failed', () => {
-    const cluster = elected();
-    cluster.drops = (message) => message.type === 'timeout-now';
-    cluster.raft(1).proposeMembership(change('auto', add(4), remove(3)));
+    const cluster = createElectedCluster();
+    cluster.shouldDrop = (message) => message.type === 'timeout-now';
+    cluster.raft(1).proposeMembership(change('auto', addVoter(4), remove(3)));
     cluster.raft(1).transferLeader(NodeId(2));
     cluster.tick(9);
-    expect(membershipAt(cluster, 1)).toMatchObject({ votersOutgoing: [1, 2, 3], autoLeave: true });
+    expect(getMembership(cluster, 1)).toMatchObject({ votersOutgoing: [1, 2, 3], autoLeave: true });
     cluster.tick(2);
-    expect(membershipAt(cluster, 1)).toEqual(membershipOf([1, 2, 4]));
+    expect(getMembership(cluster, 1)).toEqual(createMembership([1, 2, 4]));
   });
 });
 
 describe('a learner', () => {
   test('does not count toward any quorum', () => {
     const cluster = new TestCluster([]);
-    for (const id of [1, 2, 3, 4]) cluster.add(id, { membership: membershipOf([1, 2], [3, 4]) });
+    for (const id of [1, 2, 3, 4]) cluster.add(id, { membership: createMembership([1, 2], [3, 4]) });
     cluster.elect(1);
     cluster.partition([1, 3, 4], [2]);
-    cluster.raft(1).propose([dataOf('a')]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.tick(3);
     expect(cluster.node(1).values).toEqual([]);
     cluster.raft(1).readIndex(7);
@@ -222,35 +225,35 @@ describe('a learner', () => {
   });
 
   test('receives all entries', () => {
-    const cluster = elected();
-    cluster.raft(1).proposeMembership(change('auto', learn(4)));
+    const cluster = createElectedCluster();
+    cluster.raft(1).proposeMembership(change('auto', addLearner(4)));
     cluster.settle();
-    cluster.raft(1).propose([dataOf('a')]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     expect(cluster.node(4).values).toEqual(['a']);
   });
 
   test('that was a voter keeps voting until the joint configuration is left', () => {
-    const cluster = elected();
-    cluster.raft(1).proposeMembership(change('joint-explicit', learn(3), add(4)));
+    const cluster = createElectedCluster();
+    cluster.raft(1).proposeMembership(change('joint-explicit', addLearner(3), addVoter(4)));
     cluster.settle();
-    expect(membershipAt(cluster, 1)).toMatchObject({ learners: [], learnersNext: [3] });
+    expect(getMembership(cluster, 1)).toMatchObject({ learners: [], learnersNext: [3] });
     cluster.raft(1).proposeMembership(leave);
     cluster.settle();
-    expect(membershipAt(cluster, 3)).toEqual(membershipOf([1, 2, 4], [3]));
+    expect(getMembership(cluster, 3)).toEqual(createMembership([1, 2, 4], [3]));
   });
 });
 
 describe('a removed node', () => {
   test('steps down if it was the leader, and another node is elected', () => {
-    const cluster = elected();
+    const cluster = createElectedCluster();
     cluster.raft(1).proposeMembership(change('auto', remove(1)));
     cluster.settle();
     expect(cluster.raft(1)).toMatchObject({ role: 'follower', leader: 0 });
     cluster.tick(60);
     expect([2, 3].filter((id) => cluster.raft(id).role === 'leader')).toHaveLength(1);
     expect(cluster.raft(1).role).toBe('follower');
-    expect(cluster.raft(1).propose([dataOf('a')]).kind).toBe('dropped');
+    expect(cluster.raft(1).propose([encodeText('a')]).kind).toBe('dropped');
   });
 
   test('that remains leader drops proposals and does not count itself', () => {
@@ -259,7 +262,7 @@ describe('a removed node', () => {
     cluster.raft(1).proposeMembership(change('auto', remove(1)));
     cluster.settle();
     expect(cluster.raft(1).role).toBe('leader');
-    expect(cluster.raft(1).propose([dataOf('a')])).toEqual({ kind: 'dropped', reason: 'not-member' });
+    expect(cluster.raft(1).propose([encodeText('a')])).toEqual({ kind: 'dropped', reason: 'not-member' });
     expect(
       cluster
         .raft(1)
@@ -272,11 +275,11 @@ describe('a removed node', () => {
     const cluster = new TestCluster([1, 2]);
     cluster.elect(1);
     cluster.raft(1).proposeMembership(change('auto', remove(1)));
-    cluster.turn(1);
+    cluster.processReady(1);
     // Give node 1 the longer log so that it denies its vote. Node 2 needs that vote until it learns that the removal is
     // committed.
-    cluster.raft(1).propose([dataOf('a')]);
-    cluster.drops = (message) =>
+    cluster.raft(1).propose([encodeText('a')]);
+    cluster.shouldDrop = (message) =>
       message.type === 'append' && (message.commit > 1 || message.entries.some(({ type }) => type === 'transactions'));
     cluster.settle();
     expect(cluster.raft(1)).toMatchObject({ role: 'follower', commit: 2, lastIndex: 3 });
@@ -284,17 +287,17 @@ describe('a removed node', () => {
     cluster.heal();
     cluster.tick(60);
     expect(cluster.raft(2).role).toBe('leader');
-    expect(membershipAt(cluster, 2)).toEqual(membershipOf([2]));
+    expect(getMembership(cluster, 2)).toEqual(createMembership([2]));
   });
 
   test('that was the leader and is down does not block elections if a learner knows the commit index', () => {
     const cluster = new TestCluster([1, 2]);
-    cluster.add(3, { membership: membershipOf([]) });
+    cluster.add(3, { membership: createMembership([]) });
     cluster.elect(1);
-    cluster.raft(1).proposeMembership(change('auto', learn(3)));
+    cluster.raft(1).proposeMembership(change('auto', addLearner(3)));
     cluster.settle();
     const { commit } = cluster.raft(1);
-    cluster.drops = (message) => message.to === 2 && message.type === 'append' && message.commit > commit;
+    cluster.shouldDrop = (message) => message.to === 2 && message.type === 'append' && message.commit > commit;
     cluster.raft(1).proposeMembership(change('auto', remove(1)));
     cluster.settle();
     expect(cluster.raft(2)).toMatchObject({ commit, lastIndex: commit + 1 });
@@ -307,11 +310,11 @@ describe('a removed node', () => {
   });
 
   test('does not disrupt the leader while unaware of its removal', () => {
-    const cluster = elected();
+    const cluster = createElectedCluster();
     cluster.partition([1, 2], [3]);
     cluster.raft(1).proposeMembership(change('auto', remove(3)));
     cluster.settle();
-    expect(membershipAt(cluster, 1)).toEqual(membershipOf([1, 2]));
+    expect(getMembership(cluster, 1)).toEqual(createMembership([1, 2]));
     cluster.heal();
     const { term } = cluster.raft(1);
     cluster.tick(200);
@@ -319,31 +322,31 @@ describe('a removed node', () => {
   });
 
   test('is no longer the target of a leadership transfer', () => {
-    const cluster = elected();
+    const cluster = createElectedCluster();
     cluster.raft(1).proposeMembership(change('auto', remove(3)));
-    cluster.drops = (message) => message.to === 3;
+    cluster.shouldDrop = (message) => message.to === 3;
     cluster.raft(1).transferLeader(NodeId(3));
     cluster.settle();
-    expect(cluster.raft(1).propose([dataOf('a')]).kind).toBe('appended');
+    expect(cluster.raft(1).propose([encodeText('a')]).kind).toBe('appended');
   });
 
   test('is no longer needed to confirm pending reads', () => {
     const cluster = new TestCluster([1, 2]);
     cluster.elect(1);
     cluster.raft(1).proposeMembership(change('auto', remove(2)));
-    cluster.drops = (message) => message.type === 'heartbeat-reply';
+    cluster.shouldDrop = (message) => message.type === 'heartbeat-reply';
     cluster.raft(1).readIndex(7);
     cluster.settle();
-    expect(membershipAt(cluster, 1)).toEqual(membershipOf([1]));
+    expect(getMembership(cluster, 1)).toEqual(createMembership([1]));
     expect(cluster.node(1).reads).toEqual([{ id: 7, index: 1 }]);
   });
 });
 
 describe('a campaign', () => {
   test('ends when the membership changes', () => {
-    const cluster = elected();
-    cluster.raft(1).proposeMembership(change('auto', add(4)));
-    cluster.drops = (message) => message.to === 3 && message.type === 'append' && message.commit > 1;
+    const cluster = createElectedCluster();
+    cluster.raft(1).proposeMembership(change('auto', addVoter(4)));
+    cluster.shouldDrop = (message) => message.to === 3 && message.type === 'append' && message.commit > 1;
     cluster.settle();
     cluster.raft(3).campaign();
     expect(cluster.raft(3).role).toBe('pre-candidate');
@@ -357,15 +360,15 @@ describe('a campaign', () => {
     };
     cluster.raft(3).step({ type: 'pre-vote-reply', ...reply });
     cluster.settle([3]);
-    expect(membershipAt(cluster, 3)).toEqual(membershipOf([1, 2, 3, 4]));
+    expect(getMembership(cluster, 3)).toEqual(createMembership([1, 2, 3, 4]));
     expect(cluster.raft(3).role).toBe('follower');
   });
 
   test('learns from a granted vote that a removal is committed', () => {
     const cluster = new TestCluster([1, 2]);
-    for (const id of [3, 4]) cluster.add(id, { membership: membershipOf([]) });
+    for (const id of [3, 4]) cluster.add(id, { membership: createMembership([]) });
     cluster.elect(1);
-    for (const steps of [[learn(3)], [learn(4)], [add(3), add(4), remove(1), learn(2)]]) {
+    for (const steps of [[addLearner(3)], [addLearner(4)], [addVoter(3), addVoter(4), remove(1), addLearner(2)]]) {
       cluster.raft(1).proposeMembership(change(steps.length > 1 ? 'joint-explicit' : 'auto', ...steps));
       cluster.settle();
       cluster.tick(2);
@@ -373,23 +376,23 @@ describe('a campaign', () => {
     // Node 3 appends the last change but does not learn that it is committed. The leader, which the change removes,
     // then goes offline.
     const { commit } = cluster.raft(1);
-    cluster.drops = (message) =>
+    cluster.shouldDrop = (message) =>
       message.to === 3 && (message.type === 'heartbeat' || (message.type === 'append' && message.commit > commit));
     cluster.raft(1).proposeMembership(leave);
     cluster.settle();
     cluster.heal();
-    expect([3, 4].map((id) => membershipAt(cluster, id).votersOutgoing)).toEqual([[1, 2], []]);
+    expect([3, 4].map((id) => getMembership(cluster, id).votersOutgoing)).toEqual([[1, 2], []]);
     for (const id of [2, 3, 4]) cluster.raft(id).forgetLeader();
     cluster.raft(3).campaign();
     cluster.settle([2, 3, 4]);
-    expect(membershipAt(cluster, 3)).toEqual(membershipAt(cluster, 4));
+    expect(getMembership(cluster, 3)).toEqual(getMembership(cluster, 4));
     cluster.raft(3).campaign();
     cluster.settle([2, 3, 4]);
     expect(cluster.raft(3).role).toBe('leader');
   });
 
   test('ignores a commit index whose entry is not in the local log', () => {
-    const cluster = elected();
+    const cluster = createElectedCluster();
     cluster.raft(3).campaign();
     const reply = { from: NodeId(2), to: NodeId(3), term: Term(1), rejected: true } as const;
     cluster.raft(3).step({ type: 'pre-vote-reply', ...reply, commit: LogIndex(9), commitTerm: Term(1) });
@@ -400,13 +403,13 @@ describe('a campaign', () => {
 
 describe('a node with a committed but unapplied membership change', () => {
   test('does not campaign', () => {
-    const cluster = elected();
-    cluster.raft(1).proposeMembership(change('auto', add(4)));
+    const cluster = createElectedCluster();
+    cluster.raft(1).proposeMembership(change('auto', addVoter(4)));
     cluster.settle([1, 2]);
     const node = cluster.node(3);
     node.isDiskSlow = true;
     cluster.deliver();
-    cluster.turn(3);
+    cluster.processReady(3);
     cluster.tick(2, [1, 3]);
     expect(node.raft.commit).toBeGreaterThanOrEqual(2);
     expect(node.appliedIndex).toBe(1);

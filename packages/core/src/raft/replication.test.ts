@@ -2,16 +2,19 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { entryOverheadBytes } from './limits.ts';
 import { Progress } from './progress.ts';
-import { dataOf, logOf, membershipOf, TestCluster } from './test-cluster.fixture.ts';
+import { encodeText, createLogEntries, createMembership, TestCluster } from './test-cluster.fixture.ts';
 import type { Entry, Message } from './types.ts';
 
-const abc = (cluster: TestCluster): readonly (readonly string[])[] =>
+const listAppliedValues = (cluster: TestCluster): readonly (readonly string[])[] =>
   [...cluster.nodes.values()].map((node) => node.values);
 
 const appendsTo = (cluster: TestCluster, to: number): readonly Extract<Message, { type: 'append' }>[] =>
   cluster.sent.filter((message) => message.type === 'append').filter((message) => message.to === to);
 
-function elected(ids: readonly number[], options: ConstructorParameters<typeof TestCluster>[1] = {}): TestCluster {
+function createElectedCluster(
+  ids: readonly number[],
+  options: ConstructorParameters<typeof TestCluster>[1] = {},
+): TestCluster {
   const cluster = new TestCluster(ids, options);
   cluster.elect(1);
   cluster.sent.length = 0;
@@ -21,33 +24,37 @@ function elected(ids: readonly number[], options: ConstructorParameters<typeof T
 describe('a proposal is dropped', () => {
   test('by a non-leader', () => {
     const cluster = new TestCluster([1, 2, 3]);
-    expect(cluster.raft(1).propose([dataOf('a')])).toEqual({ kind: 'dropped', reason: 'no-leader' });
+    expect(cluster.raft(1).propose([encodeText('a')])).toEqual({ kind: 'dropped', reason: 'no-leader' });
   });
 
   test('only above the limit on unapplied bytes', () => {
-    const cluster = elected([1, 2, 3], { limits: { uncommittedBytesMax: 10 } });
+    const cluster = createElectedCluster([1, 2, 3], { limits: { uncommittedBytesMax: 10 } });
     cluster.partition([1]);
-    expect(cluster.raft(1).propose([dataOf('12345')]).kind).toBe('appended');
-    expect(cluster.raft(1).propose([dataOf('123456')])).toEqual({ kind: 'dropped', reason: 'uncommitted-limit' });
-    expect(cluster.raft(1).propose([dataOf('12345')]).kind).toBe('appended');
+    expect(cluster.raft(1).propose([encodeText('12345')]).kind).toBe('appended');
+    expect(cluster.raft(1).propose([encodeText('123456')])).toEqual({ kind: 'dropped', reason: 'uncommitted-limit' });
+    expect(cluster.raft(1).propose([encodeText('12345')]).kind).toBe('appended');
     cluster.heal();
     cluster.tick(2);
-    expect(cluster.raft(1).propose([dataOf('1234567890')]).kind).toBe('appended');
+    expect(cluster.raft(1).propose([encodeText('1234567890')]).kind).toBe('appended');
   });
 
   test('for its size only if other proposals are pending', () => {
-    const cluster = elected([1], { limits: { uncommittedBytesMax: 10 } });
-    expect(cluster.raft(1).propose([dataOf('a'.repeat(50))]).kind).toBe('appended');
+    const cluster = createElectedCluster([1], { limits: { uncommittedBytesMax: 10 } });
+    expect(cluster.raft(1).propose([encodeText('a'.repeat(50))]).kind).toBe('appended');
   });
 });
 
 describe('a proposal', () => {
   test('returns its index immediately and is applied in order on all nodes', () => {
-    const cluster = elected([1, 2, 3]);
-    expect(cluster.raft(1).propose([dataOf('a'), dataOf('b')])).toEqual({ kind: 'appended', firstIndex: 2, term: 1 });
-    expect(cluster.raft(1).propose([dataOf('c')], 'control')).toEqual({ kind: 'appended', firstIndex: 4, term: 1 });
+    const cluster = createElectedCluster([1, 2, 3]);
+    expect(cluster.raft(1).propose([encodeText('a'), encodeText('b')])).toEqual({
+      kind: 'appended',
+      firstIndex: 2,
+      term: 1,
+    });
+    expect(cluster.raft(1).propose([encodeText('c')], 'control')).toEqual({ kind: 'appended', firstIndex: 4, term: 1 });
     cluster.settle();
-    expect(abc(cluster)).toEqual([
+    expect(listAppliedValues(cluster)).toEqual([
       ['a', 'b'],
       ['a', 'b'],
       ['a', 'b'],
@@ -56,34 +63,34 @@ describe('a proposal', () => {
   });
 
   test('shares one append per peer with the other proposals in the same Ready', () => {
-    const cluster = elected([1, 2, 3]);
-    for (const item of ['a', 'b', 'c']) cluster.raft(1).propose([dataOf(item)]);
-    cluster.turn(1);
+    const cluster = createElectedCluster([1, 2, 3]);
+    for (const item of ['a', 'b', 'c']) cluster.raft(1).propose([encodeText(item)]);
+    cluster.processReady(1);
     expect(appendsTo(cluster, 2).map((append) => append.entries.length)).toEqual([3]);
     expect(appendsTo(cluster, 3).map((append) => append.entries.length)).toEqual([3]);
   });
 
   test('is split into several appends if it exceeds the size limit', () => {
     const appendBytesMax = 2 * (entryOverheadBytes + 1);
-    const cluster = elected([1, 2, 3], { limits: { appendBytesMax } });
-    cluster.raft(1).propose(['a', 'b', 'c', 'd', 'e'].map(dataOf));
-    cluster.turn(1);
+    const cluster = createElectedCluster([1, 2, 3], { limits: { appendBytesMax } });
+    cluster.raft(1).propose(['a', 'b', 'c', 'd', 'e'].map(encodeText));
+    cluster.processReady(1);
     expect(appendsTo(cluster, 2).map((append) => append.entries.length)).toEqual([2, 2, 1]);
     cluster.settle();
     expect(cluster.node(2).values).toEqual(['a', 'b', 'c', 'd', 'e']);
   });
 
   test('with an oversized entry sends that entry in its own append', () => {
-    const cluster = elected([1, 2, 3], { limits: { appendBytesMax: 1 } });
-    cluster.raft(1).propose(['aaaaaaaaaa', 'b'].map(dataOf));
-    cluster.turn(1);
+    const cluster = createElectedCluster([1, 2, 3], { limits: { appendBytesMax: 1 } });
+    cluster.raft(1).propose(['aaaaaaaaaa', 'b'].map(encodeText));
+    cluster.processReady(1);
     expect(appendsTo(cluster, 2).map((append) => append.entries.length)).toEqual([1, 1]);
   });
 
   test('can be committed by the followers before the leader persists it', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     cluster.node(1).isDiskSlow = true;
-    cluster.raft(1).propose([dataOf('a')]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     expect(cluster.raft(1).commit).toBe(2);
     expect(cluster.node(1).values).toEqual([]);
@@ -94,25 +101,25 @@ describe('a proposal', () => {
   });
 
   test('survives if the leader crashes before persisting it', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     cluster.node(1).isDiskSlow = true;
-    cluster.raft(1).propose([dataOf('a')]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     cluster.node(1).crash();
     cluster.tick(60, [2, 3]);
     cluster.node(1).restart();
     cluster.node(1).isDiskSlow = false;
     cluster.tick(5);
-    expect(abc(cluster)).toEqual([['a'], ['a'], ['a']]);
+    expect(listAppliedValues(cluster)).toEqual([['a'], ['a'], ['a']]);
   });
 
   test('in a single-node cluster commits only up to the durable index', () => {
-    const cluster = elected([1]);
+    const cluster = createElectedCluster([1]);
     const node = cluster.node(1);
     node.isDiskSlow = true;
     for (const item of ['a', 'b']) {
-      cluster.raft(1).propose([dataOf(item)]);
-      cluster.turn(1);
+      cluster.raft(1).propose([encodeText(item)]);
+      cluster.processReady(1);
     }
     node.sync(1);
     expect(node.raft.commit).toBe(2);
@@ -121,9 +128,9 @@ describe('a proposal', () => {
   });
 
   test('in a single-node cluster is applied only once it is durable', () => {
-    const cluster = elected([1]);
+    const cluster = createElectedCluster([1]);
     cluster.node(1).isDiskSlow = true;
-    cluster.raft(1).propose([dataOf('a')]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     expect(cluster.raft(1).commit).toBe(1);
     cluster.node(1).sync();
@@ -134,9 +141,9 @@ describe('a proposal', () => {
 
 describe('a follower', () => {
   test('acknowledges only durable entries', () => {
-    const cluster = elected([1, 2]);
+    const cluster = createElectedCluster([1, 2]);
     cluster.node(2).isDiskSlow = true;
-    cluster.raft(1).propose([dataOf('a')]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     expect(cluster.raft(1).commit).toBe(1);
     for (const message of cluster.node(2).sync()) cluster.send(message);
@@ -146,7 +153,7 @@ describe('a follower', () => {
 
   test('keeps entries 4 and 5 when a shorter message comes after the longer one', () => {
     const cluster = new TestCluster([]);
-    cluster.add(2, { membership: membershipOf([1, 2, 3]) });
+    cluster.add(2, { membership: createMembership([1, 2, 3]) });
     const append = (entries: readonly Entry[]): Message => ({
       type: 'append',
       from: NodeId(1),
@@ -157,37 +164,42 @@ describe('a follower', () => {
       commit: LogIndex(0),
       entries,
     });
-    cluster.raft(2).step(append(logOf(1, 1, 1, 1, 1)));
-    cluster.raft(2).step(append(logOf(1, 1, 1)));
+    cluster.raft(2).step(append(createLogEntries(1, 1, 1, 1, 1)));
+    cluster.raft(2).step(append(createLogEntries(1, 1, 1)));
     cluster.settle();
     expect(cluster.node(2).disk.entries).toHaveLength(5);
   });
 
   test('commits only up to the last index matched by the append', () => {
     const cluster = new TestCluster([]);
-    cluster.add(2, { membership: membershipOf([1, 2, 3]), log: logOf(1, 1, 1, 1, 1) });
-    const [first, second] = logOf(1, 1);
+    cluster.add(2, { membership: createMembership([1, 2, 3]), log: createLogEntries(1, 1, 1, 1, 1) });
+    const [first, second] = createLogEntries(1, 1);
     const entries = [first, second].filter((entry) => entry !== undefined);
-    const place = { prevIndex: LogIndex(0), prevTerm: Term(0), commit: LogIndex(5), entries };
-    cluster.raft(2).step({ type: 'append', from: NodeId(1), to: NodeId(2), term: Term(2), ...place });
+    const appendFields = { prevIndex: LogIndex(0), prevTerm: Term(0), commit: LogIndex(5), entries };
+    cluster.raft(2).step({ type: 'append', from: NodeId(1), to: NodeId(2), term: Term(2), ...appendFields });
     expect(cluster.raft(2).commit).toBe(2);
   });
 
   test('replies to a stale append with its commit index', () => {
     const cluster = new TestCluster([]);
     const hardState = { term: Term(1), vote: NodeId(0), commit: LogIndex(2) };
-    cluster.add(2, { membership: membershipOf([1, 2, 3]), log: logOf(1, 1, 1), hardState });
-    const place = { prevIndex: LogIndex(1), prevTerm: Term(1), commit: LogIndex(0), entries: logOf(1, 1, 2).slice(1) };
-    cluster.raft(2).step({ type: 'append', from: NodeId(1), to: NodeId(2), term: Term(2), ...place });
+    cluster.add(2, { membership: createMembership([1, 2, 3]), log: createLogEntries(1, 1, 1), hardState });
+    const appendFields = {
+      prevIndex: LogIndex(1),
+      prevTerm: Term(1),
+      commit: LogIndex(0),
+      entries: createLogEntries(1, 1, 2).slice(1),
+    };
+    cluster.raft(2).step({ type: 'append', from: NodeId(1), to: NodeId(2), term: Term(2), ...appendFields });
     cluster.settle();
     expect(cluster.sent.at(-1)).toMatchObject({ type: 'append-reply', index: 2, rejected: false });
     expect(cluster.raft(2)).toMatchObject({ lastIndex: 3, commit: 2 });
   });
 
   test('throws if a heartbeat commits past its log after a disk wipe', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     const wiped = new TestCluster([]);
-    wiped.add(2, { membership: membershipOf([1, 2, 3]) });
+    wiped.add(2, { membership: createMembership([1, 2, 3]) });
     const heartbeat: Message = {
       type: 'heartbeat',
       from: NodeId(1),
@@ -201,12 +213,21 @@ describe('a follower', () => {
 
   test('throws on non-contiguous entries', () => {
     const cluster = new TestCluster([1, 2, 3]);
-    const [first, , third] = logOf(1, 1, 1);
+    const [first, , third] = createLogEntries(1, 1, 1);
     const entries = [first, third].filter((entry) => entry !== undefined);
-    const place = { prevIndex: LogIndex(0), prevTerm: Term(0), commit: LogIndex(0) };
-    const malformed: Message = { type: 'append', from: NodeId(2), to: NodeId(1), term: Term(1), ...place, entries };
+    const appendFields = { prevIndex: LogIndex(0), prevTerm: Term(0), commit: LogIndex(0) };
+    const malformed: Message = {
+      type: 'append',
+      from: NodeId(2),
+      to: NodeId(1),
+      term: Term(1),
+      ...appendFields,
+      entries,
+    };
     expect(() => cluster.raft(1).step(malformed)).toThrow('malformed append');
-    expect(() => cluster.raft(3).step({ ...malformed, to: NodeId(3), entries: logOf(2) })).toThrow('malformed append');
+    expect(() => cluster.raft(3).step({ ...malformed, to: NodeId(3), entries: createLogEntries(2) })).toThrow(
+      'malformed append',
+    );
   });
 });
 
@@ -227,76 +248,76 @@ describe('divergent logs', () => {
     const cluster = new TestCluster([]);
     figure7.forEach((terms, at) => {
       const hardState = { term: Term(7), vote: NodeId(0), commit: LogIndex(0) };
-      cluster.add(at + 1, { membership: membershipOf(ids), log: logOf(...terms), hardState });
+      cluster.add(at + 1, { membership: createMembership(ids), log: createLogEntries(...terms), hardState });
     });
     cluster.elect(1);
     for (const id of ids)
       expect(cluster.node(id).disk.entries.map(({ term }) => term)).toEqual([...(figure7[0] ?? []), 8]);
   });
 
-  const many = (count: number, term: number): readonly number[] => Array.from({ length: count }, () => term);
+  const repeatTerm = (count: number, term: number): readonly number[] => Array.from({ length: count }, () => term);
   const cases: readonly (readonly [string, readonly number[], readonly number[]])[] = [
     [
       'the follower’s terms are lower',
-      [1, 1, ...many(5000, 4), ...many(5000, 5)],
-      [1, 1, ...many(5000, 2), ...many(5000, 3)],
+      [1, 1, ...repeatTerm(5000, 4), ...repeatTerm(5000, 5)],
+      [1, 1, ...repeatTerm(5000, 2), ...repeatTerm(5000, 3)],
     ],
     [
       'the follower’s terms are higher',
-      [1, 1, ...many(5000, 2), ...many(5000, 3)],
-      [1, 1, ...many(4000, 4), ...many(4000, 5)],
+      [1, 1, ...repeatTerm(5000, 2), ...repeatTerm(5000, 3)],
+      [1, 1, ...repeatTerm(4000, 4), ...repeatTerm(4000, 5)],
     ],
     [
       'the terms are interleaved',
-      [1, 1, ...many(3000, 3), ...many(3000, 5)],
-      [1, 1, ...many(3000, 2), ...many(3000, 4)],
+      [1, 1, ...repeatTerm(3000, 3), ...repeatTerm(3000, 5)],
+      [1, 1, ...repeatTerm(3000, 2), ...repeatTerm(3000, 4)],
     ],
   ];
-  for (const [claim, leader, follower] of cases) {
-    test(`need at most one probe per term: ${claim}`, () => {
-      const membership = membershipOf([1, 2, 3]);
+  for (const [title, leader, follower] of cases) {
+    test(`need at most one probe per term: ${title}`, () => {
+      const membership = createMembership([1, 2, 3]);
       const hardState = { term: Term(5), vote: NodeId(0), commit: LogIndex(0) };
       const cluster = new TestCluster([]);
-      cluster.add(1, { membership, hardState, log: logOf(...leader) });
-      cluster.add(2, { membership, hardState, log: logOf(...follower) });
+      cluster.add(1, { membership, hardState, log: createLogEntries(...leader) });
+      cluster.add(2, { membership, hardState, log: createLogEntries(...follower) });
       cluster.add(3, { membership, hardState });
       cluster.elect(1);
-      const refusals = cluster.sent.filter(
+      const rejections = cluster.sent.filter(
         (message) => message.type === 'append-reply' && message.rejected && message.from === 2,
       );
-      expect(refusals.length).toBeLessThanOrEqual(5);
+      expect(rejections.length).toBeLessThanOrEqual(5);
       expect(cluster.node(2).disk.entries.map(({ term }) => term)).toEqual([...leader, 6]);
     });
   }
 
   test('lose the uncommitted entries of an old leader', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     cluster.partition([1], [2, 3]);
-    cluster.raft(1).propose([dataOf('lost')]);
+    cluster.raft(1).propose([encodeText('lost')]);
     cluster.tick(60);
     const leader = [2, 3].find((id) => cluster.raft(id).role === 'leader') ?? 0;
-    cluster.raft(leader).propose([dataOf('kept')]);
+    cluster.raft(leader).propose([encodeText('kept')]);
     cluster.settle();
     cluster.heal();
     cluster.tick(5);
-    expect(abc(cluster)).toEqual([['kept'], ['kept'], ['kept']]);
+    expect(listAppliedValues(cluster)).toEqual([['kept'], ['kept'], ['kept']]);
   });
 });
 
 describe('the commit index', () => {
   test('does not advance by counting replicas of an earlier term’s entry (figure 8)', () => {
-    const membership = membershipOf([1, 2, 3]);
+    const membership = createMembership([1, 2, 3]);
     const cluster = new TestCluster([]);
     cluster.add(1, {
       membership,
       limits: { appendBytesMax: 1 },
-      log: logOf(1, 2),
+      log: createLogEntries(1, 2),
       hardState: { term: Term(3), vote: NodeId(0), commit: LogIndex(0) },
     });
-    cluster.add(2, { membership, log: logOf(1, 2) });
-    cluster.add(3, { membership, log: logOf(1) });
+    cluster.add(2, { membership, log: createLogEntries(1, 2) });
+    cluster.add(3, { membership, log: createLogEntries(1) });
     // Drop the new term's first entry, so that node 3 receives only entry 2.
-    cluster.drops = (message) => message.type === 'append' && message.entries.some(({ term }) => term === 4);
+    cluster.shouldDrop = (message) => message.type === 'append' && message.entries.some(({ term }) => term === 4);
     const probe = { index: LogIndex(2), rejected: true, hintIndex: LogIndex(1), hintTerm: Term(1) };
     cluster.elect(1);
     cluster.raft(1).step({ type: 'append-reply', from: NodeId(3), to: NodeId(1), term: Term(4), ...probe });
@@ -310,20 +331,20 @@ describe('the commit index', () => {
   });
 
   test('reaches followers without another proposal', () => {
-    const cluster = elected([1, 2, 3]);
-    cluster.raft(1).propose([dataOf('a')]);
+    const cluster = createElectedCluster([1, 2, 3]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     expect([2, 3].map((id) => cluster.raft(id).commit)).toEqual([2, 2]);
   });
 
   test('is resent on the next append acknowledgement if it was lost', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     const held: Message[] = [];
-    cluster.drops = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.from === 3) held.push(message);
       return message.from === 3 || (message.to === 3 && message.type === 'append' && message.entries.length === 0);
     };
-    cluster.raft(1).propose([dataOf('a')]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     cluster.tick(3, [1]);
     cluster.settle();
@@ -336,9 +357,9 @@ describe('the commit index', () => {
   });
 
   test('in a heartbeat never exceeds the peer’s match index', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     cluster.partition([1, 2], [3]);
-    cluster.raft(1).propose([dataOf('a')]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.tick(3);
     const heartbeats = cluster.sent
       .filter((message) => message.type === 'heartbeat')
@@ -349,10 +370,10 @@ describe('the commit index', () => {
 
 describe('the in-flight window', () => {
   test('recovers through heartbeats after all its messages are lost', () => {
-    const cluster = elected([1, 2, 3], { limits: { inflightMessagesMax: 2 } });
-    cluster.drops = (message) => message.to === 3 && message.type === 'append';
+    const cluster = createElectedCluster([1, 2, 3], { limits: { inflightMessagesMax: 2 } });
+    cluster.shouldDrop = (message) => message.to === 3 && message.type === 'append';
     for (let item = 0; item < 5; item += 1) {
-      cluster.raft(1).propose([dataOf(`${item}`)]);
+      cluster.raft(1).propose([encodeText(`${item}`)]);
       cluster.settle();
     }
     expect(cluster.raft(1).status().progress[2]).toMatchObject({
@@ -366,10 +387,10 @@ describe('the in-flight window', () => {
   });
 
   test('limits the bytes sent to an unresponsive peer', () => {
-    const cluster = elected([1, 2, 3], { limits: { inflightBytesMax: 200, appendBytesMax: 100 } });
-    cluster.drops = (message) => message.from === 3;
+    const cluster = createElectedCluster([1, 2, 3], { limits: { inflightBytesMax: 200, appendBytesMax: 100 } });
+    cluster.shouldDrop = (message) => message.from === 3;
     for (let item = 0; item < 50; item += 1) {
-      cluster.raft(1).propose([dataOf('a'.repeat(60))]);
+      cluster.raft(1).propose([encodeText('a'.repeat(60))]);
       cluster.settle();
     }
     expect(cluster.node(1).core.progress.get(NodeId(3))?.inflights.bytes).toBeLessThanOrEqual(300);
@@ -380,11 +401,11 @@ describe('entries evicted from memory', () => {
   const options = { limits: { tailBytesMax: 0, appendBytesMax: 200 } };
 
   test('are fetched for a peer that lags', () => {
-    const cluster = elected([1, 2, 3], options);
+    const cluster = createElectedCluster([1, 2, 3], options);
     cluster.partition([1, 2], [3]);
     const items = Array.from({ length: 30 }, (_, at) => `${at}`);
     for (const item of items) {
-      cluster.raft(1).propose([dataOf(item)]);
+      cluster.raft(1).propose([encodeText(item)]);
       cluster.settle();
     }
     cluster.heal();
@@ -393,8 +414,8 @@ describe('entries evicted from memory', () => {
   });
 
   test('are fetched for local apply if the state is behind at startup', () => {
-    const cluster = elected([1], options);
-    cluster.raft(1).propose(['a', 'b', 'c'].map(dataOf));
+    const cluster = createElectedCluster([1], options);
+    cluster.raft(1).propose(['a', 'b', 'c'].map(encodeText));
     cluster.settle();
     const node = cluster.node(1);
     node.applied = node.applied.slice(0, 1);
@@ -406,9 +427,9 @@ describe('entries evicted from memory', () => {
 
   test('are reloaded on restart only up to the memory limit', () => {
     const tailBytesMax = 2 * (entryOverheadBytes + 1);
-    const cluster = elected([1], { limits: { tailBytesMax } });
+    const cluster = createElectedCluster([1], { limits: { tailBytesMax } });
     for (const item of ['a', 'b', 'c', 'd', 'e']) {
-      cluster.raft(1).propose([dataOf(item)]);
+      cluster.raft(1).propose([encodeText(item)]);
       cluster.settle();
     }
     cluster.node(1).restart();
@@ -421,9 +442,9 @@ describe('entries evicted from memory', () => {
   });
 
   test('are not sent if leadership is lost during the fetch', () => {
-    const cluster = elected([1, 2, 3], options);
+    const cluster = createElectedCluster([1, 2, 3], options);
     cluster.partition([1, 2], [3]);
-    cluster.raft(1).propose([dataOf('a')]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     cluster.node(1).isDiskSlow = true;
     cluster.heal();
@@ -445,9 +466,9 @@ describe('entries evicted from memory', () => {
   });
 
   test('are replaced by a snapshot if they were compacted', () => {
-    const cluster = elected([1, 2, 3], options);
+    const cluster = createElectedCluster([1, 2, 3], options);
     cluster.partition([1, 2], [3]);
-    for (const item of ['a', 'b', 'c']) cluster.raft(1).propose([dataOf(item)]);
+    for (const item of ['a', 'b', 'c']) cluster.raft(1).propose([encodeText(item)]);
     cluster.settle();
     cluster.node(1).compact();
     cluster.heal();
@@ -457,8 +478,8 @@ describe('entries evicted from memory', () => {
   });
 
   test('need no snapshot if they are both acknowledged and compacted during the fetch', () => {
-    const cluster = elected([1, 2, 3], options);
-    for (const item of ['a', 'b', 'c']) cluster.raft(1).propose([dataOf(item)]);
+    const cluster = createElectedCluster([1, 2, 3], options);
+    for (const item of ['a', 'b', 'c']) cluster.raft(1).propose([encodeText(item)]);
     cluster.settle();
     const leader = cluster.raft(1);
     const acknowledge = (index: number): void =>
@@ -502,15 +523,15 @@ describe('throws if the caller', () => {
   });
 
   test('compacts an entry that ready() has not returned', () => {
-    const meta = { id: '', index: LogIndex(1), term: Term(1), membership: membershipOf([1]) };
+    const meta = { id: '', index: LogIndex(1), term: Term(1), membership: createMembership([1]) };
     expect(() => new TestCluster([1]).raft(1).compacted(meta)).toThrow('handed out');
   });
 });
 
 describe('ready', () => {
   test('does not require an fsync if only the commit index changed', () => {
-    const cluster = elected([1, 2, 3]);
-    cluster.raft(1).propose([dataOf('a')]);
+    const cluster = createElectedCluster([1, 2, 3]);
+    cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
     const [last, before] = [cluster.node(1).batches.at(-1), cluster.node(1).batches.at(-2)];
     expect(before).toMatchObject({ mustSync: true, entries: [{ index: 2 }] });
@@ -518,8 +539,8 @@ describe('ready', () => {
   });
 
   test('returns each committed entry once, in size-limited batches', () => {
-    const cluster = elected([1], { limits: { committedBytesPerReadyMax: 2 * (entryOverheadBytes + 1) } });
-    cluster.raft(1).propose(['a', 'b', 'c', 'd', 'e'].map(dataOf));
+    const cluster = createElectedCluster([1], { limits: { committedBytesPerReadyMax: 2 * (entryOverheadBytes + 1) } });
+    cluster.raft(1).propose(['a', 'b', 'c', 'd', 'e'].map(encodeText));
     const parts: number[] = [];
     while (cluster.raft(1).hasReady()) {
       const ready = cluster.raft(1).ready();
@@ -530,10 +551,10 @@ describe('ready', () => {
   });
 
   test('returns nothing twice and never modifies returned arrays', () => {
-    const cluster = elected([1, 2, 3]);
+    const cluster = createElectedCluster([1, 2, 3]);
     const ready = cluster.raft(2).ready();
-    cluster.raft(1).propose([dataOf('a')]);
-    cluster.turn(1);
+    cluster.raft(1).propose([encodeText('a')]);
+    cluster.processReady(1);
     cluster.deliver([2]);
     expect([ready.messages, ready.messagesAfterPersist, ready.committed, ready.fetches, ready.snapshotsWanted]).toEqual(
       [[], [], [], [], []],

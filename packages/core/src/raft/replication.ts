@@ -1,24 +1,24 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { type Core, noNode } from './core.ts';
-import { bytesOf } from './entry-tail.ts';
-import type { AppendWanted, Progress } from './progress.ts';
-import { quorumIndex } from './quorum.ts';
+import { type RaftState, noNodeId } from './core.ts';
+import { sumEntrySizes } from './entry-tail.ts';
+import type { PendingAppendMode, Progress } from './progress.ts';
+import { computeQuorumIndex } from './quorum.ts';
 import type { Entry, EntryType, Message } from './types.ts';
 
 type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
 
 /** Returns the reason why proposals are currently dropped, or undefined if they are accepted. */
-export function whyNoProposal(core: Core): 'no-leader' | 'not-member' | 'transferring' | undefined {
+export function getProposalDropReason(core: RaftState): 'no-leader' | 'not-member' | 'transferring' | undefined {
   if (core.role !== 'leader') return 'no-leader';
   if (!core.progress.has(core.id)) return 'not-member';
-  return core.transferee === noNode ? undefined : 'transferring';
+  return core.transferee === noNodeId ? undefined : 'transferring';
 }
 
 /**
  * Appends entries to the leader's log and schedules their replication for the next `ready()`. Returns the first entry's
  * index.
  */
-export function appendOwn(core: Core, data: readonly Uint8Array[], type: EntryType): LogIndex {
+export function appendAsLeader(core: RaftState, data: readonly Uint8Array[], type: EntryType): LogIndex {
   const first = LogIndex(core.log.lastIndex + 1);
   let bytes = 0;
   for (const item of data) {
@@ -31,24 +31,24 @@ export function appendOwn(core: Core, data: readonly Uint8Array[], type: EntryTy
 }
 
 /** Schedules an append to every peer for the next `ready()`. It is sent even if empty, to carry the commit index. */
-export function broadcastAppend(core: Core): void {
+export function broadcastAppend(core: RaftState): void {
   for (const peer of core.progress.values()) if (peer.node !== core.id) peer.appendWanted = 'always';
   core.isAppendWanted = true;
 }
 
-export function wantAppend(core: Core, peer: Progress, wanted: AppendWanted): void {
+export function scheduleAppend(core: RaftState, peer: Progress, wanted: PendingAppendMode): void {
   if (peer.appendWanted !== 'always') peer.appendWanted = wanted;
   core.isAppendWanted = true;
 }
 
 /** Sends the scheduled appends, as far as each peer's in-flight window allows. */
-export function sendWantedAppends(core: Core): void {
+export function sendPendingAppends(core: RaftState): void {
   core.isAppendWanted = false;
   for (const peer of core.progress.values()) {
     if (peer.appendWanted === 'no') continue;
-    let isEmptyWanted = peer.appendWanted === 'always';
+    let sendIfEmpty = peer.appendWanted === 'always';
     peer.appendWanted = 'no';
-    while (sendAppend(core, peer, isEmptyWanted)) isEmptyWanted = false;
+    while (sendAppend(core, peer, sendIfEmpty)) sendIfEmpty = false;
   }
 }
 
@@ -57,45 +57,54 @@ export function sendWantedAppends(core: Core): void {
  * `sendIfEmpty` is set. Starts a fetch instead if the entries are not in memory, or requests a snapshot if they were
  * compacted.
  */
-function sendAppend(core: Core, peer: Progress, isEmptyWanted: boolean): boolean {
+function sendAppend(core: RaftState, peer: Progress, sendIfEmpty: boolean): boolean {
   if (peer.isPaused || peer.fetchId !== 0 || peer.isSnapshotWanted) return false;
   const { log } = core;
   const prevTerm = log.termAt(LogIndex(peer.next - 1));
   if (prevTerm === undefined) {
-    wantSnapshot(core, peer);
+    requestSnapshot(core, peer);
     return false;
   }
   const hasRoom = peer.state !== 'replicate' || !peer.inflights.isFull;
   if (hasRoom && peer.next < log.tailFirstIndex) {
-    fetchFor(core, peer);
+    fetchForPeer(core, peer);
     return false;
   }
   const range = { from: peer.next, until: LogIndex(log.lastIndex + 1), bytesMax: core.limits.appendBytesMax };
-  const { entries, bytes } = hasRoom && peer.next <= log.lastIndex ? log.slice(range) : nothing;
-  if (entries.length === 0 && !isEmptyWanted) return false;
+  const { entries, bytes } = hasRoom && peer.next <= log.lastIndex ? log.slice(range) : emptySlice;
+  if (entries.length === 0 && !sendIfEmpty) return false;
   sendEntries(core, peer, { entries, bytes });
   return true;
 }
 
-const nothing: { readonly entries: readonly Entry[]; readonly bytes: number } = { entries: [], bytes: 0 };
+const emptySlice: { readonly entries: readonly Entry[]; readonly bytes: number } = { entries: [], bytes: 0 };
 
 /** Sends an append with the given entries, which must start at `peer.next`. */
 function sendEntries(
-  core: Core,
+  core: RaftState,
   peer: Progress,
-  of: { readonly entries: readonly Entry[]; readonly bytes: number },
+  slice: { readonly entries: readonly Entry[]; readonly bytes: number },
 ): void {
   const prevIndex = LogIndex(peer.next - 1);
   const prevTerm = core.log.termAt(prevIndex);
   if (prevTerm === undefined) throw new Error(`no term for ${prevIndex}, which the log covers`);
   const commit = core.log.commit;
   const { term, id: from } = core;
-  core.messages.push({ type: 'append', from, to: peer.node, term, prevIndex, prevTerm, commit, entries: of.entries });
-  peer.sentAppend(of.entries.length, of.bytes);
+  core.messages.push({
+    type: 'append',
+    from,
+    to: peer.node,
+    term,
+    prevIndex,
+    prevTerm,
+    commit,
+    entries: slice.entries,
+  });
+  peer.sentAppend(slice.entries.length, slice.bytes);
   peer.sentCommit(commit);
 }
 
-function fetchFor(core: Core, peer: Progress): void {
+function fetchForPeer(core: RaftState, peer: Progress): void {
   core.lastFetchId += 1;
   peer.fetchId = core.lastFetchId;
   peer.fetchFrom = peer.next;
@@ -108,22 +117,22 @@ function fetchFor(core: Core, peer: Progress): void {
  * Handles entries fetched from the store for a peer. Call it only for the peer's latest fetch: a change of role, term,
  * membership or progress invalidates earlier ones.
  */
-export function peerEntriesFetched(core: Core, peer: Progress, entries: readonly Entry[] | 'compacted'): void {
+export function handlePeerFetchResult(core: RaftState, peer: Progress, entries: readonly Entry[] | 'compacted'): void {
   peer.fetchId = 0;
   // A peer that acknowledged more entries during the fetch may not need a snapshot.
   if (entries === 'compacted' && peer.next <= peer.fetchFrom) {
-    wantSnapshot(core, peer);
+    requestSnapshot(core, peer);
     return;
   }
   if (entries !== 'compacted' && isSendable(core, peer, entries))
-    sendEntries(core, peer, { entries, bytes: bytesOf(entries) });
-  wantAppend(core, peer, 'if-entries');
+    sendEntries(core, peer, { entries, bytes: sumEntrySizes(entries) });
+  scheduleAppend(core, peer, 'if-entries');
 }
 
 /**
  * Returns true if fetched entries can still be sent. The log or the peer's progress may have changed during the fetch.
  */
-function isSendable(core: Core, peer: Progress, entries: readonly Entry[]): boolean {
+function isSendable(core: RaftState, peer: Progress, entries: readonly Entry[]): boolean {
   const first = entries[0];
   const last = entries.at(-1);
   if (first === undefined || last === undefined || first.index !== peer.next || first.index < core.log.firstIndex)
@@ -134,7 +143,7 @@ function isSendable(core: Core, peer: Progress, entries: readonly Entry[]): bool
   );
 }
 
-function wantSnapshot(core: Core, peer: Progress): void {
+function requestSnapshot(core: RaftState, peer: Progress): void {
   // Do not prepare a snapshot for an inactive peer until it responds.
   if (!peer.isRecentlyActive || peer.isSnapshotWanted) return;
   peer.isSnapshotWanted = true;
@@ -146,8 +155,8 @@ function wantSnapshot(core: Core, peer: Progress): void {
  * Commits the highest index stored on a quorum if its entry is from the current term (Raft §5.4.2, figure 8). Returns
  * true if the commit index advanced.
  */
-export function advanceCommit(core: Core): boolean {
-  const index = quorumIndex(core.voters, (node) => core.progress.get(node)?.match ?? LogIndex(0));
+export function advanceCommit(core: RaftState): boolean {
+  const index = computeQuorumIndex(core.voters, (node) => core.progress.get(node)?.match ?? LogIndex(0));
   if (index <= core.log.commit || !core.log.matches(index, core.term)) return false;
   core.log.commitTo(index);
   broadcastAppend(core);
@@ -155,34 +164,34 @@ export function advanceCommit(core: Core): boolean {
 }
 
 /** Returns true if an entry of the current term is committed. Until then, a leader's commit index may be stale. */
-export function hasCommittedInTerm(core: Core): boolean {
+export function hasCommittedInTerm(core: RaftState): boolean {
   return core.log.matches(core.log.commit, core.term);
 }
 
-export function handleAppendReply(core: Core, peer: Progress, reply: MessageOf<'append-reply'>): void {
+export function handleAppendReply(core: RaftState, peer: Progress, reply: MessageOf<'append-reply'>): void {
   peer.isRecentlyActive = true;
   if (reply.rejected) {
     if (reply.index === 0 && peer.match === 0) {
       // All logs match at index 0, so this rejection comes from a joining node that needs a snapshot.
-      wantSnapshot(core, peer);
+      requestSnapshot(core, peer);
       return;
     }
     const { hintIndex, hintTerm } = reply;
-    const hint = hintTerm > 0 ? core.log.lastAtMost(hintIndex, hintTerm).index : hintIndex;
+    const hint = hintTerm > 0 ? core.log.findConflictByTerm(hintIndex, hintTerm).index : hintIndex;
     if (!peer.reject(reply.index, hint)) return;
     peer.fetchId = 0;
     peer.isSnapshotWanted = false;
-    wantAppend(core, peer, 'always');
+    scheduleAppend(core, peer, 'always');
     return;
   }
   if (reply.index > core.log.lastIndex) return;
-  acknowledged(core, peer, reply.index);
+  handleAppendAck(core, peer, reply.index);
 }
 
-function acknowledged(core: Core, peer: Progress, index: LogIndex): void {
-  const isNews = peer.acknowledge(index);
+function handleAppendAck(core: RaftState, peer: Progress, index: LogIndex): void {
+  const hasAdvanced = peer.acknowledge(index);
   // A probe that confirms the known match index still lets replication resume.
-  if (!isNews && !(peer.match === index && peer.state === 'probe')) return;
+  if (!hasAdvanced && !(peer.match === index && peer.state === 'probe')) return;
   // Cancel the snapshot request if the peer can now catch up from the log.
   if (peer.isSnapshotWanted && peer.match > 0 && peer.match + 1 >= core.log.firstIndex) peer.isSnapshotWanted = false;
   if (peer.state === 'probe') peer.becomeReplicate();
@@ -191,35 +200,35 @@ function acknowledged(core: Core, peer: Progress, index: LogIndex): void {
     // The peer installed a snapshot recent enough to continue from the log.
     peer.becomeProbe();
     peer.becomeReplicate();
-  } else if (index >= peer.offeredIndex) {
+  } else if (index >= peer.pendingSnapshotIndex) {
     // The peer installed the snapshot, but the log has since been compacted past it, so another is needed.
     peer.becomeProbe();
   }
   const isCommitMoved = advanceCommit(core);
-  if (!isCommitMoved && peer.canRaiseCommit(core.log.commit)) wantAppend(core, peer, 'always');
-  wantAppend(core, peer, 'if-entries');
+  if (!isCommitMoved && peer.canRaiseCommit(core.log.commit)) scheduleAppend(core, peer, 'always');
+  scheduleAppend(core, peer, 'if-entries');
   if (peer.node === core.transferee && peer.match === core.log.lastIndex) sendTimeoutNow(core, peer.node);
 }
 
 /** Advances the leader's own match index to its last durable entry, and commits if possible. */
-export function acknowledgeOwn(core: Core): void {
+export function updateLeaderMatchIndex(core: RaftState): void {
   const own = core.progress.get(core.id);
   if (own?.acknowledge(core.log.stable)) advanceCommit(core);
 }
 
-export function handleHeartbeatReply(core: Core, peer: Progress, reply: MessageOf<'heartbeat-reply'>): void {
+export function handleHeartbeatReply(core: RaftState, peer: Progress, reply: MessageOf<'heartbeat-reply'>): void {
   peer.isRecentlyActive = true;
   peer.resumeFlow();
   // Send an append if the peer may be behind. This recovers from lost appends, even if the whole window was lost.
-  if (peer.match < core.log.lastIndex || peer.state === 'probe') wantAppend(core, peer, 'always');
-  core.reads.echoed(peer.node, reply.readPosition);
+  if (peer.match < core.log.lastIndex || peer.state === 'probe') scheduleAppend(core, peer, 'always');
+  core.reads.recordAck(peer.node, reply.readPosition);
   core.reads.confirm(core.voters, core.id);
 }
 
 /** Sends a heartbeat to every peer. It carries the latest read position, which also retries lost ReadIndex rounds. */
-export function broadcastHeartbeat(core: Core): void {
+export function broadcastHeartbeat(core: RaftState): void {
   const { id: from, term, log } = core;
-  core.reads.sending();
+  core.reads.prepareHeartbeat();
   const readPosition = core.reads.position;
   for (const peer of core.progress.values()) {
     if (peer.node === from) continue;
@@ -234,8 +243,8 @@ export function broadcastHeartbeat(core: Core): void {
   if (core.lease !== undefined) core.reads.confirm(core.voters, core.id);
 }
 
-export function sendTimeoutNow(core: Core, to: NodeId): void {
-  core.lease?.giveUp();
+export function sendTimeoutNow(core: RaftState, to: NodeId): void {
+  core.lease?.relinquish();
   core.messages.push({ type: 'timeout-now', from: core.id, to, term: core.term });
 }
 
@@ -243,15 +252,15 @@ export function sendTimeoutNow(core: Core, to: NodeId): void {
  * Starts a leadership transfer to the voter `to`. Proposals are dropped until the transfer completes or one election
  * timeout passes.
  */
-export function transferLeadership(core: Core, to: NodeId): void {
+export function transferLeadership(core: RaftState, to: NodeId): void {
   const peer = core.progress.get(to);
   if (peer === undefined || peer.isLearner || to === core.id || to === core.transferee) return;
   core.transferee = to;
   core.electionElapsed = 0;
   if (peer.match === core.log.lastIndex) sendTimeoutNow(core, to);
-  else wantAppend(core, peer, 'always');
+  else scheduleAppend(core, peer, 'always');
 }
 
-export function abortTransfer(core: Core): void {
-  core.transferee = noNode;
+export function abortTransfer(core: RaftState): void {
+  core.transferee = noNodeId;
 }

@@ -1,44 +1,44 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import { type Core, noNode } from './core.ts';
+import { type RaftState, noNodeId } from './core.ts';
 
 /** Becomes a follower in `term`, which must not be lower than the current term. `leader` is `noNodeId` if unknown. */
-export function becomeFollower(core: Core, term: Term, leader: NodeId): void {
-  reset(core, term);
+export function becomeFollower(core: RaftState, term: Term, leader: NodeId): void {
+  resetRoleState(core, term);
   core.role = 'follower';
   core.leader = leader;
 }
 
 /** Enters the pre-vote phase without changing the term or vote (Raft thesis §9.6). */
-export function becomePreCandidate(core: Core): void {
+export function becomePreCandidate(core: RaftState): void {
   if (core.role === 'leader') throw new Error('a leader does not campaign');
   core.votes.clear();
   core.voteSequence = 0;
   core.role = 'pre-candidate';
-  core.leader = noNode;
+  core.leader = noNodeId;
   core.electionElapsed = 0;
-  core.electionTimeout = drawTimeout(core);
+  core.electionTimeout = generateElectionTimeout(core);
 }
 
 /** Enters the next term and votes for itself. The vote counts once it is durable. */
-export function becomeCandidate(core: Core): void {
+export function becomeCandidate(core: RaftState): void {
   if (core.role === 'leader') throw new Error('a leader does not campaign');
-  reset(core, Term(core.term + 1));
+  resetRoleState(core, Term(core.term + 1));
   core.vote = core.id;
   core.role = 'candidate';
 }
 
 /** Moves to `term` and clears role-specific state: votes, pending reads, leadership transfer and peer progress. */
-export function reset(core: Core, term: Term): void {
+export function resetRoleState(core: RaftState, term: Term): void {
   if (term < core.term) throw new Error(`term decreased from ${core.term} to ${term}`);
   if (term !== core.term) {
     core.term = term;
-    core.vote = noNode;
+    core.vote = noNodeId;
   }
-  core.leader = noNode;
+  core.leader = noNodeId;
   core.electionElapsed = 0;
   core.heartbeatElapsed = 0;
-  core.electionTimeout = drawTimeout(core);
-  core.transferee = noNode;
+  core.electionTimeout = generateElectionTimeout(core);
+  core.transferee = noNodeId;
   core.votes.clear();
   core.voteSequence = 0;
   core.progress = new Map();
@@ -52,6 +52,6 @@ export function reset(core: Core, term: Term): void {
 }
 
 /** Returns a random timeout in [electionTicks, 2 * electionTicks), which makes repeated split votes unlikely. */
-export function drawTimeout(core: Core): number {
+export function generateElectionTimeout(core: RaftState): number {
   return core.electionTicks + core.random(core.electionTicks);
 }

@@ -31,7 +31,7 @@ const roster: fc.Arbitrary<Roster> = fc.record({
   removed: fc.array(fc.record({ node, pin: text(memberPinBytesMax) }), { maxLength: 5 }),
 });
 
-function one(changes: Partial<Member> = {}): Member {
+function createMember(changes: Partial<Member> = {}): Member {
   const texts = { name: 'a', peerAddress: 'a:1', apiAddress: 'https://a', grpcAddress: 'a:2', pin: 'ff' };
   return { node: NodeId(1), incarnation: 2, ...texts, ...changes };
 }
@@ -57,7 +57,7 @@ describe('roster decoding', () => {
     const bytes = encodeRoster({
       index: LogIndex(3),
       epoch: 1,
-      members: [one()],
+      members: [createMember()],
       removed: [{ node: NodeId(9), pin: 'aa' }],
     });
     for (let length = 0; length < bytes.length; length += 1)
@@ -70,7 +70,7 @@ describe('roster decoding', () => {
   });
 
   test('rejects node ID 0 and numbers above 53 bits', () => {
-    const bytes = encodeMembers([one()]);
+    const bytes = encodeMembers([createMember()]);
     const zero = Uint8Array.from(bytes);
     zero[10] = 0;
     expect(() => decodeMembers(zero)).toThrow('names node 0');
@@ -80,7 +80,7 @@ describe('roster decoding', () => {
   });
 
   test('rejects invalid UTF-8', () => {
-    const bytes = Uint8Array.from(encodeMembers([one({ name: 'é' })]));
+    const bytes = Uint8Array.from(encodeMembers([createMember({ name: 'é' })]));
     bytes[21] = 0xff;
     expect(() => decodeMembers(bytes)).toThrow('has name that is not UTF-8');
   });
@@ -95,15 +95,17 @@ describe('enforces the exact limit on', () => {
     ['pin', memberPinBytesMax],
   ] as const;
   test.each(texts)('bytes of %s', (name, max) => {
-    const longest = one({ [name]: 'x'.repeat(max) });
+    const longest = createMember({ [name]: 'x'.repeat(max) });
     expect(decodeMembers(encodeMembers([longest]))).toEqual([longest]);
-    expect(() => encodeMembers([one({ [name]: 'x'.repeat(max + 1) })])).toThrow(`at most ${max} are allowed`);
+    expect(() => encodeMembers([createMember({ [name]: 'x'.repeat(max + 1) })])).toThrow(`at most ${max} are allowed`);
   });
 
   test('members and removed nodes', () => {
-    const members = Array.from({ length: rosterMembersMax }, (_, at) => one({ node: NodeId(at + 1) }));
+    const members = Array.from({ length: rosterMembersMax }, (_, at) => createMember({ node: NodeId(at + 1) }));
     expect(decodeMembers(encodeMembers(members))).toHaveLength(rosterMembersMax);
-    expect(() => decodeMembers(encodeMembers([...members, one()]))).toThrow(`at most ${rosterMembersMax} are allowed`);
+    expect(() => decodeMembers(encodeMembers([...members, createMember()]))).toThrow(
+      `at most ${rosterMembersMax} are allowed`,
+    );
     const removed = Array.from({ length: tombstonesMax }, (_, at) => ({ node: NodeId(at + 1), pin: '' }));
     const full = { index: LogIndex(1), epoch: 0, members: [], removed };
     expect(decodeRoster(encodeRoster(full))).toEqual(full);
@@ -125,7 +127,7 @@ test('keeps the persisted encoding stable', () => {
   const bytes = encodeRoster({
     index: LogIndex(7),
     epoch: 1,
-    members: [one()],
+    members: [createMember()],
     removed: [{ node: NodeId(9), pin: 'ab' }],
   });
   expect(Buffer.from(bytes).toString('hex')).toBe(

@@ -34,7 +34,7 @@ export function encodeMembers(members: readonly Member[]): Uint8Array {
 /** Decodes the members in a membership change's context. Throws `invalid-input` on malformed data. */
 export function decodeMembers(context: Uint8Array): readonly Member[] {
   if (context.length === 0) return [];
-  const reader = readerOf('membership context', context);
+  const reader = createReader('membership context', context);
   const members = readMembers(reader);
   reader.end();
   return members;
@@ -56,22 +56,22 @@ export function encodeRoster(roster: Roster): Uint8Array {
 
 /** Decodes a roster. Throws `invalid-input` on malformed data. */
 export function decodeRoster(bytes: Uint8Array): Roster {
-  const reader = readerOf('roster', bytes);
+  const reader = createReader('roster', bytes);
   const index = LogIndex(reader.u53('index'));
   const epoch = reader.u53('epoch');
   const members = readMembers(reader);
   const removed: Tombstone[] = [];
   for (let left = reader.count('removed nodes', tombstonesMax); left > 0; left -= 1) {
-    removed.push({ node: nodeOf(reader), pin: reader.text('pin', memberPinBytesMax) });
+    removed.push({ node: readNodeId(reader), pin: reader.text('pin', memberPinBytesMax) });
   }
   reader.end();
   return { index, epoch, members, removed };
 }
 
-function readerOf(what: string, bytes: Uint8Array): ByteReader {
-  const reader = new ByteReader(what, bytes);
-  const found = reader.u8();
-  if (found !== format) throw reader.refusal(`has format ${found}, this version reads format ${format}`);
+function createReader(subject: string, bytes: Uint8Array): ByteReader {
+  const reader = new ByteReader(subject, bytes);
+  const version = reader.u8();
+  if (version !== format) throw reader.createError(`has format ${version}, this version reads format ${format}`);
   return reader;
 }
 
@@ -91,7 +91,7 @@ function writeMembers(writer: ByteWriter, members: readonly Member[]): void {
 function readMembers(reader: ByteReader): readonly Member[] {
   const members: Member[] = [];
   for (let left = reader.count('members', rosterMembersMax); left > 0; left -= 1) {
-    const node = nodeOf(reader);
+    const node = readNodeId(reader);
     const incarnation = reader.u53('incarnation');
     members.push({
       node,
@@ -106,8 +106,8 @@ function readMembers(reader: ByteReader): readonly Member[] {
   return members;
 }
 
-function nodeOf(reader: ByteReader): NodeId {
+function readNodeId(reader: ByteReader): NodeId {
   const node = reader.u53('node');
-  if (node === 0) throw reader.refusal('names node 0, which is reserved');
+  if (node === 0) throw reader.createError('names node 0, which is reserved');
   return NodeId(node);
 }

@@ -3,12 +3,12 @@ import { describe, expect, test } from 'vitest';
 import { rosterMembersMax, tombstonesMax } from './limits.ts';
 import { changeMembership } from './membership.ts';
 import { encodeMembers } from './roster-codec.ts';
-import { membershipOf } from './test-cluster.fixture.ts';
+import { createMembership } from './test-cluster.fixture.ts';
 import type { Member, Membership, MembershipChange, MembershipStep, Roster } from './types.ts';
 
-const at = LogIndex(7);
-const add = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
-const learn = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });
+const changeIndex = LogIndex(7);
+const addVoter = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
+const addLearner = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });
 const update = (node: number): MembershipStep => ({ kind: 'update', node: NodeId(node) });
 const remove = (node: number): MembershipStep => ({ kind: 'remove', node: NodeId(node) });
 
@@ -18,42 +18,47 @@ function member(node: number, changes: Partial<Member> = {}): Member {
   return { node: NodeId(node), name: `n${node}`, ...addresses, pin: `pin${node}`, incarnation: 100 + node, ...changes };
 }
 
-function rosterOf(members: readonly Member[], changes: Partial<Roster> = {}): Roster {
+function createRoster(members: readonly Member[], changes: Partial<Roster> = {}): Roster {
   return { index: LogIndex(1), epoch: 0, members, removed: [], ...changes };
 }
 
-const three: Membership = { ...membershipOf([1, 2, 3]), roster: rosterOf([member(1), member(2), member(3)]) };
+const three: Membership = { ...createMembership([1, 2, 3]), roster: createRoster([member(1), member(2), member(3)]) };
 
-function change(steps: readonly MembershipStep[], ...said: readonly Member[]): MembershipChange {
-  return { transition: 'auto', steps, context: encodeMembers(said) };
+function change(steps: readonly MembershipStep[], ...updates: readonly Member[]): MembershipChange {
+  return { transition: 'auto', steps, context: encodeMembers(updates) };
 }
 
-function changed(membership: Membership, by: MembershipChange, index: LogIndex = at): Membership {
-  const outcome = changeMembership(membership, by, index);
+function applyChange(membership: Membership, proposal: MembershipChange, index: LogIndex = changeIndex): Membership {
+  const outcome = changeMembership(membership, proposal, index);
   if (outcome.kind === 'refused') throw new Error(outcome.rule);
   return outcome.membership;
 }
 
 describe('rejects a roster change', () => {
-  const buried = changed(three, change([remove(3)]));
-  const unreadable = { transition: 'auto', steps: [update(1)], context: Uint8Array.of(9) } as const;
+  const afterRemoval = applyChange(three, change([remove(3)]));
+  const malformed = { transition: 'auto', steps: [update(1)], context: Uint8Array.of(9) } as const;
   const full: Membership = {
-    ...membershipOf(
+    ...createMembership(
       [1],
       Array.from({ length: rosterMembersMax - 1 }, (_, n) => n + 2),
     ),
-    roster: rosterOf(Array.from({ length: rosterMembersMax }, (_, n) => member(n + 1))),
+    roster: createRoster(Array.from({ length: rosterMembersMax }, (_, n) => member(n + 1))),
   };
   const cases: readonly (readonly [string, Membership, MembershipChange, string])[] = [
     [
       'that re-adds a removed node',
-      buried,
-      change([learn(3)], member(3)),
+      afterRemoval,
+      change([addLearner(3)], member(3)),
       'node 3 was removed: it must join under a new id',
     ],
-    ['that re-adds a removed node without member details', buried, change([add(3)]), 'node 3 was removed'],
+    ['that re-adds a removed node without member details', afterRemoval, change([addVoter(3)]), 'node 3 was removed'],
     ['that describes a non-member', three, change([update(1)], member(4)), 'describes node 4, which is not a member'],
-    ['that describes the node it removes', three, change([remove(3)], member(3)), 'describes node 3, which is not a member'],
+    [
+      'that describes the node it removes',
+      three,
+      change([remove(3)], member(3)),
+      'describes node 3, which is not a member',
+    ],
     [
       'that changes a member’s incarnation',
       three,
@@ -69,19 +74,19 @@ describe('rejects a roster change', () => {
     [
       'that gives two members the same key',
       three,
-      change([learn(4)], member(4, { pin: 'pin2' })),
+      change([addLearner(4)], member(4, { pin: 'pin2' })),
       'may not have the same key',
     ],
-    ['with a malformed context', three, unreadable, 'has format 9'],
+    ['with a malformed context', three, malformed, 'has format 9'],
     [
       'that exceeds the member limit',
       full,
-      change([learn(999)], member(999)),
+      change([addLearner(999)], member(999)),
       `at most ${rosterMembersMax} members`,
     ],
   ];
-  test.each(cases)('%s', (_claim, membership, by, rule) => {
-    expect(changeMembership(membership, by, at)).toMatchObject({
+  test.each(cases)('%s', (_title, membership, proposal, rule) => {
+    expect(changeMembership(membership, proposal, changeIndex)).toMatchObject({
       kind: 'refused',
       rule: expect.stringContaining(rule),
     });
@@ -90,52 +95,52 @@ describe('rejects a roster change', () => {
 
 describe('the roster', () => {
   test('records the member details and index of a change', () => {
-    const { roster } = changed(three, change([learn(4)], member(4)));
-    expect(roster).toEqual(rosterOf([member(1), member(2), member(3), member(4)], { index: at }));
+    const { roster } = applyChange(three, change([addLearner(4)], member(4)));
+    expect(roster).toEqual(createRoster([member(1), member(2), member(3), member(4)], { index: changeIndex }));
   });
 
   test('updates only its index if a change has no member details', () => {
-    const learner = changed(three, change([learn(4)], member(4)));
-    const voter = changed(learner, change([add(4)]), LogIndex(9));
+    const learner = applyChange(three, change([addLearner(4)], member(4)));
+    const voter = applyChange(learner, change([addVoter(4)]), LogIndex(9));
     expect(voter.roster).toEqual({ ...learner.roster, index: 9 });
   });
 
   test('accepts a new address, a new key and a first incarnation', () => {
-    const founded = { ...membershipOf([1]), roster: rosterOf([member(1, { incarnation: 0 })]) };
-    const known = changed(founded, change([update(1)], member(1)));
+    const bootstrapped = { ...createMembership([1]), roster: createRoster([member(1, { incarnation: 0 })]) };
+    const known = applyChange(bootstrapped, change([update(1)], member(1)));
     expect(known.roster?.members).toEqual([member(1)]);
     const moved = member(1, { peerAddress: 'elsewhere:1', pin: 'new' });
-    expect(changed(known, change([update(1)], moved)).roster?.members).toEqual([moved]);
+    expect(applyChange(known, change([update(1)], moved)).roster?.members).toEqual([moved]);
     expect(known.voters).toEqual([1]);
   });
 
   test('is created by the first change with member details', () => {
-    expect(changed(membershipOf([1]), change([add(2)]))).toEqual(membershipOf([1, 2]));
-    expect(changed(membershipOf([1]), change([add(2)], member(2))).roster).toEqual(
-      rosterOf([member(2)], { index: at }),
+    expect(applyChange(createMembership([1]), change([addVoter(2)]))).toEqual(createMembership([1, 2]));
+    expect(applyChange(createMembership([1]), change([addVoter(2)], member(2))).roster).toEqual(
+      createRoster([member(2)], { index: changeIndex }),
     );
   });
 
   test('adds a tombstone for a removed voter when the joint configuration ends', () => {
-    const joint = changed(three, change([add(4), remove(3)], member(4)));
+    const joint = applyChange(three, change([addVoter(4), remove(3)], member(4)));
     expect(joint.roster?.members.map(({ node }) => node)).toEqual([1, 2, 3, 4]);
     expect(joint.roster?.removed).toEqual([]);
-    const left = changed(joint, change([]), LogIndex(8));
+    const left = applyChange(joint, change([]), LogIndex(8));
     expect(left.roster?.members.map(({ node }) => node)).toEqual([1, 2, 4]);
     expect(left.roster?.removed).toEqual([{ node: 3, pin: 'pin3' }]);
   });
 
   test('keeps the details of a demoted voter', () => {
-    expect(changed(three, change([learn(3)])).roster).toEqual({ ...three.roster, index: at });
+    expect(applyChange(three, change([addLearner(3)])).roster).toEqual({ ...three.roster, index: changeIndex });
   });
 });
 
 test('drops the oldest tombstones above the limit', () => {
   const removed = Array.from({ length: tombstonesMax }, (_, n) => ({ node: NodeId(1000 + n), pin: '' }));
-  const before = { ...three, roster: rosterOf([member(1), member(2), member(3)], { removed: removed.slice(1) }) };
-  const once = changed(before, change([remove(3)]));
+  const before = { ...three, roster: createRoster([member(1), member(2), member(3)], { removed: removed.slice(1) }) };
+  const once = applyChange(before, change([remove(3)]));
   expect(once.roster?.removed).toHaveLength(tombstonesMax);
-  const twice = changed(once, change([remove(2)]));
+  const twice = applyChange(once, change([remove(2)]));
   expect(twice.roster?.removed.map(({ node }) => node)).toEqual([
     2,
     3,

@@ -11,18 +11,18 @@ export interface TermRun {
  * so term lookups never read the disk.
  */
 export class TermRuns {
-  #begin: TermRun;
+  #base: TermRun;
   #runs: TermRun[] = [];
 
   /** `base` holds the index and term immediately before the first entry. */
-  constructor(begin: TermRun, runs: readonly TermRun[]) {
-    this.#begin = begin;
+  constructor(base: TermRun, runs: readonly TermRun[]) {
+    this.#base = base;
     for (const run of runs) this.#append(run);
   }
 
   /** Term of the last entry, or of the snapshot if the log is empty. */
   get lastTerm(): Term {
-    return (this.#runs.at(-1) ?? this.#begin).term;
+    return (this.#runs.at(-1) ?? this.#base).term;
   }
 
   /** Returns the term at `index`, or undefined if it precedes the snapshot. `index` must not exceed the last index. */
@@ -31,7 +31,7 @@ export class TermRuns {
       const run = this.#runs[position];
       if (run !== undefined && run.firstIndex <= index) return run.term;
     }
-    return index === this.#begin.firstIndex ? this.#begin.term : undefined;
+    return index === this.#base.firstIndex ? this.#base.term : undefined;
   }
 
   /** Records that an entry with `term` was appended at `index`. */
@@ -43,7 +43,7 @@ export class TermRuns {
    * Returns the largest index up to `index` whose term is at most `term`. If that precedes the snapshot, the returned
    * term is 0 and the index is only an upper bound.
    */
-  lastAtMost(index: LogIndex, term: Term): { readonly index: LogIndex; readonly term: Term } {
+  findConflictByTerm(index: LogIndex, term: Term): { readonly index: LogIndex; readonly term: Term } {
     let from = index;
     for (let position = this.#runs.length - 1; position >= 0; position -= 1) {
       const run = this.#runs[position];
@@ -51,8 +51,8 @@ export class TermRuns {
       if (run.term <= term) return { index: from, term: run.term };
       from = LogIndex(run.firstIndex - 1);
     }
-    if (from < this.#begin.firstIndex) return { index: from, term: Term(0) };
-    if (this.#begin.term <= term) return { index: from, term: this.#begin.term };
+    if (from < this.#base.firstIndex) return { index: from, term: Term(0) };
+    if (this.#base.term <= term) return { index: from, term: this.#base.term };
     return { index: LogIndex(Math.max(from - 1, 0)), term: Term(0) };
   }
 
@@ -62,24 +62,24 @@ export class TermRuns {
   }
 
   /** Discards the terms before `base`, the new snapshot position. `last` is the log's last index. */
-  compact(begin: TermRun, last: LogIndex): void {
-    const kept = this.#runs.filter((run) => run.firstIndex > begin.firstIndex);
-    const next = LogIndex(begin.firstIndex + 1);
-    const split = this.#runs.findLast((run) => run.firstIndex <= begin.firstIndex);
+  compact(base: TermRun, last: LogIndex): void {
+    const retained = this.#runs.filter((run) => run.firstIndex > base.firstIndex);
+    const next = LogIndex(base.firstIndex + 1);
+    const split = this.#runs.findLast((run) => run.firstIndex <= base.firstIndex);
     // If `base` falls inside a run, keep the rest of that run.
-    const isCut = split !== undefined && next <= last && kept[0]?.firstIndex !== next;
-    this.#runs = isCut ? [{ firstIndex: next, term: split.term }, ...kept] : kept;
-    this.#begin = begin;
+    const isSplit = split !== undefined && next <= last && retained[0]?.firstIndex !== next;
+    this.#runs = isSplit ? [{ firstIndex: next, term: split.term }, ...retained] : retained;
+    this.#base = base;
   }
 
-  reset(begin: TermRun): void {
-    this.#begin = begin;
+  reset(base: TermRun): void {
+    this.#base = base;
     this.#runs = [];
   }
 
   #append(run: TermRun): void {
     const last = this.#runs.at(-1);
-    const isOrdered = last === undefined ? run.firstIndex > this.#begin.firstIndex : run.firstIndex > last.firstIndex;
+    const isOrdered = last === undefined ? run.firstIndex > this.#base.firstIndex : run.firstIndex > last.firstIndex;
     if (!isOrdered || run.term < this.lastTerm) {
       throw new Error(`log terms decreased: term ${run.term} at index ${run.firstIndex} after term ${this.lastTerm}`);
     }

@@ -1,9 +1,9 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import type { LeaseOptions } from './lease.ts';
+import type { LeaderLeaseOptions } from './lease.ts';
 import { defaultRaftLimits, type RaftLimits } from './limits.ts';
 import { decodeMembershipChange } from './membership-codec.ts';
 import { Raft } from './raft.ts';
-import { type Core, createCore, type RaftOptions } from './core.ts';
+import { type RaftState, createRaftState, type RaftOptions } from './core.ts';
 import type { Entry, EntryFetch, HardState, Membership, Message, PersistBatch, Ready, SnapshotMeta } from './types.ts';
 
 /**
@@ -13,14 +13,14 @@ import type { Entry, EntryFetch, HardState, Membership, Message, PersistBatch, R
 export class TestCluster {
   readonly nodes: Map<number, TestNode> = new Map();
   /** Undelivered messages, in send order. */
-  wire: Message[] = [];
+  inFlight: Message[] = [];
   /** Returns true to drop a message. */
-  drops: (message: Message) => boolean = () => false;
+  shouldDrop: (message: Message) => boolean = () => false;
   /** All messages sent, including dropped ones. */
   readonly sent: Message[] = [];
 
   constructor(voters: readonly number[], options: Partial<TestNodeOptions> = {}) {
-    for (const id of voters) this.add(id, { membership: membershipOf(voters), ...options });
+    for (const id of voters) this.add(id, { membership: createMembership(voters), ...options });
   }
 
   add(id: number, options: Partial<TestNodeOptions> & { readonly membership: Membership }): TestNode {
@@ -43,7 +43,7 @@ export class TestCluster {
   settle(only: readonly number[] = [...this.nodes.keys()]): void {
     for (let round = 0; round < 10_000; round += 1) {
       let isBusy = false;
-      for (const id of only) isBusy = this.turn(id) || isBusy;
+      for (const id of only) isBusy = this.processReady(id) || isBusy;
       isBusy = this.deliver(only) || isBusy;
       if (!isBusy) return;
     }
@@ -51,26 +51,26 @@ export class TestCluster {
   }
 
   /** Processes one node's Ready. Returns false if it had none. */
-  turn(id: number): boolean {
+  processReady(id: number): boolean {
     const node = this.node(id);
     if (!node.isUp) return false;
-    const messages = node.turn();
+    const messages = node.processReady();
     for (const message of messages ?? []) this.send(message);
     return messages !== undefined;
   }
 
   send(message: Message): void {
     this.sent.push(message);
-    if (!this.drops(message)) this.wire.push(message);
+    if (!this.shouldDrop(message)) this.inFlight.push(message);
   }
 
   /** Delivers the in-flight messages addressed to the given nodes. */
   deliver(only: readonly number[] = [...this.nodes.keys()]): boolean {
-    const due = this.wire.filter((message) => only.includes(message.to));
-    this.wire = this.wire.filter((message) => !only.includes(message.to));
+    const due = this.inFlight.filter((message) => only.includes(message.to));
+    this.inFlight = this.inFlight.filter((message) => !only.includes(message.to));
     for (const message of due) {
       const node = this.nodes.get(message.to);
-      if (node?.isUp) node.receive(message, (id) => this.nodes.get(message.from)?.contents.get(id));
+      if (node?.isUp) node.receive(message, (id) => this.nodes.get(message.from)?.snapshotContents.get(id));
     }
     return due.length > 0;
   }
@@ -91,11 +91,11 @@ export class TestCluster {
 
   /** Partitions the network so that messages are delivered only within a group. */
   partition(...groups: readonly (readonly number[])[]): void {
-    this.drops = (message) => !groups.some((group) => group.includes(message.from) && group.includes(message.to));
+    this.shouldDrop = (message) => !groups.some((group) => group.includes(message.from) && group.includes(message.to));
   }
 
   heal(): void {
-    this.drops = () => false;
+    this.shouldDrop = () => false;
   }
 }
 
@@ -110,7 +110,7 @@ export interface TestNodeOptions {
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
   readonly stepDownOnRemoval: boolean;
-  readonly lease: LeaseOptions;
+  readonly lease: LeaderLeaseOptions;
   /** The log that the node starts with, from index 1. */
   readonly log: readonly Entry[];
   readonly hardState: HardState;
@@ -126,7 +126,7 @@ interface Disk {
 export class TestNode {
   readonly id: NodeId;
   raft: Raft;
-  core: Core;
+  core: RaftState;
   isUp = true;
   /** If true, batches become durable only when `sync` is called, rather than immediately. */
   isDiskSlow = false;
@@ -137,7 +137,7 @@ export class TestNode {
   /** Membership history by log index, starting with the initial membership. */
   memberships: { readonly index: LogIndex; readonly membership: Membership }[];
   /** Contents of the available snapshots, by ID. */
-  readonly contents: Map<string, readonly Entry[]> = new Map();
+  readonly snapshotContents: Map<string, readonly Entry[]> = new Map();
   reads: Ready['reads'][number][] = [];
   readsDropped: number[] = [];
   readonly batches: PersistBatch[] = [];
@@ -175,11 +175,11 @@ export class TestNode {
     this.#fetches = [];
   }
 
-  get writesUnderWay(): number {
+  get writesInFlight(): number {
     return this.#writing.length;
   }
 
-  #start(tail: number): readonly [Raft, Core] {
+  #start(tail: number): readonly [Raft, RaftState] {
     const { hardState, snapshot, entries } = this.disk;
     const termRuns = entries
       .filter((entry, at) => entry.term !== entries[at - 1]?.term)
@@ -188,7 +188,7 @@ export class TestNode {
     const lastIndex = entries.at(-1)?.index ?? snapshot.index;
     const membership = this.memberships.at(-1)?.membership ?? snapshot.membership;
     const { limits, ...settings } = this.#options;
-    const started: RaftOptions = {
+    const raftOptions: RaftOptions = {
       electionTicks: 10,
       heartbeatTicks: 1,
       random: (below) => {
@@ -204,12 +204,12 @@ export class TestNode {
       stored: { lastIndex, termRuns, tail: tail === 0 ? [] : entries.slice(-tail) },
       limits: { ...defaultRaftLimits, ...limits },
     };
-    const core = createCore(started);
-    return [new Raft(started, core), core];
+    const core = createRaftState(raftOptions);
+    return [new Raft(raftOptions, core), core];
   }
 
   /** Processes one Ready and returns the messages to send, or undefined if there was no work. */
-  turn(): readonly Message[] | undefined {
+  processReady(): readonly Message[] | undefined {
     if (!this.raft.hasReady()) return undefined;
     const ready = this.raft.ready();
     if (ready.persist !== undefined) this.batches.push(ready.persist);
@@ -222,7 +222,7 @@ export class TestNode {
     this.reads.push(...ready.reads);
     this.readsDropped.push(...ready.readsDropped);
     this.#fetches.push(...ready.fetches);
-    if (!this.isDiskSlow) this.#answerFetches();
+    if (!this.isDiskSlow) this.#completeFetches();
     for (const { to, minIndex } of ready.snapshotsWanted) {
       if (this.appliedIndex < minIndex) this.raft.snapshotFailed(to);
       else this.raft.snapshotOffered(to, this.takeSnapshot());
@@ -243,22 +243,22 @@ export class TestNode {
       }
       messages.push(...waiting);
     }
-    this.#answerFetches();
+    this.#completeFetches();
     return messages;
   }
 
-  #answerFetches(): void {
+  #completeFetches(): void {
     const fetches = this.#fetches;
     this.#fetches = [];
     for (const { id, from, until, bytesMax } of fetches)
       this.raft.entriesFetched(id, this.#read(from, until, bytesMax));
   }
 
-  receive(message: Message, contentsOf: (id: string) => readonly Entry[] | undefined): void {
+  receive(message: Message, getSnapshotContents: (id: string) => readonly Entry[] | undefined): void {
     if (message.type === 'snapshot') {
-      const contents = contentsOf(message.meta.id);
+      const contents = getSnapshotContents(message.meta.id);
       if (contents === undefined) return;
-      this.contents.set(message.meta.id, contents);
+      this.snapshotContents.set(message.meta.id, contents);
     }
     this.raft.step(message);
   }
@@ -269,7 +269,7 @@ export class TestNode {
     const term = last?.index === index ? last.term : this.disk.snapshot.term;
     const membership = this.memberships.at(-1)?.membership ?? this.disk.snapshot.membership;
     const meta = { id: `${this.id}@${index}`, index, term, membership };
-    this.contents.set(meta.id, [...this.applied]);
+    this.snapshotContents.set(meta.id, [...this.applied]);
     return meta;
   }
 
@@ -285,7 +285,7 @@ export class TestNode {
   get values(): readonly string[] {
     return this.applied
       .filter((entry) => entry.type === 'transactions' && entry.data.length > 0)
-      .map((entry) => textOf(entry));
+      .map((entry) => decodeEntryText(entry));
   }
 
   #write(batch: PersistBatch): void {
@@ -293,7 +293,7 @@ export class TestNode {
     if (batch.snapshot !== undefined) {
       disk.snapshot = batch.snapshot;
       disk.entries = [];
-      this.applied = [...(this.contents.get(batch.snapshot.id) ?? [])];
+      this.applied = [...(this.snapshotContents.get(batch.snapshot.id) ?? [])];
       this.appliedIndex = batch.snapshot.index;
       this.memberships.push({ index: batch.snapshot.index, membership: batch.snapshot.membership });
       this.raft.appliedTo(batch.snapshot.index);
@@ -338,7 +338,7 @@ export class TestNode {
   }
 }
 
-export function membershipOf(voters: readonly number[], learners: readonly number[] = []): Membership {
+export function createMembership(voters: readonly number[], learners: readonly number[] = []): Membership {
   return {
     voters: voters.map(NodeId),
     votersOutgoing: [],
@@ -349,19 +349,19 @@ export function membershipOf(voters: readonly number[], learners: readonly numbe
 }
 
 /** Creates one entry per given term, starting at index 1. */
-export function logOf(...terms: readonly number[]): readonly Entry[] {
+export function createLogEntries(...terms: readonly number[]): readonly Entry[] {
   return terms.map((term, at) => ({
     index: LogIndex(at + 1),
     term: Term(term),
     type: 'transactions',
-    data: dataOf(`${term}/${at + 1}`),
+    data: encodeText(`${term}/${at + 1}`),
   }));
 }
 
-export function dataOf(text: string): Uint8Array {
+export function encodeText(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-export function textOf(entry: Entry): string {
+export function decodeEntryText(entry: Entry): string {
   return new TextDecoder().decode(entry.data);
 }

@@ -109,7 +109,7 @@ export interface SnapshotMeta {
  * removed node's vote, but that node may be offline, or may have a longer log and be unable to campaign. Rejections,
  * grants and replies from learners therefore all carry the hint.
  */
-export interface KnownCommit {
+export interface CommitHint {
   readonly commit?: LogIndex;
   readonly commitTerm?: Term;
 }
@@ -117,9 +117,9 @@ export interface KnownCommit {
 /** A message between Raft nodes. `term` is the sender's term, and is 0 only in forwarded messages. */
 export type Message = { readonly from: NodeId; readonly to: NodeId; readonly term: Term } & (
   | { readonly type: 'pre-vote'; readonly lastIndex: LogIndex; readonly lastTerm: Term; readonly transfer: boolean }
-  | ({ readonly type: 'pre-vote-reply'; readonly rejected: boolean } & KnownCommit)
+  | ({ readonly type: 'pre-vote-reply'; readonly rejected: boolean } & CommitHint)
   | { readonly type: 'vote'; readonly lastIndex: LogIndex; readonly lastTerm: Term; readonly transfer: boolean }
-  | ({ readonly type: 'vote-reply'; readonly rejected: boolean } & KnownCommit)
+  | ({ readonly type: 'vote-reply'; readonly rejected: boolean } & CommitHint)
   | {
       readonly type: 'append';
       readonly prevIndex: LogIndex;
@@ -162,7 +162,7 @@ export interface PersistBatch {
   readonly mustSync: boolean;
 }
 
-export interface ReadConfirmed {
+export interface ConfirmedRead {
   /** The id given to `readIndex`. */
   readonly id: number;
   /** Index that must be applied before the read is served. */
@@ -194,7 +194,7 @@ export interface Ready {
   readonly messagesAfterPersist: readonly Message[];
   /** Entries to apply, in order. They are committed and locally durable, and each is returned once. */
   readonly committed: readonly Entry[];
-  readonly reads: readonly ReadConfirmed[];
+  readonly reads: readonly ConfirmedRead[];
   /**
    * IDs of reads that cannot be confirmed, for example after a change of leader or term. The caller should retry them.
    */
@@ -204,7 +204,7 @@ export interface Ready {
   readonly snapshotsWanted: readonly { readonly to: NodeId; readonly minIndex: LogIndex }[];
 }
 
-export type Proposed =
+export type ProposeResult =
   | { readonly kind: 'appended'; readonly firstIndex: LogIndex; readonly term: Term }
   | {
       readonly kind: 'dropped';

@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { dataOf, membershipOf, TestCluster } from '../raft/test-cluster.fixture.ts';
+import { encodeText, createMembership, TestCluster } from '../raft/test-cluster.fixture.ts';
 import type { MembershipChange, MembershipStep } from '../raft/types.ts';
 
 const step = (kind: MembershipStep['kind'], node: number): MembershipStep => ({ kind, node: NodeId(node) });
@@ -12,11 +12,11 @@ const joint: MembershipChange = {
 const leave: MembershipChange = { transition: 'auto', steps: [], context: new Uint8Array(0) };
 
 /** Returns a cluster led by node 1, in a joint configuration that demotes node 3 and promotes node 4. */
-function inJoint(): TestCluster {
+function startJointCluster(): TestCluster {
   const cluster = new TestCluster([1, 2, 3]);
-  cluster.add(4, { membership: membershipOf([]) });
+  cluster.add(4, { membership: createMembership([]) });
   cluster.elect(1);
-  cluster.raft(1).propose([dataOf('a')]);
+  cluster.raft(1).propose([encodeText('a')]);
   cluster.settle();
   cluster.raft(1).proposeMembership({ ...joint, steps: [step('add-learner', 4)], transition: 'auto' });
   cluster.settle();
@@ -32,10 +32,10 @@ function inJoint(): TestCluster {
 }
 
 test('a demoted voter counts toward the quorum until the joint configuration is left', () => {
-  const cluster = inJoint();
+  const cluster = startJointCluster();
   // Nodes 1 and 3 are the outgoing majority, and nodes 1 and 4 the incoming majority.
   cluster.partition([1, 3, 4], [2]);
-  cluster.raft(1).propose([dataOf('b')]);
+  cluster.raft(1).propose([encodeText('b')]);
   cluster.tick(2);
   expect(cluster.node(1).values).toEqual(['a', 'b']);
   cluster.node(1).crash();
@@ -44,11 +44,11 @@ test('a demoted voter counts toward the quorum until the joint configuration is 
   const leader = [2, 3, 4].find((id) => cluster.raft(id).role === 'leader') ?? expect.unreachable();
   cluster.raft(leader).proposeMembership(leave);
   cluster.tick(2, [2, 3, 4]);
-  expect(cluster.raft(leader).status().membership).toEqual(membershipOf([1, 2, 4], [3]));
+  expect(cluster.raft(leader).status().membership).toEqual(createMembership([1, 2, 4], [3]));
 });
 
 test('a demotion preserves the node’s replication progress', () => {
-  const cluster = inJoint();
+  const cluster = startJointCluster();
   const progressOf3 = (): unknown =>
     cluster
       .raft(1)
@@ -56,7 +56,7 @@ test('a demotion preserves the node’s replication progress', () => {
       .progress.find(({ node }) => node === 3);
   const { lastIndex } = cluster.raft(1);
   expect(progressOf3()).toMatchObject({ match: lastIndex, state: 'replicate', isLearner: false });
-  cluster.drops = (message) => message.to === 3 || message.from === 3;
+  cluster.shouldDrop = (message) => message.to === 3 || message.from === 3;
   cluster.raft(1).proposeMembership(leave);
   cluster.settle();
   expect(progressOf3()).toMatchObject({ match: lastIndex, state: 'replicate', isLearner: true });

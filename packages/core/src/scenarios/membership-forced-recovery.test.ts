@@ -1,83 +1,83 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { MemoryLog, type MemoryLogImage } from '../log/memory-log.fixture.ts';
-import { forcedMembership } from '../members/force-membership.ts';
+import { planForcedMembership } from '../members/force-membership.ts';
 import {
-  changing,
-  cluster,
-  diskOf,
-  joined,
-  membershipOf,
-  promote,
-  remove,
-  write,
+  startMembershipChange,
+  startTestCluster,
+  getTestIncarnation,
+  joinAsLearner,
+  getNodeMembership,
+  promoteStep,
+  removeStep,
+  writeAndWait,
 } from '../members/test-members.fixture.ts';
 import type { TestNodes } from '../test-nodes.fixture.ts';
 
 const ids = [1, 2, 3].map(NodeId);
 
 /** Returns the log image that `lockstep cluster recover` would write. */
-function forced(image: MemoryLogImage, id: number): MemoryLogImage {
+function applyForcedRecovery(image: MemoryLogImage, id: number): MemoryLogImage {
   const log = new MemoryLog(image, { schedule: () => undefined, now: () => 0 });
-  const { after: membership, place, hardState } = forcedMembership(log.stored(), NodeId(id));
-  const entries = [...image.entries, { ...place, type: 'control' as const, data: new Uint8Array(0) }];
-  return { ...image, hardState, membership, appliedMembershipIndex: place.index, entries };
+  const { after: membership, place: position, hardState } = planForcedMembership(log.stored(), NodeId(id));
+  const entries = [...image.entries, { ...position, type: 'control' as const, data: new Uint8Array(0) }];
+  return { ...image, hardState, membership, appliedMembershipIndex: position.index, entries };
 }
 
 function restart(nodes: TestNodes, id: number, disk: ReturnType<TestNodes['crash']>): void {
-  nodes.start(NodeId(id), ids, { incarnation: diskOf(id), ...disk });
+  nodes.start(NodeId(id), ids, { incarnation: getTestIncarnation(id), ...disk });
 }
 
-const textsAt = (nodes: TestNodes, id: number): readonly (string | undefined)[] =>
+const listAppliedTexts = (nodes: TestNodes, id: number): readonly (string | undefined)[] =>
   nodes.get(id).machine.texts.map((text) => text.split(':')[1]);
 
 test('forced recovery unblocks a joint configuration that lost its outgoing majority, and fences the old nodes', () => {
-  const nodes = cluster(3);
-  for (const id of [4, 5]) joined(nodes, id);
+  const nodes = startTestCluster(3);
+  for (const id of [4, 5]) joinAsLearner(nodes, id);
   const leader = nodes.leader();
   const others = ids.filter((id) => id !== leader.id);
-  write(nodes, leader, 'acknowledged');
-  changing(leader, { steps: [promote(4), promote(5), ...others.map((id) => remove(id))] });
-  nodes.until(() => membershipOf(leader).votersOutgoing.length > 0, 1);
+  writeAndWait(nodes, leader, 'acknowledged');
+  startMembershipChange(leader, { steps: [promoteStep(4), promoteStep(5), ...others.map((id) => removeStep(id))] });
+  nodes.until(() => getNodeMembership(leader).votersOutgoing.length > 0, 1);
   const dead = others.map((id) => [id, nodes.crash(id)] as const);
   nodes.until(() => leader.node.status().raft.role !== 'leader');
   nodes.time.pass(20_000);
   expect(nodes.running.map(({ node }) => node.status().raft.role)).not.toContain('leader');
-  expect(membershipOf(leader).votersOutgoing).toEqual([1, 2, 3]);
+  expect(getNodeMembership(leader).votersOutgoing).toEqual([1, 2, 3]);
   // Stop the remaining nodes and recover from one of them.
   for (const id of [4, 5]) nodes.crash(id);
   const disk = nodes.crash(leader.id);
-  restart(nodes, leader.id, { ...disk, image: forced(disk.image, leader.id) });
+  restart(nodes, leader.id, { ...disk, image: applyForcedRecovery(disk.image, leader.id) });
   expect(nodes.leader().id).toBe(leader.id);
-  write(nodes, nodes.leader(), 'alone');
-  expect(textsAt(nodes, leader.id)).toEqual(['acknowledged', 'alone']);
+  writeAndWait(nodes, nodes.leader(), 'alone');
+  expect(listAppliedTexts(nodes, leader.id)).toEqual(['acknowledged', 'alone']);
   for (const [id, image] of dead) restart(nodes, id, image);
-  nodes.until(() => others.every((id) => nodes.get(id).node.status().standing === 'left-behind'));
+  nodes.until(() => others.every((id) => nodes.get(id).node.status().membershipStatus === 'left-behind'));
   nodes.time.pass(10_000);
   expect(nodes.running.filter(({ node }) => node.status().raft.role === 'leader').map(({ id }) => id)).toEqual([
     leader.id,
   ]);
-  for (const id of others) expect(textsAt(nodes, id)).not.toContain('alone');
+  for (const id of others) expect(listAppliedTexts(nodes, id)).not.toContain('alone');
 });
 
 /** Recovers node 1 alone, then restarts nodes 2 and 3, which are a majority of the old membership. */
-function recovered(): TestNodes {
-  const nodes = cluster(3);
-  write(nodes, nodes.leader(), 'acknowledged');
+function startRecoveredCluster(): TestNodes {
+  const nodes = startTestCluster(3);
+  writeAndWait(nodes, nodes.leader(), 'acknowledged');
   nodes.time.pass(200);
   const dead = [2, 3].map((id) => [id, nodes.crash(id)] as const);
   const disk = nodes.crash(1);
-  restart(nodes, 1, { ...disk, image: forced(disk.image, 1) });
+  restart(nodes, 1, { ...disk, image: applyForcedRecovery(disk.image, 1) });
   nodes.until(() => nodes.get(1).node.status().raft.role === 'leader');
   for (const [id, image] of dead) restart(nodes, id, image);
-  nodes.until(() => [2, 3].every((id) => nodes.get(id).node.status().standing === 'left-behind'));
+  nodes.until(() => [2, 3].every((id) => nodes.get(id).node.status().membershipStatus === 'left-behind'));
   return nodes;
 }
 
 test('an excluded majority stays fenced after a restart, even without contact to the recovered node', () => {
-  const nodes = recovered();
+  const nodes = startRecoveredCluster();
   for (const id of [2, 3]) expect(nodes.get(id).events).toContain('left-behind');
-  nodes.cutOff.add(NodeId(1));
+  nodes.partitioned.add(NodeId(1));
   for (const id of [2, 3]) restart(nodes, id, nodes.crash(id));
   nodes.time.pass(20_000);
   for (const id of [2, 3])
@@ -88,7 +88,7 @@ test('an excluded majority stays fenced after a restart, even without contact to
 });
 
 test('excluded nodes cannot disrupt the recovered leader', () => {
-  const nodes = recovered();
+  const nodes = startRecoveredCluster();
   const leader = nodes.get(1);
   const { term } = leader.node.status().raft;
   nodes.time.pass(10_000);
@@ -97,10 +97,10 @@ test('excluded nodes cannot disrupt the recovered leader', () => {
 });
 
 test('the cluster grows again, with new ids', () => {
-  const nodes = recovered();
+  const nodes = startRecoveredCluster();
   for (const id of [2, 3]) nodes.crash(id);
-  joined(nodes, 4);
-  expect(textsAt(nodes, 4)).toEqual(['acknowledged']);
+  joinAsLearner(nodes, 4);
+  expect(listAppliedTexts(nodes, 4)).toEqual(['acknowledged']);
   expect(nodes.get(4).node.status().membership.roster).toMatchObject({ epoch: 1 });
 });
 
@@ -111,26 +111,26 @@ function unseal(nodes: TestNodes, id: number): void {
 
 /** Recovers learner 4 and starts it sealed, while the three voters keep running. */
 function recoverLearner(): TestNodes {
-  const nodes = cluster(3);
-  joined(nodes, 4);
+  const nodes = startTestCluster(3);
+  joinAsLearner(nodes, 4);
   nodes.time.pass(200);
   const disk = nodes.crash(4);
   disk.machine.isSealed = true;
-  restart(nodes, 4, { ...disk, image: forced(disk.image, 4) });
+  restart(nodes, 4, { ...disk, image: applyForcedRecovery(disk.image, 4) });
   return nodes;
 }
 
-const standings = (nodes: TestNodes): readonly string[] => ids.map((id) => nodes.get(id).node.standing());
+const listStatuses = (nodes: TestNodes): readonly string[] => ids.map((id) => nodes.get(id).node.membershipStatus());
 
 test('a recovered disk fences no voter until it is unsealed', () => {
   const nodes = recoverLearner();
   nodes.time.pass(5_000);
-  expect(standings(nodes)).toEqual(['member', 'member', 'member']);
+  expect(listStatuses(nodes)).toEqual(['member', 'member', 'member']);
   expect(nodes.get(1).events.filter((event) => event === 'unproven-refusal')).toHaveLength(1);
-  write(nodes, nodes.get(1), 'undisturbed');
+  writeAndWait(nodes, nodes.get(1), 'undisturbed');
   unseal(nodes, 4);
   nodes.time.pass(5_000);
-  expect(standings(nodes)).toEqual(['left-behind', 'left-behind', 'left-behind']);
+  expect(listStatuses(nodes)).toEqual(['left-behind', 'left-behind', 'left-behind']);
 });
 
 test.each([
@@ -143,8 +143,8 @@ test.each([
   nodes.time.pass(5_000);
   nodes.crash(4);
   nodes.time.pass(100);
-  expect(standings(nodes)).toEqual(['member', 'member', 'member']);
+  expect(listStatuses(nodes)).toEqual(['member', 'member', 'member']);
   for (const id of ids) unseal(nodes, id);
   nodes.time.pass(0);
-  expect(standings(nodes)).toEqual([membershipStatus, membershipStatus, membershipStatus]);
+  expect(listStatuses(nodes)).toEqual([membershipStatus, membershipStatus, membershipStatus]);
 });

@@ -1,12 +1,21 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { change, cluster, diskOf, joined, member, remove, update, write } from '../members/test-members.fixture.ts';
+import {
+  runMembershipChange,
+  startTestCluster,
+  getTestIncarnation,
+  joinAsLearner,
+  buildMember,
+  removeStep,
+  updateStep,
+  writeAndWait,
+} from '../members/test-members.fixture.ts';
 import type { TestNode, TestNodes } from '../test-nodes.fixture.ts';
 
 const ids = [1, 2, 3].map(NodeId);
 
 /** Restarts node 3 with the same id and an empty disk. */
-function wiped(nodes: TestNodes): TestNode {
+function restartWiped(nodes: TestNodes): TestNode {
   nodes.crash(3);
   return nodes.start(NodeId(3), ids, { incarnation: 999 });
 }
@@ -16,26 +25,26 @@ function progressOf3(leader: TestNode): unknown {
 }
 
 /** Starts a cluster led by node 1 or 2. */
-function ledByOthers(): TestNodes {
-  const nodes = cluster(3);
+function startCluster(): TestNodes {
+  const nodes = startTestCluster(3);
   if (nodes.leader().id === 3) {
     nodes.get(3).node.transferLeader(NodeId(1));
     nodes.until(() => nodes.get(1).node.status().raft.role === 'leader');
   }
-  write(nodes, nodes.leader(), 'before');
+  writeAndWait(nodes, nodes.leader(), 'before');
   return nodes;
 }
 
 test('fences a member with a wiped disk and ignores its votes and acknowledgements', () => {
-  const nodes = ledByOthers();
+  const nodes = startCluster();
   const leader = nodes.leader();
   const { term } = leader.node.status().raft;
   const matched = progressOf3(leader);
-  const { node, events } = wiped(nodes);
-  nodes.until(() => node.status().standing === 'other-disk');
+  const { node, events } = restartWiped(nodes);
+  nodes.until(() => node.status().membershipStatus === 'other-disk');
   expect(events).toContain('other-disk');
   // The other two nodes still form a quorum.
-  write(nodes, leader, 'by two');
+  writeAndWait(nodes, leader, 'by two');
   nodes.time.pass(10_000);
   expect(progressOf3(leader)).toBe(matched);
   expect(leader.node.status().raft).toMatchObject({ role: 'leader', term });
@@ -49,28 +58,31 @@ test('fences a member with a wiped disk and ignores its votes and acknowledgemen
 });
 
 test('fences a wiped member after all other nodes restart', () => {
-  const nodes = ledByOthers();
+  const nodes = startCluster();
   nodes.crash(3);
-  for (const id of [1, 2]) nodes.start(NodeId(id), ids, { incarnation: diskOf(id), ...nodes.crash(id) });
+  for (const id of [1, 2]) nodes.start(NodeId(id), ids, { incarnation: getTestIncarnation(id), ...nodes.crash(id) });
   nodes.leader();
-  const back = nodes.start(NodeId(3), ids, { incarnation: 999 });
-  nodes.until(() => back.node.status().standing === 'other-disk');
-  write(nodes, nodes.leader(), 'after');
-  expect(back.machine.texts).toEqual([]);
+  const restarted = nodes.start(NodeId(3), ids, { incarnation: 999 });
+  nodes.until(() => restarted.node.status().membershipStatus === 'other-disk');
+  writeAndWait(nodes, nodes.leader(), 'after');
+  expect(restarted.machine.texts).toEqual([]);
 });
 
 test('refuses to replace a member’s incarnation, but lets it join with a new id', () => {
-  const nodes = ledByOthers();
-  wiped(nodes);
+  const nodes = startCluster();
+  restartWiped(nodes);
   const leader = nodes.leader();
-  const other = change(nodes, leader, { steps: [update(3)], members: [member(3, { incarnation: 999 })] });
+  const other = runMembershipChange(nodes, leader, {
+    steps: [updateStep(3)],
+    members: [buildMember(3, { incarnation: 999 })],
+  });
   expect(other).toMatchObject({
     kind: 'refused',
     reason: 'invalid',
     text: 'node 3 came back with another disk: it must join under a new id',
   });
-  expect(change(nodes, leader, { steps: [remove(3)] })).toMatchObject({ kind: 'changed' });
+  expect(runMembershipChange(nodes, leader, { steps: [removeStep(3)] })).toMatchObject({ kind: 'changed' });
   nodes.crash(3);
-  joined(nodes, 4);
+  joinAsLearner(nodes, 4);
   expect(nodes.get(4).machine.texts.map((text) => text.split(':')[1])).toEqual(['before']);
 });

@@ -1,10 +1,10 @@
 import type { NodeOptions } from '../node-options.ts';
 import { type SnapshotPullOptions, startSnapshotPull } from './snapshot-pull.ts';
-import type { Pull } from './snapshot-install.ts';
-import type { TurnLoop } from '../driver/turn-loop.ts';
+import type { SnapshotPuller } from './snapshot-install.ts';
+import type { DriverLoop } from '../driver/turn-loop.ts';
 
 /** Returns a snapshot downloader whose callbacks and timers run in the driver loop. */
-export function pullsInLoop({ machine, pullSnapshot, clock }: NodeOptions, loop: TurnLoop): Pull {
+export function createSnapshotPuller({ machine, pullSnapshot, clock }: NodeOptions, loop: DriverLoop): SnapshotPuller {
   const options: SnapshotPullOptions = {
     machine,
     setTimer: (ms, run) => clock.setTimer(ms, () => loop.enter(run)),

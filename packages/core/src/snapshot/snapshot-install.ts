@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
-import type { ApplyFeed } from '../state/apply-feed.ts';
+import type { EntryApplier } from '../state/apply-feed.ts';
 import type { StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Message, SnapshotMeta } from '../raft/types.ts';
@@ -7,24 +7,24 @@ import type { Message, SnapshotMeta } from '../raft/types.ts';
 type SnapshotMessage = Extract<Message, { type: 'snapshot' }>;
 
 /** Downloads a snapshot into the state machine's `receiveSnapshot`. Calls `done(true)` once it is complete. */
-export type Pull = (
+export type SnapshotPuller = (
   offer: { readonly from: NodeId; readonly meta: SnapshotMeta },
   done: (ok: boolean) => void,
 ) => { readonly cancel: () => void };
 
-export interface SnapshotInstallOptions {
+export interface SnapshotInstallerOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly machine: StateMachine;
-  readonly feed: ApplyFeed;
-  readonly pull: Pull;
+  readonly feed: EntryApplier;
+  readonly pull: SnapshotPuller;
   readonly log: (event: string, fields: Readonly<Record<string, number>>) => void;
   readonly enter: (run: () => void) => void;
   /** Called after the state is durably replaced by a snapshot at `index`. */
   readonly onStateReplaced: (index: LogIndex) => void;
 }
 
-type Install =
+type InstallState =
   | { readonly step: 'none' }
   | { readonly step: 'pulling'; readonly from: NodeId; readonly meta: SnapshotMeta; readonly cancel: () => void }
   /**
@@ -41,17 +41,17 @@ type Install =
  * the snapshot's position, then let the core reset the log. `recoverStartupState` repairs a crash between the last two
  * steps.
  */
-export class SnapshotInstall {
-  readonly #options: SnapshotInstallOptions;
-  #install: Install = { step: 'none' };
+export class SnapshotInstaller {
+  readonly #options: SnapshotInstallerOptions;
+  #install: InstallState = { step: 'none' };
   installedCount = 0;
 
-  constructor(options: SnapshotInstallOptions) {
+  constructor(options: SnapshotInstallerOptions) {
     this.#options = options;
   }
 
   /** Whether the log and the state are temporarily inconsistent. The node must not campaign during this time. */
-  get isUnderWay(): boolean {
+  get isInstalling(): boolean {
     return this.#install.step === 'installing' || this.#install.step === 'installed';
   }
 
@@ -59,16 +59,16 @@ export class SnapshotInstall {
    * Handles the leader's snapshot offer. An obsolete snapshot goes directly to the core, which responds with the local
    * log position.
    */
-  offered(message: SnapshotMessage): void {
+  handleOffer(message: SnapshotMessage): void {
     const { core, feed, machine, log } = this.#options;
     const { meta, from } = message;
     if (meta.index <= core.commit) return core.step(message);
     // Crash recovery during an installation requires `installedSnapshot`.
     if (machine.installedSnapshot === undefined) return log('snapshot-refused', { index: meta.index, from });
     if (this.#isBusyFor(from)) return;
-    if (feed.applied >= meta.index) return this.#installed(meta, true);
+    if (feed.applied >= meta.index) return this.#handleInstalled(meta, true);
     this.close();
-    const { cancel } = this.#options.pull({ from, meta }, (ok) => this.#pulled(meta, ok));
+    const { cancel } = this.#options.pull({ from, meta }, (ok) => this.#handlePulled(meta, ok));
     this.#install = { step: 'pulling', from, meta, cancel };
   }
 
@@ -93,8 +93,8 @@ export class SnapshotInstall {
       feed.pause();
       machine.installSnapshot(meta, (installed) =>
         enter(() => {
-          if (installed) this.#replaced(meta.index);
-          this.#installed(meta, installed);
+          if (installed) this.#handleStateReplaced(meta.index);
+          this.#handleInstalled(meta, installed);
           if (installed) feed.resume();
           done(installed);
         }),
@@ -128,7 +128,7 @@ export class SnapshotInstall {
     return this.#install.step !== 'none' && !(this.#install.step === 'pulling' && this.#install.from !== from);
   }
 
-  #pulled(meta: SnapshotMeta, ok: boolean): void {
+  #handlePulled(meta: SnapshotMeta, ok: boolean): void {
     if (this.#install.step !== 'pulling' || this.#install.meta !== meta) return;
     const { feed, machine, enter } = this.#options;
     // The state may have advanced past the snapshot during the download.
@@ -138,21 +138,21 @@ export class SnapshotInstall {
     }
     this.#install = { step: 'installing', meta };
     feed.pause();
-    machine.installSnapshot(meta, (installed) => enter(() => this.#installed(meta, installed)));
+    machine.installSnapshot(meta, (installed) => enter(() => this.#handleInstalled(meta, installed)));
   }
 
-  #installed(meta: SnapshotMeta, ok: boolean): void {
+  #handleInstalled(meta: SnapshotMeta, ok: boolean): void {
     const { feed } = this.#options;
     if (!ok) {
       this.#install = { step: 'none' };
       return feed.unpause();
     }
-    if (feed.applied < meta.index) this.#replaced(meta.index);
+    if (feed.applied < meta.index) this.#handleStateReplaced(meta.index);
     this.#install = { step: 'installed', meta };
     this.deliver();
   }
 
-  #replaced(index: LogIndex): void {
+  #handleStateReplaced(index: LogIndex): void {
     this.installedCount++;
     this.#options.feed.replaced(index);
     this.#options.onStateReplaced(index);

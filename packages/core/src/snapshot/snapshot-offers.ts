@@ -1,9 +1,9 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
-import type { ApplyFeed } from '../state/apply-feed.ts';
+import type { EntryApplier } from '../state/apply-feed.ts';
 import { snapshotAttemptsMax } from '../limits.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { StateMachine } from '../port.ts';
-import { membersOf } from '../raft/membership.ts';
+import { listMemberIds } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
 import type { Clock, Timings } from '../clocks/timings.ts';
@@ -11,7 +11,7 @@ import type { Clock, Timings } from '../clocks/timings.ts';
 interface Offer {
   readonly meta: SnapshotMeta;
   readonly attempts: number;
-  readonly againMs: number;
+  readonly retryAtMs: number;
   /**
    * Index of the first snapshot offered. Later entries are retained until `holdUntilMs`, so that the follower can catch
    * up.
@@ -23,7 +23,7 @@ interface Offer {
 export interface SnapshotOffersOptions {
   readonly core: Raft;
   readonly machine: StateMachine;
-  readonly feed: ApplyFeed;
+  readonly feed: EntryApplier;
   readonly memberships: MembershipHistory;
   readonly clock: Clock;
   readonly timings: Timings;
@@ -36,7 +36,7 @@ export class SnapshotOffers {
   readonly #wanted = new Map<NodeId, LogIndex>();
   readonly #offers = new Map<NodeId, Offer>();
   /** Nodes with a pending offer that have disconnected since their last response. */
-  readonly #lost = new Set<NodeId>();
+  readonly #disconnected = new Set<NodeId>();
   #latest: SnapshotMeta | undefined;
   /** Lower bound on the index of the snapshot being taken. Undefined if none is in progress. */
   #takingFrom: LogIndex | undefined;
@@ -47,23 +47,23 @@ export class SnapshotOffers {
   }
 
   /** Requests a snapshot at `minIndex` or later for a follower. */
-  wanted(to: NodeId, minIndex: LogIndex): void {
+  request(to: NodeId, minIndex: LogIndex): void {
     this.#wanted.set(to, minIndex);
     this.#serve();
   }
 
   /** Records a disconnect, which may have interrupted the follower's installation. */
   disconnected(node: NodeId): void {
-    if (this.#offers.has(node)) this.#lost.add(node);
+    if (this.#offers.has(node)) this.#disconnected.add(node);
   }
 
   /** Repeats the offer promptly after a follower reconnects, so that it resumes its download. */
-  answeredBy(node: NodeId): void {
-    if (!this.#lost.delete(node)) return;
+  handleHeartbeatReply(node: NodeId): void {
+    if (!this.#disconnected.delete(node)) return;
     const offer = this.#offers.get(node);
     // A disconnect does not indicate a bad snapshot, so do not count this attempt.
     if (offer !== undefined)
-      this.#offers.set(node, { ...offer, attempts: offer.attempts - 1, againMs: this.#options.clock.nowMs() });
+      this.#offers.set(node, { ...offer, attempts: offer.attempts - 1, retryAtMs: this.#options.clock.nowMs() });
   }
 
   /** Returns the lowest index after which a follower installing a snapshot still needs the log. */
@@ -81,7 +81,7 @@ export class SnapshotOffers {
     if (this.#options.core.role !== 'leader') {
       this.#wanted.clear();
       this.#offers.clear();
-      this.#lost.clear();
+      this.#disconnected.clear();
     }
     if (this.#offers.size === 0) return;
     const nowMs = this.#options.clock.nowMs();
@@ -90,7 +90,7 @@ export class SnapshotOffers {
       const follower = progress.find((candidate) => candidate.node === to);
       if (follower === undefined || follower.match >= offer.meta.index) {
         this.#offers.delete(to);
-      } else if (nowMs >= offer.againMs) {
+      } else if (nowMs >= offer.retryAtMs) {
         this.#offerAgain(to, offer, nowMs);
       }
     }
@@ -107,7 +107,7 @@ export class SnapshotOffers {
     this.#offers.set(to, {
       ...offer,
       attempts: attempts % snapshotAttemptsMax,
-      againMs: nowMs + timings.snapshotOfferMs,
+      retryAtMs: nowMs + timings.snapshotOfferMs,
     });
     core.snapshotFailed(to);
   }
@@ -115,17 +115,20 @@ export class SnapshotOffers {
   #serve(): void {
     if (this.#takingFrom !== undefined) return;
     for (const [to, minIndex] of this.#wanted) {
-      if (this.#latest === undefined || !this.#fits(this.#latest, { to, minIndex })) return this.#take();
+      if (this.#latest === undefined || !this.#isUsableFor(this.#latest, { to, minIndex })) return this.#takeSnapshot();
       this.#wanted.delete(to);
       this.#offer(to, this.#latest);
     }
   }
 
   /** Returns whether the log continues from the snapshot and its membership includes the follower. */
-  #fits(snapshot: SnapshotMeta, { to, minIndex }: { readonly to: NodeId; readonly minIndex: LogIndex }): boolean {
+  #isUsableFor(
+    snapshot: SnapshotMeta,
+    { to, minIndex }: { readonly to: NodeId; readonly minIndex: LogIndex },
+  ): boolean {
     const { firstIndex } = this.#options.core.status();
-    const isLate = snapshot.index >= minIndex && snapshot.index >= firstIndex - 1;
-    return isLate && membersOf(snapshot.membership).includes(to);
+    const isRecentEnough = snapshot.index >= minIndex && snapshot.index >= firstIndex - 1;
+    return isRecentEnough && listMemberIds(snapshot.membership).includes(to);
   }
 
   #offer(to: NodeId, meta: SnapshotMeta): void {
@@ -136,16 +139,16 @@ export class SnapshotOffers {
       heldIndex: meta.index,
       holdUntilMs: nowMs + timings.snapshotHoldMs,
     };
-    this.#offers.set(to, { meta, attempts, againMs: nowMs + timings.snapshotOfferMs, heldIndex, holdUntilMs });
+    this.#offers.set(to, { meta, attempts, retryAtMs: nowMs + timings.snapshotOfferMs, heldIndex, holdUntilMs });
     core.snapshotOffered(to, meta);
   }
 
-  #take(): void {
+  #takeSnapshot(): void {
     this.#takingFrom = this.#options.feed.applied;
-    this.#options.machine.takeSnapshot((taken) => this.#options.enter(() => this.#taken(taken)));
+    this.#options.machine.takeSnapshot((taken) => this.#options.enter(() => this.#handleSnapshot(taken)));
   }
 
-  #taken(taken: { readonly id: string; readonly index: LogIndex } | undefined): void {
+  #handleSnapshot(taken: { readonly id: string; readonly index: LogIndex } | undefined): void {
     const { feed, memberships, core } = this.#options;
     this.#takingFrom = undefined;
     const membership = taken === undefined ? undefined : memberships.at(taken.index);
@@ -155,7 +158,7 @@ export class SnapshotOffers {
       this.#latest = { id: taken.id, index: taken.index, term: feed.termAt(taken.index), membership };
     }
     for (const [to, minIndex] of this.#wanted) {
-      if (isUsable && this.#latest !== undefined && this.#fits(this.#latest, { to, minIndex })) continue;
+      if (isUsable && this.#latest !== undefined && this.#isUsableFor(this.#latest, { to, minIndex })) continue;
       // The core retries with its next message to the follower, when the state may have advanced.
       this.#wanted.delete(to);
       core.snapshotFailed(to);

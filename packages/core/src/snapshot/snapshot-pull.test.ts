@@ -1,8 +1,8 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { type MemoryDelivery, MemoryNetwork } from '../peers/memory-peers.fixture.ts';
-import type { PullHandlers, PullSnapshot, SnapshotSource } from '../peers/snapshot-transfer.ts';
-import { pullAttemptsMax, pullIdleMs, pullRetryMs } from './limits.ts';
+import type { SnapshotPullHandlers, PullSnapshot, SnapshotSource } from '../peers/snapshot-transfer.ts';
+import { snapshotPullAttemptsMax, snapshotPullIdleTimeoutMs, snapshotPullRetryMs } from './limits.ts';
 import { type SnapshotPullOptions, startSnapshotPull } from './snapshot-pull.ts';
 
 const n1 = NodeId(1);
@@ -58,7 +58,7 @@ class Store {
 }
 
 /** Starts a download by node 1 from node 2. The test controls frame delivery. */
-function follower(source: SnapshotSource['read']): {
+function startFollower(source: SnapshotSource['read']): {
   readonly timers: Timers;
   readonly store: Store;
   readonly outcomes: boolean[];
@@ -84,40 +84,40 @@ function follower(source: SnapshotSource['read']): {
   return { timers, store, outcomes, sent, net, arriveAll, cancel };
 }
 
-const whole: SnapshotSource['read'] = (_id, offset, max, done) =>
+const readSnapshot: SnapshotSource['read'] = (_id, offset, max, done) =>
   done({ data: bytes.subarray(offset, offset + max), total: bytes.length });
 
 describe('a snapshot pull', () => {
   test('fails after the maximum attempts and leaves no timer', () => {
     let reads = 0;
-    const { timers, outcomes, arriveAll, store } = follower((_id, _offset, _max, done) => {
+    const { timers, outcomes, arriveAll, store } = startFollower((_id, _offset, _max, done) => {
       reads++;
       done(undefined);
     });
-    for (let attempt = 0; attempt < pullAttemptsMax; attempt++) {
+    for (let attempt = 0; attempt < snapshotPullAttemptsMax; attempt++) {
       expect(outcomes).toEqual([]);
       arriveAll();
-      timers.pass(pullRetryMs);
+      timers.pass(snapshotPullRetryMs);
     }
     expect(outcomes).toEqual([false]);
-    expect([reads, timers.count, store.parts]).toEqual([pullAttemptsMax, 0, []]);
+    expect([reads, timers.count, store.parts]).toEqual([snapshotPullAttemptsMax, 0, []]);
   });
 
   test('retries after an idle timeout, up to the maximum attempts', () => {
-    const { timers, outcomes, sent } = follower(whole);
-    for (let attempt = 0; attempt < pullAttemptsMax; attempt++) {
+    const { timers, outcomes, sent } = startFollower(readSnapshot);
+    for (let attempt = 0; attempt < snapshotPullAttemptsMax; attempt++) {
       expect(outcomes).toEqual([]);
-      timers.pass(pullIdleMs - 1);
+      timers.pass(snapshotPullIdleTimeoutMs - 1);
       expect(sent).toHaveLength(attempt + 1);
       timers.pass(1);
-      timers.pass(pullRetryMs);
+      timers.pass(snapshotPullRetryMs);
     }
     expect(outcomes).toEqual([false]);
     expect(timers.count).toBe(0);
   });
 
   test('fails immediately if a chunk cannot be stored', () => {
-    const { store, outcomes, arriveAll, timers } = follower(whole);
+    const { store, outcomes, arriveAll, timers } = startFollower(readSnapshot);
     store.isBroken = true;
     arriveAll();
     expect(outcomes).toEqual([false]);
@@ -125,7 +125,7 @@ describe('a snapshot pull', () => {
   });
 
   test('delivers all bytes in order and completes once', () => {
-    const { store, outcomes, arriveAll, timers } = follower(whole);
+    const { store, outcomes, arriveAll, timers } = startFollower(readSnapshot);
     arriveAll();
     expect(store.bytes.equals(bytes)).toBe(true);
     expect(outcomes).toEqual([true]);
@@ -133,7 +133,7 @@ describe('a snapshot pull', () => {
   });
 
   test('resumes after any number of disconnects while it makes progress', () => {
-    const { store, outcomes, sent, net, arriveAll, timers } = follower(whole);
+    const { store, outcomes, sent, net, arriveAll, timers } = startFollower(readSnapshot);
     for (let breaks = 0; store.bytes.length < bytes.length; breaks++) {
       // Deliver the request and one chunk, then disconnect while the next request is in flight.
       sent.shift()?.arrive();
@@ -141,7 +141,7 @@ describe('a snapshot pull', () => {
       expect(store.parts).toHaveLength(breaks + 1);
       net.disconnect(n1, n2);
       sent.length = 0;
-      timers.pass(pullRetryMs);
+      timers.pass(snapshotPullRetryMs);
     }
     arriveAll();
     expect(store.bytes.equals(bytes)).toBe(true);
@@ -149,13 +149,13 @@ describe('a snapshot pull', () => {
   });
 
   test('recovers from lost chunks after the idle timeout', () => {
-    const { store, outcomes, sent, timers } = follower(whole);
+    const { store, outcomes, sent, timers } = startFollower(readSnapshot);
     let deliveries = 0;
     while (outcomes.length === 0) {
       const next = sent.shift();
       if (next === undefined) {
-        timers.pass(pullIdleMs);
-        timers.pass(pullRetryMs);
+        timers.pass(snapshotPullIdleTimeoutMs);
+        timers.pass(snapshotPullRetryMs);
       } else if (++deliveries % 3 !== 0) next.arrive();
     }
     expect(outcomes).toEqual([true]);
@@ -163,21 +163,21 @@ describe('a snapshot pull', () => {
   });
 
   test('runs no callback and leaves no timer after cancellation', () => {
-    const { store, outcomes, sent, arriveAll, timers, cancel } = follower(whole);
+    const { store, outcomes, sent, arriveAll, timers, cancel } = startFollower(readSnapshot);
     sent.shift()?.arrive();
     sent.shift()?.arrive();
     cancel();
     arriveAll();
-    timers.pass(100 * pullIdleMs);
+    timers.pass(100 * snapshotPullIdleTimeoutMs);
     expect([store.parts.length, outcomes.length, timers.count]).toEqual([1, 0, 0]);
   });
 
   test('ignores abandoned attempts and handles synchronous failure', () => {
-    const handlers: PullHandlers[] = [];
+    const handlers: SnapshotPullHandlers[] = [];
     const cancelled: number[] = [];
-    const pull: PullSnapshot = (_from, _id, _offset, given) => {
-      const attempt = handlers.push(given);
-      if (attempt === 2) given.onEnd(new Error('refused at once'));
+    const pull: PullSnapshot = (_from, _id, _offset, callbacks) => {
+      const attempt = handlers.push(callbacks);
+      if (attempt === 2) callbacks.onEnd(new Error('refused at once'));
       return { cancel: () => void cancelled.push(attempt) };
     };
     const timers = new Timers();
@@ -185,9 +185,9 @@ describe('a snapshot pull', () => {
     const outcomes: boolean[] = [];
     const options = { pull, machine: store.machine, setTimer: timers.setTimer };
     startSnapshotPull(options, { from: n2, id: 's1' }, (ok) => outcomes.push(ok));
-    timers.pass(pullIdleMs);
-    timers.pass(pullRetryMs);
-    timers.pass(pullRetryMs);
+    timers.pass(snapshotPullIdleTimeoutMs);
+    timers.pass(snapshotPullRetryMs);
+    timers.pass(snapshotPullRetryMs);
     expect(handlers).toHaveLength(3);
     expect(cancelled).toEqual([1, 2]);
     handlers[0]?.onChunk(Uint8Array.of(1), 0, 2, () => expect.unreachable());

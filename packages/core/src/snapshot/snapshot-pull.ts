@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { PullSnapshot } from '../peers/snapshot-transfer.ts';
 import type { StateMachine } from '../port.ts';
-import { pullAttemptsMax, pullIdleMs, pullRetryMs } from './limits.ts';
+import { snapshotPullAttemptsMax, snapshotPullIdleTimeoutMs, snapshotPullRetryMs } from './limits.ts';
 
 export interface SnapshotPullOptions {
   readonly pull: PullSnapshot;
@@ -18,10 +18,10 @@ export interface SnapshotPullOptions {
  */
 export function startSnapshotPull(
   options: SnapshotPullOptions,
-  wanted: { readonly from: NodeId; readonly id: string },
+  source: { readonly from: NodeId; readonly id: string },
   done: (ok: boolean) => void,
 ): { readonly cancel: () => void } {
-  const pull = new SnapshotPull(options, wanted, done);
+  const pull = new SnapshotPull(options, source, done);
   pull.begin();
   return { cancel: () => pull.cancel() };
 }
@@ -38,7 +38,7 @@ interface Attempt {
 
 class SnapshotPull {
   readonly #options: SnapshotPullOptions;
-  readonly #wanted: { readonly from: NodeId; readonly id: string };
+  readonly #source: { readonly from: NodeId; readonly id: string };
   readonly #done: (ok: boolean) => void;
   #state: State = { step: 'waiting' };
   #stopTimer: () => void = () => undefined;
@@ -46,23 +46,23 @@ class SnapshotPull {
 
   constructor(
     options: SnapshotPullOptions,
-    wanted: { readonly from: NodeId; readonly id: string },
+    source: { readonly from: NodeId; readonly id: string },
     done: (ok: boolean) => void,
   ) {
     this.#options = options;
-    this.#wanted = wanted;
+    this.#source = source;
     this.#done = done;
   }
 
   begin(): void {
     const { pull, machine } = this.#options;
-    const { from, id } = this.#wanted;
+    const { from, id } = this.#source;
     const attempt: Attempt = { cancel: () => undefined };
     this.#state = { step: 'pulling', attempt };
-    this.#watch(attempt);
+    this.#startIdleTimer(attempt);
     const { cancel } = pull(from, id, machine.receivedBytes(id), {
       onChunk: (data, offset, _total, next) => this.#store(attempt, { data, offset, next }),
-      onEnd: (error) => this.#ended(attempt, error),
+      onEnd: (error) => this.#handleEnd(attempt, error),
     });
     attempt.cancel = cancel;
     // The attempt may have ended synchronously.
@@ -82,9 +82,9 @@ class SnapshotPull {
   ): void {
     if (!this.#isCurrent(attempt) || this.#state.step !== 'pulling') return;
     const { machine } = this.#options;
-    const { id } = this.#wanted;
+    const { id } = this.#source;
     if (chunk.offset !== machine.receivedBytes(id)) {
-      this.#failed();
+      this.#handleFailure();
       return;
     }
     // Local disk time does not count toward the idle timeout.
@@ -98,31 +98,31 @@ class SnapshotPull {
       }
       this.#failures = 0;
       this.#state = { step: 'pulling', attempt };
-      this.#watch(attempt);
+      this.#startIdleTimer(attempt);
       chunk.next();
     });
   }
 
-  #ended(attempt: Attempt, error: Error | undefined): void {
+  #handleEnd(attempt: Attempt, error: Error | undefined): void {
     if (!this.#isCurrent(attempt)) return;
     if (error === undefined) this.#end(true);
-    else this.#failed();
+    else this.#handleFailure();
   }
 
-  #failed(): void {
+  #handleFailure(): void {
     this.#stopAttempt();
     this.#failures++;
-    if (this.#failures >= pullAttemptsMax) {
+    if (this.#failures >= snapshotPullAttemptsMax) {
       this.#end(false);
       return;
     }
     this.#state = { step: 'waiting' };
-    this.#stopTimer = this.#options.setTimer(pullRetryMs, () => this.begin());
+    this.#stopTimer = this.#options.setTimer(snapshotPullRetryMs, () => this.begin());
   }
 
-  #watch(attempt: Attempt): void {
-    this.#stopTimer = this.#options.setTimer(pullIdleMs, () => {
-      if (this.#isCurrent(attempt)) this.#failed();
+  #startIdleTimer(attempt: Attempt): void {
+    this.#stopTimer = this.#options.setTimer(snapshotPullIdleTimeoutMs, () => {
+      if (this.#isCurrent(attempt)) this.#handleFailure();
     });
   }
 

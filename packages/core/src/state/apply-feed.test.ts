@@ -1,6 +1,6 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { ApplyFeed } from './apply-feed.ts';
+import { EntryApplier } from './apply-feed.ts';
 import { emptyMemoryLogImage, MemoryLog } from '../log/memory-log.fixture.ts';
 import type { StateMachine } from '../port.ts';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
@@ -15,7 +15,7 @@ const entry = (index: number): Entry => ({
 });
 
 /** Creates a feed over `entries`, with a state machine that records applied indexes while `isOpen` is true. */
-function feedOver(entries: readonly Entry[]) {
+function createFeed(entries: readonly Entry[]) {
   const applied: number[] = [];
   const taker = { isOpen: true };
   const store = new MemoryLog(emptyMemoryLogImage(membership), { schedule: (work) => work() });
@@ -31,7 +31,7 @@ function feedOver(entries: readonly Entry[]) {
       return taker.isOpen;
     },
   };
-  const feed = new ApplyFeed({
+  const feed = new EntryApplier({
     store,
     machine: machine as StateMachine,
     stored: { snapshot, termRuns: [] },
@@ -45,7 +45,7 @@ function feedOver(entries: readonly Entry[]) {
 
 test('applies nothing while paused, even after resume()', () => {
   const entries = [entry(1), entry(2)];
-  const { feed, applied } = feedOver(entries);
+  const { feed, applied } = createFeed(entries);
   feed.pause();
   feed.committed(entries, []);
   feed.resume();
@@ -56,7 +56,7 @@ test('applies nothing while paused, even after resume()', () => {
 
 test('retries refused entries after resume()', () => {
   const entries = [entry(1), entry(2)];
-  const { feed, applied, taker } = feedOver(entries);
+  const { feed, applied, taker } = createFeed(entries);
   taker.isOpen = false;
   feed.committed(entries, []);
   taker.isOpen = true;
@@ -68,7 +68,7 @@ test('retries refused entries after resume()', () => {
 
 test('resumes after a state that refused entries is replaced', () => {
   const entries = [entry(1), entry(2), entry(3)];
-  const { feed, applied, taker } = feedOver(entries);
+  const { feed, applied, taker } = createFeed(entries);
   taker.isOpen = false;
   feed.committed(entries.slice(0, 2), []);
   feed.pause();

@@ -5,7 +5,7 @@ import type { LogStore, StoredLog } from '../log/log-store.ts';
 import type { StateMachine } from '../port.ts';
 import type { Entry } from '../raft/types.ts';
 
-export interface ApplyFeedOptions {
+export interface EntryApplierOptions {
   readonly store: LogStore;
   readonly machine: StateMachine;
   readonly stored: Pick<StoredLog, 'snapshot' | 'termRuns'>;
@@ -23,14 +23,14 @@ export interface ApplyFeedOptions {
  * They are read back from the log if the state fell behind while sealed, installing a snapshot or waiting for a
  * membership to be saved.
  */
-export class ApplyFeed {
-  readonly #options: ApplyFeedOptions;
+export class EntryApplier {
+  readonly #options: EntryApplierOptions;
   /** Applied index of the state machine. */
   #applied: LogIndex;
   /** Highest index that is committed and locally durable. */
-  #known: LogIndex;
+  #committedIndex: LogIndex;
   /** Index through which control entries have been passed to `machine.control`. */
-  #controlled: LogIndex;
+  #controlIndex: LogIndex;
   /** Indexes of membership entries that are not yet saved. The state machine must not pass them. */
   #unsaved: LogIndex[] = [];
   #isRefused = false;
@@ -38,11 +38,11 @@ export class ApplyFeed {
   #isReading = false;
   readonly #terms: { readonly firstIndex: LogIndex; readonly term: Term }[];
 
-  constructor(options: ApplyFeedOptions) {
+  constructor(options: EntryApplierOptions) {
     this.#options = options;
     this.#applied = options.applied;
-    this.#controlled = this.#applied;
-    this.#known = options.known;
+    this.#controlIndex = this.#applied;
+    this.#committedIndex = options.known;
     const { snapshot, termRuns } = options.stored;
     const committed = termRuns.filter((run) => run.firstIndex <= options.known);
     this.#terms = [{ firstIndex: snapshot.index, term: snapshot.term }, ...committed];
@@ -53,7 +53,7 @@ export class ApplyFeed {
   }
 
   get known(): LogIndex {
-    return this.#known;
+    return this.#committedIndex;
   }
 
   /** Whether the state machine is currently refusing entries. */
@@ -68,10 +68,13 @@ export class ApplyFeed {
   committed(entries: readonly Entry[], unsaved: readonly LogIndex[]): void {
     const [first, last] = [entries.at(0), entries.at(-1)];
     if (first === undefined || last === undefined) return;
-    assert(first.index === this.#known + 1, `entry ${first.index} was committed after ${this.#known}`);
-    for (const entry of entries) this.#noteTerm(entry);
+    assert(
+      first.index === this.#committedIndex + 1,
+      `entry ${first.index} was committed after ${this.#committedIndex}`,
+    );
+    for (const entry of entries) this.#recordTerm(entry);
     this.#unsaved.push(...unsaved);
-    this.#known = last.index;
+    this.#committedIndex = last.index;
     this.#offerControl(entries);
     this.#offer(entries);
     this.advance();
@@ -102,14 +105,14 @@ export class ApplyFeed {
   /** Records that a snapshot at `index` replaced the state. The index decreases only if the state was corrupt. */
   replaced(index: LogIndex): void {
     this.#applied = index;
-    this.#controlled = LogIndex(Math.max(this.#controlled, index));
+    this.#controlIndex = LogIndex(Math.max(this.#controlIndex, index));
     // The old state's refusal no longer applies, and nothing else would restart delivery.
     this.#isRefused = false;
   }
 
   /** Records that the log was reset to start after a snapshot. */
   logReset(index: LogIndex, term: Term): void {
-    this.#known = LogIndex(Math.max(this.#known, index));
+    this.#committedIndex = LogIndex(Math.max(this.#committedIndex, index));
     this.#terms.splice(0, this.#terms.length, { firstIndex: index, term });
   }
 
@@ -122,7 +125,7 @@ export class ApplyFeed {
 
   /** Like `termAt`, but returns undefined for a compacted or uncommitted index. */
   knownTermAt(index: LogIndex): Term | undefined {
-    const isKnown = index <= this.#known && index >= (this.#terms[0]?.firstIndex ?? 0);
+    const isKnown = index <= this.#committedIndex && index >= (this.#terms[0]?.firstIndex ?? 0);
     return isKnown ? this.termAt(index) : undefined;
   }
 
@@ -139,13 +142,13 @@ export class ApplyFeed {
     const from = this.#nextUnread();
     if (this.#isReading || from === undefined) return;
     this.#isReading = true;
-    const range = { from, until: LogIndex(this.#known + 1), bytesMax: catchUpBytesMax };
+    const range = { from, until: LogIndex(this.#committedIndex + 1), bytesMax: catchUpBytesMax };
     this.#options.store.read(range, (entries) => this.#options.enter(() => this.#read(from, entries)));
   }
 
   #nextUnread(): LogIndex | undefined {
-    if (this.#canApply() && this.#applied < this.#applicable()) return LogIndex(this.#applied + 1);
-    return this.#controlled < this.#known ? LogIndex(this.#controlled + 1) : undefined;
+    if (this.#canApply() && this.#applied < this.#getApplyLimit()) return LogIndex(this.#applied + 1);
+    return this.#controlIndex < this.#committedIndex ? LogIndex(this.#controlIndex + 1) : undefined;
   }
 
   #read(from: LogIndex, entries: readonly Entry[] | 'compacted'): void {
@@ -162,15 +165,15 @@ export class ApplyFeed {
 
   #offerControl(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      if (entry.index !== this.#controlled + 1) continue;
-      this.#controlled = entry.index;
+      if (entry.index !== this.#controlIndex + 1) continue;
+      this.#controlIndex = entry.index;
       if (entry.type === 'control') this.#options.machine.control(entry);
     }
   }
 
   #offer(entries: readonly Entry[]): void {
     if (!this.#canApply()) return;
-    const until = this.#applicable();
+    const until = this.#getApplyLimit();
     const next = entries.filter((entry) => entry.index > this.#applied && entry.index <= until);
     const last = next.at(-1);
     if (last === undefined || next.at(0)?.index !== this.#applied + 1) return;
@@ -187,12 +190,12 @@ export class ApplyFeed {
   }
 
   /** Returns the highest index that the state machine may apply. */
-  #applicable(): LogIndex {
+  #getApplyLimit(): LogIndex {
     const unsaved = this.#unsaved.reduce((least, index) => Math.min(least, index), Number.POSITIVE_INFINITY);
-    return unsaved <= this.#known ? LogIndex(unsaved - 1) : this.#known;
+    return unsaved <= this.#committedIndex ? LogIndex(unsaved - 1) : this.#committedIndex;
   }
 
-  #noteTerm(entry: Entry): void {
+  #recordTerm(entry: Entry): void {
     if (this.#terms.at(-1)?.term !== entry.term) this.#terms.push({ firstIndex: entry.index, term: entry.term });
   }
 }

@@ -1,11 +1,11 @@
 import { LogIndex } from '@lockstep/contract/ids';
-import type { ApplyFeed } from './apply-feed.ts';
+import type { EntryApplier } from './apply-feed.ts';
 import {
   compactionBytes,
   compactionEntries,
   sizeCheckpointEntries,
-  tailBytesKept,
-  tailEntriesKept,
+  tailBytesRetained,
+  tailEntriesRetained,
 } from '../limits.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
@@ -19,16 +19,16 @@ export interface CompactionPolicy {
   readonly tailBytes: number;
 }
 
-export const defaultCompaction: CompactionPolicy = {
+export const defaultCompactionPolicy: CompactionPolicy = {
   everyEntries: compactionEntries,
   everyBytes: compactionBytes,
-  tailEntries: tailEntriesKept,
-  tailBytes: tailBytesKept,
+  tailEntries: tailEntriesRetained,
+  tailBytes: tailBytesRetained,
 };
 
-export interface CompactionOptions {
+export interface LogCompactorOptions {
   readonly store: LogStore;
-  readonly feed: ApplyFeed;
+  readonly feed: EntryApplier;
   readonly memberships: MembershipHistory;
   readonly policy: CompactionPolicy;
   /** Index of the last compacted entry. */
@@ -43,8 +43,8 @@ export interface CompactionOptions {
  * Discards old log entries. It never passes the state machine's durable index or entries needed after a snapshot
  * transfer, and it retains a tail for briefly disconnected followers.
  */
-export class Compaction {
-  readonly #options: CompactionOptions;
+export class LogCompactor {
+  readonly #options: LogCompactorOptions;
   #floor: LogIndex;
   #synced: LogIndex = LogIndex(0);
   #bytes = 0;
@@ -54,7 +54,7 @@ export class Compaction {
   #bytesTotal = 0;
   count = 0;
 
-  constructor(options: CompactionOptions) {
+  constructor(options: LogCompactorOptions) {
     this.#options = options;
     this.#floor = options.floor;
   }
@@ -94,16 +94,16 @@ export class Compaction {
     const { feed, policy } = this.#options;
     const isDue =
       feed.applied - this.#floor >= policy.everyEntries + policy.tailEntries || this.#bytes >= policy.everyBytes;
-    if (isDue) this.#compactTo(Math.min(this.#possible(), feed.applied - this.#tailEntries()));
+    if (isDue) this.#compactTo(Math.min(this.#getCompactionLimit(), feed.applied - this.#tailEntries()));
   }
 
   /** Compacts immediately, retaining no tail. Returns the index of the last compacted entry. */
   compactNow(): LogIndex {
-    this.#compactTo(this.#possible());
+    this.#compactTo(this.#getCompactionLimit());
     return this.#floor;
   }
 
-  #possible(): number {
+  #getCompactionLimit(): number {
     const { feed, heldAt } = this.#options;
     // A state that was just switched to a snapshot is ahead of the log, until the log is reset.
     return Math.min(this.#synced, feed.applied, feed.known, heldAt() ?? Number.POSITIVE_INFINITY);

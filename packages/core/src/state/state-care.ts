@@ -1,27 +1,27 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { NodeReport } from '../peers/node-report.ts';
-import type { CareMessage } from '../peers/care-codec.ts';
-import { StateComparison } from './state-comparison.ts';
-import { StateRefetch, type StateRefetchOptions } from './state-refetch.ts';
+import type { PeerHealthMessage } from '../peers/care-codec.ts';
+import { StateDigestChecker } from './state-comparison.ts';
+import { StateRefetcher, type StateRefetcherOptions } from './state-refetch.ts';
 
 /**
  * Compares the local state with peers, replaces it if it is corrupt, and serves snapshots to peers with a corrupt
  * state.
  */
-export class StateCare {
-  readonly #refetch: StateRefetch;
-  readonly #comparison: StateComparison;
+export class StateHealthMonitor {
+  readonly #refetch: StateRefetcher;
+  readonly #comparison: StateDigestChecker;
 
-  constructor(options: StateRefetchOptions) {
+  constructor(options: StateRefetcherOptions) {
     const { id, machine, memberships, log } = options;
-    this.#refetch = new StateRefetch(options);
-    this.#comparison = new StateComparison({ id, machine, membership: () => memberships.current, log });
-    if (machine.isDamaged?.() ?? false) this.#refetch.begin();
+    this.#refetch = new StateRefetcher(options);
+    this.#comparison = new StateDigestChecker({ id, machine, membership: () => memberships.current, log });
+    if (machine.isCorrupt?.() ?? false) this.#refetch.begin();
   }
 
   /** Whether the state is corrupt and is being replaced. */
   get isRefetching(): boolean {
-    return this.#refetch.isUnderWay;
+    return this.#refetch.isActive;
   }
 
   /** Number of state replacements since the process started. */
@@ -30,7 +30,7 @@ export class StateCare {
   }
 
   refetch(): void {
-    this.#comparison.forget();
+    this.#comparison.reset();
     this.#refetch.begin();
   }
 
@@ -41,15 +41,15 @@ export class StateCare {
   /** Continues a state replacement or compares digests. Call once per tick. */
   tick(): void {
     this.#refetch.tick();
-    if (!this.#refetch.isUnderWay) this.#comparison.compare();
+    if (!this.#refetch.isActive) this.#comparison.compare();
   }
 
-  told(from: NodeId, { checkpoint }: NodeReport): void {
-    if (checkpoint !== undefined) this.#comparison.told(from, checkpoint);
+  handleReport(from: NodeId, { checkpoint }: NodeReport): void {
+    if (checkpoint !== undefined) this.#comparison.recordCheckpoint(from, checkpoint);
   }
 
-  receive(from: NodeId, message: Extract<CareMessage, { kind: 'state-ask' | 'state-offer' }>): void {
-    if (message.kind === 'state-ask') this.#refetch.asked(from, message.minIndex);
-    else this.#refetch.offered(from, message.meta);
+  receive(from: NodeId, message: Extract<PeerHealthMessage, { kind: 'state-ask' | 'state-offer' }>): void {
+    if (message.kind === 'state-ask') this.#refetch.handleRequest(from, message.minIndex);
+    else this.#refetch.handleOffer(from, message.meta);
   }
 }

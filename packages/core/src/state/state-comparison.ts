@@ -1,10 +1,10 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { checkpointsKept } from '../limits.ts';
+import { peerCheckpointsRetained } from '../limits.ts';
 import type { StateCheckpoint } from '../peers/node-report.ts';
 import type { StateMachine } from '../port.ts';
 import type { Membership } from '../raft/types.ts';
 
-export interface StateComparisonOptions {
+export interface StateDigestCheckerOptions {
   readonly id: NodeId;
   readonly machine: StateMachine;
   readonly membership: () => Membership;
@@ -15,35 +15,35 @@ export interface StateComparisonOptions {
  * Compares local state digests with those that peers report. The local state is wrong if a majority of voters agree on
  * a different digest at the same index. Other mismatches are reported too, so that the host can check its disk.
  */
-export class StateComparison {
-  readonly #options: StateComparisonOptions;
-  readonly #told = new Map<NodeId, StateCheckpoint[]>();
+export class StateDigestChecker {
+  readonly #options: StateDigestCheckerOptions;
+  readonly #checkpoints = new Map<NodeId, StateCheckpoint[]>();
   /** Peers whose mismatch has already been reported. */
   readonly #differing = new Set<NodeId>();
 
-  constructor(options: StateComparisonOptions) {
+  constructor(options: StateDigestCheckerOptions) {
     this.#options = options;
   }
 
   /** Stores a peer's state digest, discarding the oldest one at the limit. */
-  told(from: NodeId, checkpoint: StateCheckpoint): void {
-    const known = this.#told.get(from) ?? [];
+  recordCheckpoint(from: NodeId, checkpoint: StateCheckpoint): void {
+    const known = this.#checkpoints.get(from) ?? [];
     if (known.at(-1)?.index === checkpoint.index) return;
     known.push(checkpoint);
-    if (known.length > checkpointsKept) known.shift();
-    this.#told.set(from, known);
+    if (known.length > peerCheckpointsRetained) known.shift();
+    this.#checkpoints.set(from, known);
   }
 
   /** Compares the stored digests with the local ones. Call once per tick. */
   compare(): void {
     const { machine } = this.#options;
-    if (machine.digestAt === undefined || machine.differs === undefined) return;
-    for (const [node, checkpoints] of this.#told) this.#compareWith(node, checkpoints);
+    if (machine.digestAt === undefined || machine.onDigestMismatch === undefined) return;
+    for (const [node, checkpoints] of this.#checkpoints) this.#compareWith(node, checkpoints);
   }
 
   /** Discards all checkpoints when the state is replaced. */
-  forget(): void {
-    this.#told.clear();
+  reset(): void {
+    this.#checkpoints.clear();
     this.#differing.clear();
   }
 
@@ -67,14 +67,16 @@ export class StateComparison {
     this.#differing.add(node);
     const { index } = outvoting ?? newest;
     log('state-differs', { index, node });
-    machine.differs?.({ index, node, isOutvoted: outvoting !== undefined });
+    machine.onDigestMismatch?.({ index, node, isOutvoted: outvoting !== undefined });
   }
 
   /** Returns whether a majority of voters reported `digest` at `index`. */
   #hasMajority(index: number, digest: Uint8Array): boolean {
     const { voters } = this.#options.membership();
     const agreeing = voters.filter((voter) =>
-      this.#told.get(voter)?.some((told) => told.index === index && isEqual(told.digest, digest)),
+      this.#checkpoints
+        .get(voter)
+        ?.some((checkpoint) => checkpoint.index === index && isEqual(checkpoint.digest, digest)),
     );
     return agreeing.length > voters.length / 2;
   }

@@ -1,24 +1,24 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import type { ApplyFeed } from './apply-feed.ts';
-import type { DiskCare } from '../disk/disk-care.ts';
-import { refetchAskMs } from '../limits.ts';
+import type { EntryApplier } from './apply-feed.ts';
+import type { DiskHealthMonitor } from '../disk/disk-care.ts';
+import { stateRefetchIntervalMs } from '../limits.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
-import type { SnapshotInstall } from '../snapshot/snapshot-install.ts';
+import type { SnapshotInstaller } from '../snapshot/snapshot-install.ts';
 import type { Clock } from '../clocks/timings.ts';
 
-export interface StateRefetchOptions {
+export interface StateRefetcherOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly clock: Clock;
   readonly machine: StateMachine;
-  readonly feed: ApplyFeed;
+  readonly feed: EntryApplier;
   readonly memberships: MembershipHistory;
-  readonly install: SnapshotInstall;
-  readonly disk: Pick<DiskCare, 'successor'>;
+  readonly install: SnapshotInstaller;
+  readonly disk: Pick<DiskHealthMonitor, 'successor'>;
   /** Returns the index of the last compacted entry, including any compaction in progress. */
   readonly floor: () => LogIndex;
   readonly send: (to: NodeId, message: PeerMessage) => void;
@@ -31,49 +31,49 @@ export interface StateRefetchOptions {
  * first, until one is installed, and serves such requests from peers. A leader with a corrupt state transfers
  * leadership.
  */
-export class StateRefetch {
-  readonly #options: StateRefetchOptions;
-  #isWanted = false;
-  #askedMs = Number.NEGATIVE_INFINITY;
-  #asked: NodeId | undefined;
+export class StateRefetcher {
+  readonly #options: StateRefetcherOptions;
+  #isActive = false;
+  #lastRequestMs = Number.NEGATIVE_INFINITY;
+  #lastSource: NodeId | undefined;
   #serving = new Set<NodeId>();
   /** Number of state replacements since the process started. */
   count = 0;
 
-  constructor(options: StateRefetchOptions) {
+  constructor(options: StateRefetcherOptions) {
     this.#options = options;
   }
 
   /** Whether the state is corrupt and is being replaced. */
-  get isUnderWay(): boolean {
-    return this.#isWanted;
+  get isActive(): boolean {
+    return this.#isActive;
   }
 
   /** Starts replacing the state after the host detects corruption. */
   begin(): void {
-    if (this.#isWanted) return;
-    this.#isWanted = true;
-    this.#askedMs = Number.NEGATIVE_INFINITY;
+    if (this.#isActive) return;
+    this.#isActive = true;
+    this.#lastRequestMs = Number.NEGATIVE_INFINITY;
     this.#options.log('state-refetch', { floor: this.#options.floor() });
   }
 
   /** Returns the compaction limit during a replacement, so that the log still continues from the requested snapshot. */
   heldAt(): LogIndex | undefined {
-    return this.#isWanted ? this.#options.floor() : undefined;
+    return this.#isActive ? this.#options.floor() : undefined;
   }
 
   /** Sends the next snapshot request if it is due. Call once per tick. */
   tick(): void {
-    if (!this.#isWanted) return;
+    if (!this.#isActive) return;
     const { clock, core, disk, install } = this.#options;
     const nowMs = clock.nowMs();
-    if (install.isBusy || nowMs - this.#askedMs < refetchAskMs) return;
-    this.#askedMs = nowMs;
+    if (install.isBusy || nowMs - this.#lastRequestMs < stateRefetchIntervalMs) return;
+    this.#lastRequestMs = nowMs;
     const successor = disk.successor();
     if (core.role === 'leader' && successor !== undefined) core.transferLeader(successor);
-    const target = this.#nextToAsk();
+    const target = this.#selectSource();
     if (target === undefined) return;
-    this.#asked = target;
+    this.#lastSource = target;
     const { id, floor, send } = this.#options;
     send(target, { kind: 'state-ask', from: id, minIndex: floor() });
   }
@@ -82,13 +82,13 @@ export class StateRefetch {
    * Installs the first usable snapshot offered. Taking a snapshot is slow, so the offer may respond to an earlier
    * request.
    */
-  offered(from: NodeId, meta: SnapshotMeta | undefined): void {
+  handleOffer(from: NodeId, meta: SnapshotMeta | undefined): void {
     const { install, floor, machine } = this.#options;
-    if (!this.#isWanted || meta === undefined || meta.index < floor()) return;
+    if (!this.#isActive || meta === undefined || meta.index < floor()) return;
     if (install.isBusy || machine.installedSnapshot === undefined) return;
     install.replaceState({ from, meta }, (ok) => {
       if (!ok) return;
-      this.#isWanted = false;
+      this.#isActive = false;
       this.count++;
       this.#options.log('state-refetched', { index: meta.index, from });
     });
@@ -97,23 +97,23 @@ export class StateRefetch {
   /**
    * Takes a snapshot for a peer. Snapshots are expensive, so the peer's repeated requests share the one in progress.
    */
-  asked(from: NodeId, minIndex: LogIndex): void {
+  handleRequest(from: NodeId, minIndex: LogIndex): void {
     const { id, machine, send, enter } = this.#options;
     const refuse = (): void => send(from, { kind: 'state-offer', from: id, meta: undefined });
-    if (this.#isWanted) return refuse();
+    if (this.#isActive) return refuse();
     if (this.#serving.has(from)) return;
     this.#serving.add(from);
     machine.takeSnapshot((taken) =>
       enter(() => {
         this.#serving.delete(from);
-        const meta = taken === undefined ? undefined : this.#metaOf(taken);
+        const meta = taken === undefined ? undefined : this.#buildSnapshotMeta(taken);
         if (meta === undefined || meta.index < minIndex) return refuse();
         send(from, { kind: 'state-offer', from: id, meta });
       }),
     );
   }
 
-  #metaOf({ id, index }: { readonly id: string; readonly index: LogIndex }): SnapshotMeta | undefined {
+  #buildSnapshotMeta({ id, index }: { readonly id: string; readonly index: LogIndex }): SnapshotMeta | undefined {
     const { memberships, feed, core } = this.#options;
     const membership = memberships.at(index);
     if (membership === undefined || index < core.status().firstIndex - 1) return undefined;
@@ -121,11 +121,11 @@ export class StateRefetch {
   }
 
   /** Selects the leader if it was not just tried, and otherwise the next voter. */
-  #nextToAsk(): NodeId | undefined {
+  #selectSource(): NodeId | undefined {
     const { core, id, memberships } = this.#options;
-    if (core.leader !== 0 && core.leader !== id && core.leader !== this.#asked) return core.leader;
+    if (core.leader !== 0 && core.leader !== id && core.leader !== this.#lastSource) return core.leader;
     const others = memberships.current.voters.filter((node) => node !== id);
-    const at = this.#asked === undefined ? -1 : others.indexOf(this.#asked);
+    const at = this.#lastSource === undefined ? -1 : others.indexOf(this.#lastSource);
     return others[(at + 1) % Math.max(1, others.length)];
   }
 }

@@ -1,56 +1,56 @@
 import { LogIndex } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { refetchAskMs, reportMs } from '../limits.ts';
+import { stateRefetchIntervalMs, statusReportIntervalMs } from '../limits.ts';
 import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 import { defaultTimings } from '../clocks/timings.ts';
 
 /** Time for every node to apply a commit. Commit updates may be deferred by one tick. */
-const everywhereMs = 2 * defaultTimings.tickMs;
+const propagationMs = 2 * defaultTimings.tickMs;
 const electionMs = defaultTimings.tickMs * defaultTimings.electionTicks;
 
 function write(nodes: TestNodes, ...texts: readonly string[]): void {
   for (const text of texts) {
-    leaderOf(nodes).node.propose(Buffer.from(text), () => undefined);
-    nodes.time.pass(everywhereMs);
+    findLeader(nodes).node.propose(Buffer.from(text), () => undefined);
+    nodes.time.pass(propagationMs);
   }
 }
 
-function led(count = 3): TestNodes {
+function startCluster(count = 3): TestNodes {
   const nodes = new TestNodes(count);
   nodes.get(1).node.campaign();
   nodes.time.pass(300);
   return nodes;
 }
 
-function leaderOf(nodes: TestNodes): TestNode {
+function findLeader(nodes: TestNodes): TestNode {
   const leaders = nodes.nodes.filter(({ node }) => node.status().raft.role === 'leader');
   return leaders.toSorted((a, b) => b.node.status().raft.term - a.node.status().raft.term)[0] ?? nodes.get(1);
 }
 
-const textsOf = (node: TestNode): readonly string[] =>
+const listAppliedTexts = (node: TestNode): readonly string[] =>
   node.machine.texts.map((text) => text.slice(text.indexOf(':') + 1));
 
 /** Simulates a host that detects state corruption. */
-function damage(node: TestNode): void {
-  node.machine.isStateDamaged = true;
+function markCorrupt(node: TestNode): void {
+  node.machine.isStateCorrupt = true;
   node.node.refetchState();
 }
 
 describe('a corrupt state', () => {
   test('applies nothing until a peer’s snapshot replaces it, then resumes from the local log', () => {
-    const nodes = led();
+    const nodes = startCluster();
     write(nodes, 'a', 'b');
     const follower = nodes.get(3);
-    damage(follower);
+    markCorrupt(follower);
     follower.machine.applied = [];
     const { firstIndex } = follower.node.status().raft;
-    leaderOf(nodes).node.propose(Buffer.from('c'), () => undefined);
-    while (leaderOf(nodes).node.status().appliedIndex < 4) nodes.time.pass(1);
-    expect(textsOf(follower)).toEqual([]);
+    findLeader(nodes).node.propose(Buffer.from('c'), () => undefined);
+    while (findLeader(nodes).node.status().appliedIndex < 4) nodes.time.pass(1);
+    expect(listAppliedTexts(follower)).toEqual([]);
     expect(follower.node.status().isStateRefetching).toBe(true);
-    nodes.time.pass(refetchAskMs + 500);
+    nodes.time.pass(stateRefetchIntervalMs + 500);
     write(nodes, 'd');
-    expect(textsOf(follower)).toEqual(['a', 'b', 'c', 'd']);
+    expect(listAppliedTexts(follower)).toEqual(['a', 'b', 'c', 'd']);
     expect(follower.node.status()).toMatchObject({ isStateRefetching: false, statesRefetched: 1 });
     // The log was not reset.
     expect(follower.node.status().raft.firstIndex).toBe(firstIndex);
@@ -58,7 +58,7 @@ describe('a corrupt state', () => {
   });
 
   test('can be replaced by an older snapshot and a log replay', () => {
-    const nodes = led();
+    const nodes = startCluster();
     write(nodes, 'a', 'b');
     const [leader, other] = [nodes.get(1), nodes.get(2)];
     // The only healthy snapshot source is behind.
@@ -66,30 +66,30 @@ describe('a corrupt state', () => {
     write(nodes, 'c', 'd');
     other.machine.isSealed = false;
     const follower = nodes.get(3);
-    expect(textsOf(follower)).toEqual(['a', 'b', 'c', 'd']);
-    damage(leader);
-    damage(follower);
+    expect(listAppliedTexts(follower)).toEqual(['a', 'b', 'c', 'd']);
+    markCorrupt(leader);
+    markCorrupt(follower);
     follower.machine.applied = [];
-    nodes.time.pass(3 * refetchAskMs + 2 * electionMs);
-    expect(textsOf(follower)).toEqual(['a', 'b', 'c', 'd']);
+    nodes.time.pass(3 * stateRefetchIntervalMs + 2 * electionMs);
+    expect(listAppliedTexts(follower)).toEqual(['a', 'b', 'c', 'd']);
     expect(follower.machine.installed?.index).toBe(3);
     expect([leader.errors, follower.errors]).toEqual([[], []]);
   });
 
   test('on the leader causes a leadership transfer', () => {
-    const nodes = led();
+    const nodes = startCluster();
     write(nodes, 'a');
-    damage(nodes.get(1));
+    markCorrupt(nodes.get(1));
     nodes.time.pass(electionMs);
-    expect(leaderOf(nodes).id).not.toBe(1);
-    nodes.time.pass(refetchAskMs + 500);
+    expect(findLeader(nodes).id).not.toBe(1);
+    nodes.time.pass(stateRefetchIntervalMs + 500);
     write(nodes, 'b');
-    expect(textsOf(nodes.get(1))).toEqual(['a', 'b']);
+    expect(listAppliedTexts(nodes.get(1))).toEqual(['a', 'b']);
     expect(nodes.get(1).node.status().isStateRefetching).toBe(false);
   });
 
   test('is replaced after a restart, even if it is behind the compacted log', () => {
-    const nodes = led();
+    const nodes = startCluster();
     write(nodes, 'a', 'b', 'c');
     const follower = nodes.get(3);
     follower.node.stateSynced(LogIndex(4));
@@ -103,32 +103,32 @@ describe('a corrupt state', () => {
     const { machine } = new TestNodes(3).get(3);
     const ids = nodes.nodes.map(({ id }) => id);
     expect(() => new TestNodes(3).start(follower.id, ids, { image, machine })).toThrow();
-    machine.isStateDamaged = true;
+    machine.isStateCorrupt = true;
     const again = nodes.start(follower.id, ids, { image, machine });
-    nodes.time.pass(2 * refetchAskMs);
+    nodes.time.pass(2 * stateRefetchIntervalMs);
     write(nodes, 'e');
-    expect(textsOf(again)).toEqual(['a', 'b', 'c', 'd', 'e']);
+    expect(listAppliedTexts(again)).toEqual(['a', 'b', 'c', 'd', 'e']);
     expect(again.errors).toEqual([]);
   });
 
   test('blocks log compaction until it is replaced', () => {
-    const nodes = led();
+    const nodes = startCluster();
     write(nodes, 'a', 'b', 'c');
     const follower = nodes.get(3);
     follower.node.stateSynced(LogIndex(4));
-    damage(follower);
+    markCorrupt(follower);
     nodes.time.pass(1);
     expect(follower.node.compactNow()).toBe(0);
-    nodes.time.pass(refetchAskMs + 500);
+    nodes.time.pass(stateRefetchIntervalMs + 500);
     // The earlier durable index belonged to the replaced state.
     write(nodes, 'd');
     expect(follower.node.compactNow()).toBe(follower.machine.installed?.index);
   });
 
   test('is replaced even if taking a snapshot outlasts the retry interval', () => {
-    const nodes = led();
+    const nodes = startCluster();
     write(nodes, 'a', 'b');
-    const takeMs = refetchAskMs + 500;
+    const takeMs = stateRefetchIntervalMs + 500;
     let takes = 0;
     for (const id of [1, 2])
       nodes.get(id).machine.onTake = (taken) => {
@@ -136,19 +136,19 @@ describe('a corrupt state', () => {
         nodes.time.after(takeMs, taken);
       };
     const follower = nodes.get(3);
-    damage(follower);
+    markCorrupt(follower);
     nodes.time.pass(4 * takeMs);
     write(nodes, 'c');
-    expect(textsOf(follower)).toEqual(['a', 'b', 'c']);
+    expect(listAppliedTexts(follower)).toEqual(['a', 'b', 'c']);
     // One snapshot for the first request and one for the retry.
     expect(takes).toBe(2);
   });
 
   test('is never offered to peers, which keep retrying', () => {
-    const nodes = led();
+    const nodes = startCluster();
     write(nodes, 'a');
-    for (const node of nodes.nodes) damage(node);
-    nodes.time.pass(4 * refetchAskMs);
+    for (const node of nodes.nodes) markCorrupt(node);
+    nodes.time.pass(4 * stateRefetchIntervalMs);
     expect(nodes.nodes.map(({ node }) => node.status().isStateRefetching)).toEqual([true, true, true]);
     expect(nodes.nodes.every(({ machine }) => machine.installed === undefined)).toBe(true);
   });
@@ -156,40 +156,41 @@ describe('a corrupt state', () => {
 
 describe('state digest comparison', () => {
   /** Starts a cluster in which the last node's state diverges from the others. */
-  function withOddity(count: number): TestNodes {
-    const nodes = led(count);
+  function startDivergedCluster(count: number): TestNodes {
+    const nodes = startCluster(count);
     write(nodes, 'a');
-    nodes.get(count).machine.oddity = '!';
+    nodes.get(count).machine.digestSuffix = '!';
     write(nodes, 'b');
-    nodes.time.pass(2 * reportMs + 200);
+    nodes.time.pass(2 * statusReportIntervalMs + 200);
     return nodes;
   }
 
   test('reports nothing for identical states', () => {
-    const nodes = led();
+    const nodes = startCluster();
     write(nodes, 'a', 'b', 'c');
-    nodes.time.pass(5 * reportMs);
-    expect(nodes.nodes.flatMap(({ machine }) => machine.found)).toEqual([]);
+    nodes.time.pass(5 * statusReportIntervalMs);
+    expect(nodes.nodes.flatMap(({ machine }) => machine.mismatches)).toEqual([]);
   });
 
   test('marks only the minority state as outvoted', () => {
-    const nodes = withOddity(3);
-    expect(nodes.get(3).machine.found.some(({ isOutvoted }) => isOutvoted)).toBe(true);
-    for (const id of [1, 2]) expect(nodes.get(id).machine.found).toEqual([{ index: 3, node: 3, isOutvoted: false }]);
-    damage(nodes.get(3));
-    nodes.time.pass(refetchAskMs + 500);
+    const nodes = startDivergedCluster(3);
+    expect(nodes.get(3).machine.mismatches.some(({ isOutvoted }) => isOutvoted)).toBe(true);
+    for (const id of [1, 2])
+      expect(nodes.get(id).machine.mismatches).toEqual([{ index: 3, node: 3, isOutvoted: false }]);
+    markCorrupt(nodes.get(3));
+    nodes.time.pass(stateRefetchIntervalMs + 500);
     write(nodes, 'c');
-    nodes.time.pass(3 * reportMs);
-    expect(textsOf(nodes.get(3))).toEqual(['a', 'b', 'c']);
-    const before = nodes.get(1).machine.found.length;
-    nodes.time.pass(3 * reportMs);
-    expect(nodes.get(1).machine.found.length).toBe(before);
+    nodes.time.pass(3 * statusReportIntervalMs);
+    expect(listAppliedTexts(nodes.get(3))).toEqual(['a', 'b', 'c']);
+    const before = nodes.get(1).machine.mismatches.length;
+    nodes.time.pass(3 * statusReportIntervalMs);
+    expect(nodes.get(1).machine.mismatches.length).toBe(before);
   });
 
   test('reports a mismatch once on both nodes if there is no majority', () => {
-    const nodes = withOddity(2);
-    nodes.time.pass(5 * reportMs);
-    expect(nodes.get(1).machine.found).toEqual([{ index: 3, node: 2, isOutvoted: false }]);
-    expect(nodes.get(2).machine.found).toEqual([{ index: 3, node: 1, isOutvoted: false }]);
+    const nodes = startDivergedCluster(2);
+    nodes.time.pass(5 * statusReportIntervalMs);
+    expect(nodes.get(1).machine.mismatches).toEqual([{ index: 3, node: 2, isOutvoted: false }]);
+    expect(nodes.get(2).machine.mismatches).toEqual([{ index: 3, node: 1, isOutvoted: false }]);
   });
 });

@@ -9,7 +9,7 @@ interface Account {
   readonly rights: readonly string[];
 }
 
-export interface Ledger {
+export interface LedgerServer {
   readonly address: string;
   readonly accounts: ReadonlyMap<string, Account>;
   readonly stop: () => Promise<void>;
@@ -18,13 +18,13 @@ export interface Ledger {
 export async function startLedger(
   admin: { readonly username: string; readonly password: string },
   port = 0,
-): Promise<Ledger> {
+): Promise<LedgerServer> {
   const key = createHash('sha256').update(admin.password).digest('hex');
   const accounts = new Map<string, Account>([[admin.username, { key, rights: ['admin'] }]]);
-  const open = new Set<Socket>();
+  const sockets = new Set<Socket>();
   const server = createServer((socket) => {
-    open.add(socket);
-    socket.on('close', () => open.delete(socket));
+    sockets.add(socket);
+    socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
     serve(socket, accounts);
   }).listen(port, '127.0.0.1');
@@ -35,7 +35,7 @@ export async function startLedger(
     address: `127.0.0.1:${address.port}`,
     accounts,
     stop: async () => {
-      for (const socket of open) socket.destroy();
+      for (const socket of sockets) socket.destroy();
       server.close();
       await once(server, 'close');
     },
@@ -49,19 +49,22 @@ function serve(socket: Socket, accounts: Map<string, Account>): void {
   createInterface({ input: socket }).on('line', (line) => {
     const [command = '', name = '', value = ''] = line.split(' ');
     if (command === 'LOGIN') {
-      rights = isProof(accounts.get(name), nonce, value) ? accounts.get(name)?.rights : undefined;
+      rights = isValidProof(accounts.get(name), nonce, value) ? accounts.get(name)?.rights : undefined;
       socket.write(rights === undefined ? 'NO login\n' : 'OK\n');
-    } else socket.write(`${rights?.includes('admin') === true ? run(accounts, command, [name, value]) : 'NO right'}\n`);
+    } else
+      socket.write(
+        `${rights?.includes('admin') === true ? runCommand(accounts, command, [name, value]) : 'NO right'}\n`,
+      );
   });
 }
 
-function isProof(account: Account | undefined, nonce: string, proof: string): boolean {
+function isValidProof(account: Account | undefined, nonce: string, proof: string): boolean {
   if (account === undefined || !/^[0-9a-f]{64}$/.test(proof)) return false;
   const expected = createHmac('sha256', account.key).update(nonce).digest();
   return timingSafeEqual(expected, Buffer.from(proof, 'hex'));
 }
 
-function run(accounts: Map<string, Account>, command: string, [name, value]: readonly [string, string]): string {
+function runCommand(accounts: Map<string, Account>, command: string, [name, value]: readonly [string, string]): string {
   const account = accounts.get(name);
   if (command === 'LIST') return `OK ${[...accounts.keys()].join(' ')}`;
   if (command === 'DROP') {

@@ -3,23 +3,23 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { drawName } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/draw-name';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { conformanceChecks } from '../conformance.ts';
-import { openPlugin, type PluginKind } from '../open-plugin.ts';
-import { type Ledger, startLedger } from './ledger-server.fixture.ts';
+import { createConformanceChecks } from '../conformance.ts';
+import { openPlugin, type PluginDatabaseKind } from '../open-plugin.ts';
+import { type LedgerServer, startLedger } from './ledger-server.fixture.ts';
 
 const file = fileURLToPath(new URL('./ledger.ts', import.meta.url));
 const admin = { username: 'admin', password: 'the-admin-password' };
 const details = { fields: {}, password: undefined };
-let ledger: Ledger;
-let kind: PluginKind;
+let ledger: LedgerServer;
+let kind: PluginDatabaseKind;
 let folder: string;
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'lockstep-plugin-'));
   ledger = await startLedger(admin);
-  kind = openPlugin({ name: 'ledger', path: file, sha256: hashOf(readFileSync(file)) });
+  kind = openPlugin({ name: 'ledger', path: file, sha256: sha256Hex(readFileSync(file)) });
 });
 afterAll(async () => {
   await kind.close();
@@ -27,22 +27,22 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-function hashOf(bytes: string | Buffer): string {
+function sha256Hex(bytes: string | Buffer): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 
-function written(source: string): PluginKind {
-  const path = join(folder, `${drawName(randomBytes, 8)}.ts`);
+function openFromSource(source: string): PluginDatabaseKind {
+  const path = join(folder, `${generateAlphanumeric(randomBytes, 8)}.ts`);
   writeFileSync(path, source);
-  return openPlugin({ name: 'odd', path, sha256: hashOf(source) });
+  return openPlugin({ name: 'odd', path, sha256: sha256Hex(source) });
 }
 
-const kit = conformanceChecks(() => ({
+const kit = createConformanceChecks(() => ({
   kind,
   details: { fields: { address: ledger.address, username: admin.username }, password: Secret.fromText(admin.password) },
   creationStatements: ['read:orders write:orders'],
   brokenStatements: ['fly:away'],
-  drawUsername: () => `v-${drawName(randomBytes, 20)}`,
+  generateUsername: () => `v-${generateAlphanumeric(randomBytes, 20)}`,
 }));
 test.for(kit)('example plugin: $name', async ({ run }) => await run());
 
@@ -62,11 +62,13 @@ test.each([
     'export const plugin = { verify: (c) => { throw new Error(c.password); } };',
     /^\[secret\]$/,
   ],
-])('fails safely if the plugin %s', async (_name, source, why) => {
-  const odd = written(source);
+])('fails safely if the plugin %s', async (_name, source, expectedError) => {
+  const plugin = openFromSource(source);
   const password = Secret.fromText('the-password');
-  await expect(odd.open({ fields: {}, password }).verify(AbortSignal.timeout(10_000))).rejects.toThrow(why);
-  await odd.close();
+  await expect(plugin.open({ fields: {}, password }).verify(AbortSignal.timeout(10_000))).rejects.toThrow(
+    expectedError,
+  );
+  await plugin.close();
 });
 
 test.each([
@@ -74,20 +76,20 @@ test.each([
   ['an unsolicited response', 'writeSync(3, \'{"id": 77}\\n\')'],
   ['a message that is too long', "throw new Error('x'.repeat(9 * 1024 * 1024))"],
 ])('kills a plugin that sends %s', async (_name, send) => {
-  const odd = written(`import { writeSync } from 'node:fs';
+  const plugin = openFromSource(`import { writeSync } from 'node:fs';
     export const plugin = { verify: async () => { ${send}; await new Promise(() => {}); } };`);
-  const verified = odd.open(details).verify(AbortSignal.timeout(20_000));
+  const verified = plugin.open(details).verify(AbortSignal.timeout(20_000));
   await expect(verified).rejects.toThrow(/violated the protocol .* exited \(SIGKILL\)/);
-  await odd.close();
+  await plugin.close();
 });
 
 test('fails pending calls and restarts the plugin after a crash or hang', async () => {
-  const odd = written(`export const plugin = {
+  const plugin = openFromSource(`export const plugin = {
     verify: async () => process.exit(3),
     dropUser: async () => { for (;;); },
     listUsers: async () => ['alice'],
   };`);
-  const database = odd.open(details);
+  const database = plugin.open(details);
   const list = async (): Promise<unknown> => await database.listUsers?.(AbortSignal.timeout(20_000));
   await expect(database.verify(AbortSignal.timeout(10_000))).rejects.toMatchObject({ code: 'unavailable' });
   expect(await list()).toEqual(['alice']);
@@ -96,5 +98,5 @@ test('fails pending calls and restarts the plugin after a crash or hang', async 
   // A call sent to the hung process fails when the process is killed.
   await expect(list()).rejects.toThrow(/exited \(SIGKILL\)/);
   expect(await list()).toEqual(['alice']);
-  await odd.close();
+  await plugin.close();
 }, 30_000);

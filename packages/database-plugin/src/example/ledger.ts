@@ -14,28 +14,30 @@ export const plugin: DatabasePlugin = defineDatabasePlugin({
   verify: async (connection) => await withSession(connection, connection, async () => undefined),
 
   createUser: async (connection, { username, password, statements }) => {
-    await withSession(connection, connection, async (ask) => {
-      await ask(`ADD ${nameOf(username)} ${keyOf(password)}`);
+    await withSession(connection, connection, async (send) => {
+      await send(`ADD ${validateUsername(username)} ${deriveKey(password)}`);
       try {
-        for (const right of statements.flatMap((statement) => statement.trim().split(/\s+/)))
-          await ask(`GRANT ${username} ${right}`);
+        for (const permission of statements.flatMap((statement) => statement.trim().split(/\s+/)))
+          await send(`GRANT ${username} ${permission}`);
       } catch (error) {
-        await ask(`DROP ${username}`);
+        await send(`DROP ${username}`);
         throw error;
       }
     });
   },
 
   changePassword: async (connection, { username, password }) => {
-    await withSession(connection, connection, (ask) => ask(`KEY ${nameOf(username)} ${keyOf(password)}`));
+    await withSession(connection, connection, (send) =>
+      send(`KEY ${validateUsername(username)} ${deriveKey(password)}`),
+    );
   },
 
   dropUser: async (connection, { username }) => {
-    await withSession(connection, connection, (ask) => ask(`DROP ${nameOf(username)}`));
+    await withSession(connection, connection, (send) => send(`DROP ${validateUsername(username)}`));
   },
 
   listUsers: async (connection) =>
-    await withSession(connection, connection, async (ask) => (await ask('LIST')).split(' ')),
+    await withSession(connection, connection, async (send) => (await send('LIST')).split(' ')),
 
   canLogIn: async (connection, account) => {
     try {
@@ -48,44 +50,44 @@ export const plugin: DatabasePlugin = defineDatabasePlugin({
   },
 });
 
-type Ask = (command: string) => Promise<string>;
+type SendCommand = (command: string) => Promise<string>;
 
 /** Logs in as `account`, runs `work` and disconnects. */
 async function withSession<T>(
-  { settings, signal, tell }: PluginConnection,
+  { settings, signal, logStatement }: PluginConnection,
   account: PluginAccount,
-  work: (ask: Ask) => Promise<T>,
+  work: (send: SendCommand) => Promise<T>,
 ): Promise<T> {
   const { address } = settings;
   const [host = '', port] = typeof address === 'string' ? address.split(':') : [];
   if (host === '' || port === undefined) throw new Error('address must be host:port');
   const socket = connect({ host, port: Number(port), signal });
-  const lines = linesOf(socket);
-  const next = async (): Promise<string> => {
+  const lines = readLines(socket);
+  const readLine = async (): Promise<string> => {
     const { value, done } = await lines.next();
     if (done === true) throw new Error('the Ledger closed the connection');
     return value;
   };
-  const ask: Ask = async (command) => {
+  const ask: SendCommand = async (command) => {
     // Mask derived keys, because they are sufficient to log in.
-    tell(command.replace(/ [0-9a-f]{64}$/, ' ********'));
+    logStatement(command.replace(/ [0-9a-f]{64}$/, ' ********'));
     socket.write(`${command}\n`);
-    const answer = await next();
+    const answer = await readLine();
     if (!answer.startsWith('OK')) throw new Error(`the Ledger returned an error: ${answer}`);
     return answer.slice('OK '.length);
   };
   try {
-    const nonce = (await next()).slice('HELLO '.length);
-    const proof = createHmac('sha256', keyOf(account.password)).update(nonce).digest('hex');
-    socket.write(`LOGIN ${nameOf(account.username)} ${proof}\n`);
-    if ((await next()) !== 'OK') throw new LoginRefused(`the Ledger refused the login of "${account.username}"`);
+    const nonce = (await readLine()).slice('HELLO '.length);
+    const proof = createHmac('sha256', deriveKey(account.password)).update(nonce).digest('hex');
+    socket.write(`LOGIN ${validateUsername(account.username)} ${proof}\n`);
+    if ((await readLine()) !== 'OK') throw new LoginRefused(`the Ledger refused the login of "${account.username}"`);
     return await work(ask);
   } finally {
     socket.destroy();
   }
 }
 
-async function* linesOf(socket: Socket): AsyncGenerator<string, undefined> {
+async function* readLines(socket: Socket): AsyncGenerator<string, undefined> {
   let rest = '';
   for await (const piece of socket.setEncoding('utf8')) {
     const lines = (rest + String(piece)).split('\n');
@@ -94,12 +96,12 @@ async function* linesOf(socket: Socket): AsyncGenerator<string, undefined> {
   }
 }
 
-function keyOf(password: string): string {
+function deriveKey(password: string): string {
   return createHash('sha256').update(password).digest('hex');
 }
 
 /** Returns the username if it is safe to send. Spaces or newlines would allow command injection. */
-function nameOf(username: string): string {
+function validateUsername(username: string): string {
   if (/^[\w.@-]+$/.test(username)) return username;
   throw new Error('Ledger usernames may contain only letters, digits, dots, dashes, underscores and @');
 }

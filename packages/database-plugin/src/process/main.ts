@@ -5,19 +5,19 @@ import { Socket } from 'node:net';
 import { isObject } from '@lockstep/contract/fields';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { LoginRefused } from '../login-refused.ts';
-import { type Message, onMessages, sendMessage } from './messages.ts';
+import { type PluginMessage, readMessages, sendMessage } from './messages.ts';
 
-const address = 'lockstep-plugin:plugin';
+const pluginUrl = 'lockstep-plugin:plugin';
 
 serve(new Socket({ fd: 3, readable: true, writable: true }));
 
 function serve(node: Socket): void {
-  const underWay = new Map<unknown, AbortController>();
-  let plugin: Promise<Message> | undefined;
+  const inFlight = new Map<unknown, AbortController>();
+  let plugin: Promise<PluginMessage> | undefined;
   // The pipe closes when the node exits or stops the plugin.
   node.on('close', () => process.exit(0));
   node.on('error', () => process.exit(1));
-  onMessages(
+  readMessages(
     node,
     (message) => {
       if (plugin === undefined) {
@@ -26,12 +26,12 @@ function serve(node: Socket): void {
         plugin.catch(() => undefined);
       } else if (message['giveUp'] === undefined) {
         const giveUp = new AbortController();
-        underWay.set(message['id'], giveUp);
-        void answer(plugin, message, giveUp.signal).then((reply) => {
-          underWay.delete(message['id']);
+        inFlight.set(message['id'], giveUp);
+        void handleCall(plugin, message, giveUp.signal).then((reply) => {
+          inFlight.delete(message['id']);
           sendMessage(node, reply);
         });
-      } else underWay.get(message['giveUp'])?.abort();
+      } else inFlight.get(message['giveUp'])?.abort();
     },
     () => process.exit(1),
   );
@@ -41,51 +41,55 @@ function serve(node: Socket): void {
  * Loads the plugin from source. Only Node.js and Lockstep modules may be imported, because the pinned hash must cover
  * all plugin code.
  */
-async function load(source: string, isTypeScript: boolean): Promise<Message> {
+async function load(source: string, isTypeScript: boolean): Promise<PluginMessage> {
   registerHooks({
     resolve: (specifier, context, next) => {
-      if (specifier === address) return { url: address, shortCircuit: true };
-      if (context.parentURL !== address || specifier.startsWith('node:')) return next(specifier, context);
+      if (specifier === pluginUrl) return { url: pluginUrl, shortCircuit: true };
+      if (context.parentURL !== pluginUrl || specifier.startsWith('node:')) return next(specifier, context);
       if (/^@lockstep\/(database-plugin|contract)\//.test(specifier))
         return next(specifier, { ...context, parentURL: import.meta.url });
       throw new Error(`cannot import "${specifier}": a plugin must be a single file, so bundle its dependencies`);
     },
     load: (url, context, next) =>
-      url === address
+      url === pluginUrl
         ? { format: 'module', source: isTypeScript ? stripTypeScriptTypes(source) : source, shortCircuit: true }
         : next(url, context),
   });
-  const loaded: Message = await import(address);
+  const loaded: PluginMessage = await import(pluginUrl);
   if (isObject(loaded['plugin'])) return loaded['plugin'];
   throw new Error('the file does not export `plugin`');
 }
 
-async function answer(loading: Promise<Message>, message: Message, signal: AbortSignal): Promise<Message> {
+async function handleCall(
+  loading: Promise<PluginMessage>,
+  message: PluginMessage,
+  signal: AbortSignal,
+): Promise<PluginMessage> {
   const { id, method, connection, user } = message;
-  const told: string[] = [];
+  const statements: string[] = [];
   try {
     const work = loading.then(async (loaded) => {
       const run = loaded[String(method)];
       // `extendUser` is optional, because not every system expires accounts.
       if (run === undefined && method === 'extendUser') return undefined;
       if (typeof run !== 'function') throw new Error(`the plugin does not implement ${String(method)}`);
-      const given = isObject(connection) ? connection : {};
-      const logStatement = (statement: string): void => void told.push(String(statement));
-      return await run.call(loaded, { ...given, signal, logStatement }, user);
+      const connectionFields = isObject(connection) ? connection : {};
+      const logStatement = (statement: string): void => void statements.push(String(statement));
+      return await run.call(loaded, { ...connectionFields, signal, logStatement }, user);
     });
     const value: unknown = await untilAborted(work, signal);
-    return { id, value, told };
+    return { id, value, told: statements };
   } catch (error) {
-    return { id, told, error: { kind: kindOf(error), message: messageOf(error) } };
+    return { id, told: statements, error: { kind: classifyError(error), message: getErrorMessage(error) } };
   }
 }
 
-function kindOf(error: unknown): string {
+function classifyError(error: unknown): string {
   if (error instanceof LoginRefused) return 'login-refused';
   // System call errors, such as ECONNREFUSED and ETIMEDOUT, mean that the database is unreachable.
   return error instanceof Error && 'syscall' in error ? 'unavailable' : 'refused';
 }
 
-function messageOf(error: unknown): string {
+function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

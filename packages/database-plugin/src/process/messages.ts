@@ -2,16 +2,16 @@ import type { Duplex } from 'node:stream';
 import { isObject } from '@lockstep/contract/fields';
 import { messageLengthMax } from '../limits.ts';
 
-export type Message = { readonly [name: string]: unknown };
+export type PluginMessage = { readonly [name: string]: unknown };
 
-export function sendMessage(stream: Duplex, message: Message): void {
+export function sendMessage(stream: Duplex, message: PluginMessage): void {
   if (stream.writable) stream.write(`${JSON.stringify(message)}\n`);
 }
 
 /** Reads one JSON object per line. On any other input, stops reading and calls `onInvalid` with the reason. */
-export function onMessages(
+export function readMessages(
   stream: Duplex,
-  onMessage: (message: Message) => void,
+  onMessage: (message: PluginMessage) => void,
   onInvalid: (reason: string) => void,
 ): void {
   let rest = '';
@@ -24,7 +24,7 @@ export function onMessages(
     rest = lines.pop() ?? '';
     if (rest.length > messageLengthMax) return fail('a message is too long');
     for (const line of lines) {
-      const message = parsed(line);
+      const message = parseMessage(line);
       if (message === undefined) return fail('a message is not a JSON object');
       onMessage(message);
     }
@@ -33,7 +33,7 @@ export function onMessages(
   stream.on('data', onData);
 }
 
-function parsed(line: string): Message | undefined {
+function parseMessage(line: string): PluginMessage | undefined {
   try {
     const message: unknown = JSON.parse(line);
     return isObject(message) ? message : undefined;

@@ -9,14 +9,14 @@ import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   callDeadlineMs,
-  callsAtOnceMax,
-  giveUpMs,
+  concurrentCallsMax,
+  unresponsiveTimeoutMs,
   heapMebibytesMax,
   pluginBytesMax,
-  restartAfterMs,
+  restartDelayMs,
 } from '../limits.ts';
-import { unavailable, within } from '../within.ts';
-import { type Message, onMessages, sendMessage } from './messages.ts';
+import { pluginUnavailableError, awaitPluginCall } from '../within.ts';
+import { type PluginMessage, readMessages, sendMessage } from './messages.ts';
 
 /** Destination of a plugin's stdout and stderr. Nodes use `ignore`, because the output may contain passwords. */
 export type PluginOutput = 'ignore' | 'inherit';
@@ -26,7 +26,7 @@ export class PluginProcess {
   readonly #file: PluginFile;
   readonly #output: PluginOutput;
   #running: Promise<RunningPlugin> | undefined;
-  #rested: Promise<void> = Promise.resolve();
+  #restartDelay: Promise<void> = Promise.resolve();
   #isClosed = false;
 
   constructor(file: PluginFile, output: PluginOutput) {
@@ -35,35 +35,35 @@ export class PluginProcess {
   }
 
   /** Sends a request to the plugin. Rejects with `unavailable` if no response arrives before the deadline. */
-  async ask(question: Message, signal: AbortSignal): Promise<Message> {
+  async call(request: PluginMessage, signal: AbortSignal): Promise<PluginMessage> {
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(callDeadlineMs)]);
-    const running = await within(
+    const running = await awaitPluginCall(
       deadline,
       this.#file.name,
-      this.#rested.then(() => this.#run()),
+      this.#restartDelay.then(() => this.#ensureRunning()),
     );
-    return await running.ask(question, deadline);
+    return await running.call(request, deadline);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     const running = await this.#running?.catch(() => undefined);
-    await running?.end();
+    await running?.stop();
   }
 
-  async #run(): Promise<RunningPlugin> {
-    if (this.#isClosed) throw unavailable(this.#file.name, 'is closed');
+  async #ensureRunning(): Promise<RunningPlugin> {
+    if (this.#isClosed) throw pluginUnavailableError(this.#file.name, 'is closed');
     this.#running ??= this.#start();
     return await this.#running;
   }
 
   async #start(): Promise<RunningPlugin> {
     try {
-      const source = await readPinned(this.#file);
+      const source = await readVerifiedSource(this.#file);
       return new RunningPlugin(this.#file, { source, output: this.#output }, () => {
         this.#running = undefined;
-        this.#rested = new Promise((resolve) => {
-          setTimeout(resolve, restartAfterMs).unref();
+        this.#restartDelay = new Promise((resolve) => {
+          setTimeout(resolve, restartDelayMs).unref();
         });
       });
     } catch (error) {
@@ -74,24 +74,25 @@ export class PluginProcess {
 }
 
 /** Reads the source and verifies its hash. The file is read only once, so the verified code is the code that runs. */
-async function readPinned({ name, path, sha256 }: PluginFile): Promise<string> {
-  const refuse = (why: string, cause?: unknown): LockstepError =>
+async function readVerifiedSource({ name, path, sha256 }: PluginFile): Promise<string> {
+  const pluginError = (why: string, cause?: unknown): LockstepError =>
     new LockstepError('failed-precondition', `the plugin "${name}" ${why}`, { cause });
   let bytes: Buffer;
   try {
     await using file = await open(path);
-    if ((await file.stat()).size > pluginBytesMax) throw refuse(`has more than ${pluginBytesMax} bytes`);
+    if ((await file.stat()).size > pluginBytesMax) throw pluginError(`has more than ${pluginBytesMax} bytes`);
     bytes = await file.readFile();
   } catch (error) {
-    throw error instanceof LockstepError ? error : refuse("can't be read on this node", error);
+    throw error instanceof LockstepError ? error : pluginError("can't be read on this node", error);
   }
-  const found = createHash('sha256').update(bytes).digest('hex');
-  if (found !== sha256) throw refuse(`has the SHA-256 ${found} on this node, and its configuration pins ${sha256}`);
+  const actualHash = createHash('sha256').update(bytes).digest('hex');
+  if (actualHash !== sha256)
+    throw pluginError(`has the SHA-256 ${actualHash} on this node, and its configuration pins ${sha256}`);
   return bytes.toString('utf8');
 }
 
-interface Waiting {
-  readonly resolve: (answer: Message) => void;
+interface PendingCall {
+  readonly resolve: (answer: PluginMessage) => void;
   readonly reject: (error: LockstepError) => void;
 }
 
@@ -101,7 +102,7 @@ class RunningPlugin {
   readonly #process: ChildProcess;
   readonly #stream: Duplex;
   readonly #ended: Promise<void>;
-  readonly #waiting = new Map<unknown, Waiting>();
+  readonly #waiting = new Map<unknown, PendingCall>();
   #lastId = 0;
 
   constructor(
@@ -112,14 +113,14 @@ class RunningPlugin {
     this.#name = name;
     this.#process = startProcess(output);
     const stream = this.#process.stdio[3];
-    if (!(stream instanceof Duplex)) throw unavailable(name, "can't be started");
+    if (!(stream instanceof Duplex)) throw pluginUnavailableError(name, "can't be started");
     this.#stream = stream;
     const ended = Promise.withResolvers<void>();
     this.#ended = ended.promise;
     const end = (why: string): void => {
       ended.resolve();
       onEnd();
-      for (const { reject } of this.#waiting.values()) reject(unavailable(name, why));
+      for (const { reject } of this.#waiting.values()) reject(pluginUnavailableError(name, why));
       this.#waiting.clear();
     };
     this.#process.once('error', () => end("can't be started"));
@@ -135,45 +136,46 @@ class RunningPlugin {
     // No response can arrive once the pipe is broken, so kill the process.
     stream.on('error', () => this.#kill());
     stream.on('close', () => this.#kill());
-    onMessages(
+    readMessages(
       stream,
       (answer) => {
-        const asked = this.#waiting.get(answer['id']);
+        const pending = this.#waiting.get(answer['id']);
         this.#waiting.delete(answer['id']);
-        if (asked === undefined) onViolation('a response matches no request');
-        else asked.resolve(answer);
+        if (pending === undefined) onViolation('a response matches no request');
+        else pending.resolve(answer);
       },
       onViolation,
     );
     sendMessage(stream, { source, isTypeScript: path.endsWith('.ts') });
   }
 
-  async ask(question: Message, signal: AbortSignal): Promise<Message> {
-    if (this.#waiting.size >= callsAtOnceMax) throw unavailable(this.#name, `already has ${callsAtOnceMax} calls in flight`);
-    if (!this.#stream.writable) throw unavailable(this.#name, 'has just exited');
+  async call(request: PluginMessage, signal: AbortSignal): Promise<PluginMessage> {
+    if (this.#waiting.size >= concurrentCallsMax)
+      throw pluginUnavailableError(this.#name, `already has ${concurrentCallsMax} calls in flight`);
+    if (!this.#stream.writable) throw pluginUnavailableError(this.#name, 'has just exited');
     this.#lastId += 1;
     const id = this.#lastId;
-    const answered = new Promise<Message>((resolve, reject) => {
+    const response = new Promise<PluginMessage>((resolve, reject) => {
       this.#waiting.set(id, { resolve, reject });
     });
-    sendMessage(this.#stream, { ...question, id });
+    sendMessage(this.#stream, { ...request, id });
     try {
-      return await within(signal, this.#name, answered);
+      return await awaitPluginCall(signal, this.#name, response);
     } finally {
-      if (this.#waiting.has(id)) this.#giveUp(id);
+      if (this.#waiting.has(id)) this.#cancel(id);
     }
   }
 
-  async end(): Promise<void> {
+  async stop(): Promise<void> {
     this.#kill();
     await this.#ended;
   }
 
-  #giveUp(id: number): void {
+  #cancel(id: number): void {
     sendMessage(this.#stream, { giveUp: id });
     setTimeout(() => {
       if (this.#waiting.has(id)) this.#kill();
-    }, giveUpMs).unref();
+    }, unresponsiveTimeoutMs).unref();
   }
 
   #kill(): void {
@@ -186,11 +188,11 @@ class RunningPlugin {
  * Lockstep packages that it needs.
  */
 function startProcess(output: PluginOutput): ChildProcess {
-  const own = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
+  const packageRoot = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
   const contract = dirname(dirname(createRequire(import.meta.url).resolve('@lockstep/contract/errors')));
   const options = [
     '--permission',
-    `--allow-fs-read=${own}`,
+    `--allow-fs-read=${packageRoot}`,
     `--allow-fs-read=${contract}`,
     `--max-old-space-size=${heapMebibytesMax}`,
     '--disable-warning=ExperimentalWarning',

@@ -4,13 +4,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { redact } from '@lockstep/contract/redact';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
-import type { ConnectionDetails, Credential, Database, DatabaseKind, Told } from '../database.ts';
+import type { ConnectionDetails, Credential, Database, DatabaseKind, StatementLogger } from '../database.ts';
 import { errorLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
 import { type PluginOutput, PluginProcess } from './plugin-process.ts';
 
 /** Opens a plugin written with `defineDatabasePlugin`. */
-export function openScript(
+export function openScriptPlugin(
   file: PluginFile,
   output: PluginOutput,
 ): DatabaseKind & { readonly close: () => Promise<void> } {
@@ -29,44 +29,44 @@ export function openScript(
 function openDatabase(
   plugin: PluginProcess,
   { fields, password }: ConnectionDetails,
-  told: Told | undefined,
+  told: StatementLogger | undefined,
 ): Database {
   const { username = '' } = fields;
   const connection = { settings: fields, username, password: password?.revealText() ?? '' };
-  const ask = async (method: string, user: JsonObject, signal: AbortSignal): Promise<unknown> => {
-    const answer = await plugin.ask({ method, connection, user }, signal);
-    const hide = (text: unknown): string => redact(String(text), [connection.password, user['password']]);
-    if (Array.isArray(answer['told'])) for (const statement of answer['told']) told?.(hide(statement));
+  const call = async (method: string, user: JsonObject, signal: AbortSignal): Promise<unknown> => {
+    const answer = await plugin.call({ method, connection, user }, signal);
+    const redactPasswords = (text: unknown): string => redact(String(text), [connection.password, user['password']]);
+    if (Array.isArray(answer['told'])) for (const statement of answer['told']) told?.(redactPasswords(statement));
     const { error } = answer;
     if (!isObject(error)) return answer['value'];
-    const message = hide(error['message']).slice(0, errorLengthMax);
+    const message = redactPasswords(error['message']).slice(0, errorLengthMax);
     if (error['kind'] === 'login-refused') throw new LoginRefused(message);
     throw new LockstepError(error['kind'] === 'unavailable' ? 'unavailable' : 'failed-precondition', message);
   };
   return {
-    verify: async (signal) => void (await ask('verify', {}, signal)),
+    verify: async (signal) => void (await call('verify', {}, signal)),
     createUser: async ({ credential, ...user }, signal) =>
-      void (await ask('createUser', { ...user, password: passwordOf(credential) }, signal)),
+      void (await call('createUser', { ...user, password: revealPassword(credential) }, signal)),
     changeUser: async ({ credential, ...user }, signal) =>
-      void (await ask('changePassword', { ...user, password: passwordOf(credential) }, signal)),
-    extendUser: async (user, signal) => void (await ask('extendUser', { ...user }, signal)),
-    dropUser: async (user, signal) => void (await ask('dropUser', { ...user }, signal)),
+      void (await call('changePassword', { ...user, password: revealPassword(credential) }, signal)),
+    extendUser: async (user, signal) => void (await call('extendUser', { ...user }, signal)),
+    dropUser: async (user, signal) => void (await call('dropUser', { ...user }, signal)),
     listUsers: async (signal) => {
-      const names = await ask('listUsers', {}, signal);
+      const names = await call('listUsers', {}, signal);
       if (Array.isArray(names)) return names.map(String);
-      throw new LockstepError('failed-precondition', 'the plugin\'s listUsers did not return an array');
+      throw new LockstepError('failed-precondition', "the plugin's listUsers did not return an array");
     },
-    canLogIn: async (account, signal) => (await ask('canLogIn', plainAccount(account), signal)) === true,
+    canLogIn: async (account, signal) => (await call('canLogIn', revealAccount(account), signal)) === true,
     // The process stays running, because other connections share it.
     close: async () => undefined,
   };
 }
 
-function plainAccount(account: { readonly username: string; readonly password: Secret }): JsonObject {
+function revealAccount(account: { readonly username: string; readonly password: Secret }): JsonObject {
   return { username: account.username, password: account.password.revealText() };
 }
 
-function passwordOf(credential: Credential): string {
+function revealPassword(credential: Credential): string {
   if (credential.type === 'password') return credential.password.revealText();
   throw new LockstepError('failed-precondition', 'script plugins support only password credentials');
 }

@@ -1,12 +1,12 @@
 import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { pem } from '@lockstep/x509/pem';
-import { answerBytesMax, callDeadlineMs } from '../limits.ts';
+import { responseBytesMax, callDeadlineMs } from '../limits.ts';
 import type { Handshake } from './handshake.ts';
-import { type Method, streamOutput } from './messages.ts';
-import type { OwnCertificate } from './own-certificate.ts';
+import { type GrpcMethod, streamOutputMethod } from './messages.ts';
+import type { PluginClientIdentity } from './own-certificate.ts';
 
 /** A failed gRPC call: an error returned by the plugin, or a transport failure. */
-export class CallFailed extends Error {
+export class PluginCallError extends Error {
   readonly status: status;
 
   constructor(code: status, message: string) {
@@ -16,17 +16,17 @@ export class CallFailed extends Error {
 }
 
 /** A gRPC client for one plugin process, using mutual TLS with ephemeral certificates. */
-export class Calls {
+export class PluginGrpcClient {
   readonly #client: Client;
 
-  constructor({ target, certificate }: Handshake, own: OwnCertificate) {
-    const [authority, key, chain] = [pem('CERTIFICATE', certificate), own.key, own.certificate].map((text) =>
+  constructor({ target, certificate }: Handshake, identity: PluginClientIdentity) {
+    const [ca, key, chain] = [pem('CERTIFICATE', certificate), identity.key, identity.certificate].map((text) =>
       Buffer.from(text),
     );
-    this.#client = new Client(target, credentials.createSsl(authority, key, chain), {
+    this.#client = new Client(target, credentials.createSsl(ca, key, chain), {
       'grpc.ssl_target_name_override': 'localhost',
       'grpc.default_authority': 'localhost',
-      'grpc.max_receive_message_length': answerBytesMax,
+      'grpc.max_receive_message_length': responseBytesMax,
       'grpc.use_local_subchannel_pool': 1,
       'grpc.enable_retries': 0,
       'grpc.service_config_disable_resolution': 1,
@@ -36,8 +36,8 @@ export class Calls {
   }
 
   /** Makes a unary call. Rejects with `PluginCallError` on failure. */
-  async ask<Q, R>(
-    { path, request, reply }: Method<Q, R>,
+  async call<Q, R>(
+    { path, request, reply }: GrpcMethod<Q, R>,
     asked: Q,
     { signal, instance }: { readonly signal: AbortSignal; readonly instance?: string | undefined },
   ): Promise<R> {
@@ -53,8 +53,8 @@ export class Calls {
       asked,
       metadata,
       (error: ServiceError | null, value?: R) => {
-        if (error !== null) answer.reject(new CallFailed(error.code, error.details));
-        else if (value === undefined) answer.reject(new CallFailed(status.INTERNAL, 'missing response'));
+        if (error !== null) answer.reject(new PluginCallError(error.code, error.details));
+        else if (value === undefined) answer.reject(new PluginCallError(status.INTERNAL, 'missing response'));
         else answer.resolve(value);
       },
     );
@@ -69,10 +69,10 @@ export class Calls {
   }
 
   /** Consumes the plugin's output stream. Otherwise the plugin would block when it prints. */
-  hearOutput(hear: (length: number) => void): void {
-    const { path, request, reply } = streamOutput;
+  drainOutput(onOutput: (length: number) => void): void {
+    const { path, request, reply } = streamOutputMethod;
     const stream = this.#client.makeServerStreamRequest(path, request.encode, reply.decode, {});
-    stream.on('data', ({ data }: { readonly data: Uint8Array }) => hear(data.length));
+    stream.on('data', ({ data }: { readonly data: Uint8Array }) => onOutput(data.length));
     // Older plugins do not implement the output stream.
     stream.on('error', () => undefined);
   }

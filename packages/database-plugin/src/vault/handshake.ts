@@ -8,7 +8,7 @@ const magicCookie = { VAULT_DATABASE_PLUGIN: '926a0820-aea2-be28-51d6-83cdf00e8e
 /** Supported protocol versions. Version 5 serves one connection per process; version 6 supports multiplexing. */
 const versions: readonly number[] = [5, 6];
 
-export function handshakeEnvironment(of: {
+export function buildHandshakeEnvironment(of: {
   readonly certificatePem: string;
   /** Directory in which the plugin creates its socket. */
   readonly folder: string;
@@ -38,13 +38,13 @@ export interface Handshake {
 }
 
 /** Parses a handshake line such as `1|6|unix|/tmp/plugin1|grpc|MII…`. Throws `failed-precondition` if it is invalid. */
-export function readHandshake(line: string, folder: string): Handshake {
+export function parseHandshake(line: string, folder: string): Handshake {
   const [core, version, network, address = '', protocol, certificate = ''] = line.trim().split('|');
   const refuse = (why: string): never => {
     throw new LockstepError('failed-precondition', why);
   };
   if (core !== '1' || version === undefined || network === undefined)
-    refuse('does not implement Vault\'s plugin protocol: its first line must be 1|5|unix|…');
+    refuse("does not implement Vault's plugin protocol: its first line must be 1|5|unix|…");
   if (!versions.includes(Number(version)))
     refuse(
       `uses version ${JSON.stringify(version)} of the database protocol, but ${versions.join(' or ')} is required`,
@@ -54,12 +54,13 @@ export function readHandshake(line: string, folder: string): Handshake {
   if (!/^[A-Za-z0-9+/]+={0,2}$/.test(certificate)) refuse('provided a certificate that is not valid base64');
   return {
     version: Number(version),
-    target: targetOf(network, address, folder) ?? refuse('must listen on loopback or on a socket in its own directory'),
+    target:
+      toGrpcTarget(network, address, folder) ?? refuse('must listen on loopback or on a socket in its own directory'),
     certificate: Buffer.from(certificate, 'base64'),
   };
 }
 
-function targetOf(network: string | undefined, address: string, folder: string): string | undefined {
+function toGrpcTarget(network: string | undefined, address: string, folder: string): string | undefined {
   if (network === 'unix')
     return /^\/[\w.-]+$/.test(address.slice(folder.length)) && address.startsWith(folder)
       ? `unix:${address}`

@@ -1,19 +1,19 @@
 import type { Readable } from 'node:stream';
 import { isObject } from '@lockstep/contract/fields';
-import { lastLineLengthMax, lastLinesMax } from '../limits.ts';
+import { stderrLineLengthMax, stderrLinesMax } from '../limits.ts';
 
 /** Retains the last lines of a process's stderr, to explain why it exited. */
-export class LastWords {
+export class StderrTail {
   readonly #lines: string[] = [];
   #rest = '';
 
-  constructor(from: Readable) {
-    from.setEncoding('utf8');
-    from.on('data', (piece: string) => {
+  constructor(stream: Readable) {
+    stream.setEncoding('utf8');
+    stream.on('data', (piece: string) => {
       const lines = (this.#rest + piece).split('\n');
       // Truncate long lines to bound memory use.
-      this.#rest = (lines.pop() ?? '').slice(0, lastLineLengthMax);
-      for (const line of lines.slice(-lastLinesMax)) this.#hear(line);
+      this.#rest = (lines.pop() ?? '').slice(0, stderrLineLengthMax);
+      for (const line of lines.slice(-stderrLinesMax)) this.#addLine(line);
     });
   }
 
@@ -23,16 +23,16 @@ export class LastWords {
     return lines.find((line) => /^(panic|fatal error): /.test(line)) ?? lines.at(-1) ?? '';
   }
 
-  #hear(line: string): void {
-    const text = wordsOf(line).trim().slice(0, lastLineLengthMax);
+  #addLine(line: string): void {
+    const text = extractMessage(line).trim().slice(0, stderrLineLengthMax);
     if (text === '') return;
     this.#lines.push(text);
-    if (this.#lines.length > lastLinesMax) this.#lines.shift();
+    if (this.#lines.length > stderrLinesMax) this.#lines.shift();
   }
 }
 
 /** Extracts the message from a JSON log line. Entries below warning level yield an empty string. */
-function wordsOf(line: string): string {
+function extractMessage(line: string): string {
   if (!line.startsWith('{')) return line;
   try {
     const entry: unknown = JSON.parse(line);

@@ -14,13 +14,13 @@ import {
 } from '@lockstep/contract/wire';
 
 /** A gRPC method's path and its request and response codecs. */
-export interface Method<Request, Reply> {
+export interface GrpcMethod<Request, Reply> {
   readonly path: string;
   readonly request: Codec<Request>;
   readonly reply: Codec<Reply>;
 }
 
-export type Nothing = { readonly [name: string]: never };
+export type EmptyMessage = { readonly [name: string]: never };
 
 /** Statements as configured on the role or connection. The plugin substitutes the username and password. */
 export interface Statements {
@@ -61,20 +61,21 @@ export interface DeleteUserRequest {
   readonly statements: Statements | undefined;
 }
 
-const nothing: MessageCodec<Nothing> = message({});
+const empty: MessageCodec<EmptyMessage> = message({});
 const statements: MessageCodec<Statements> = message({ commands: repeatedText(1) });
 const timestamp: MessageCodec<Timestamp> = message({ seconds: uint(1) });
 
-const database = (name: string): string => `/dbplugin.v5.Database/${name}`;
+const databaseMethodPath = (name: string): string => `/dbplugin.v5.Database/${name}`;
 
-export const initialize: Method<{ readonly config: Uint8Array; readonly isVerified: boolean }, Nothing> = {
-  path: database('Initialize'),
-  request: message({ config: bytes(1), isVerified: bool(2) }),
-  reply: nothing,
-};
+export const initializeMethod: GrpcMethod<{ readonly config: Uint8Array; readonly isVerified: boolean }, EmptyMessage> =
+  {
+    path: databaseMethodPath('Initialize'),
+    request: message({ config: bytes(1), isVerified: bool(2) }),
+    reply: empty,
+  };
 
-export const newUser: Method<NewUserRequest, { readonly username: string }> = {
-  path: database('NewUser'),
+export const newUser: GrpcMethod<NewUserRequest, { readonly username: string }> = {
+  path: databaseMethodPath('NewUser'),
   request: message({
     name: embed(1, message({ displayName: text(1), roleName: text(2) })),
     password: text(2),
@@ -88,8 +89,8 @@ export const newUser: Method<NewUserRequest, { readonly username: string }> = {
   reply: message({ username: text(1) }),
 };
 
-export const updateUser: Method<UpdateUserRequest, Nothing> = {
-  path: database('UpdateUser'),
+export const updateUser: GrpcMethod<UpdateUserRequest, EmptyMessage> = {
+  path: databaseMethodPath('UpdateUser'),
   request: message({
     username: text(1),
     password: embed(2, message({ password: text(1), statements: embed(2, statements) })),
@@ -97,41 +98,45 @@ export const updateUser: Method<UpdateUserRequest, Nothing> = {
     publicKey: embed(4, message({ key: bytes(1), statements: embed(2, statements) })),
     credentialType: uint(5),
   }),
-  reply: nothing,
+  reply: empty,
 };
 
-export const deleteUser: Method<DeleteUserRequest, Nothing> = {
-  path: database('DeleteUser'),
+export const deleteUser: GrpcMethod<DeleteUserRequest, EmptyMessage> = {
+  path: databaseMethodPath('DeleteUser'),
   request: message({ username: text(1), statements: embed(2, statements) }),
-  reply: nothing,
+  reply: empty,
 };
 
-export const closeDatabase: Method<Nothing, Nothing> = { path: database('Close'), request: nothing, reply: nothing };
+export const closeDatabaseMethod: GrpcMethod<EmptyMessage, EmptyMessage> = {
+  path: databaseMethodPath('Close'),
+  request: empty,
+  reply: empty,
+};
 
 /** Queries whether one process can serve several connections, identified by the `multiplex_id` metadata. */
-export const multiplexingSupport: Method<Nothing, { readonly isSupported: boolean }> = {
+export const multiplexingSupportMethod: GrpcMethod<EmptyMessage, { readonly isSupported: boolean }> = {
   path: '/pluginutil.multiplexing.PluginMultiplexing/MultiplexingSupport',
-  request: nothing,
+  request: empty,
   reply: message({ isSupported: bool(1) }),
 };
 
 /** The standard gRPC health check. Status 1 means SERVING. */
-export const health: Method<{ readonly name: string }, { readonly status: number }> = {
+export const healthCheckMethod: GrpcMethod<{ readonly name: string }, { readonly status: number }> = {
   path: '/grpc.health.v1.Health/Check',
   request: message({ name: text(1) }),
   reply: message({ status: uint(1) }),
 };
 
-export const shutdown: Method<Nothing, Nothing> = {
+export const shutdownMethod: GrpcMethod<EmptyMessage, EmptyMessage> = {
   path: '/plugin.GRPCController/Shutdown',
-  request: nothing,
-  reply: nothing,
+  request: empty,
+  reply: empty,
 };
 
 /** Streams the output that the plugin prints after the handshake. */
-export const streamOutput: Method<Nothing, { readonly data: Uint8Array }> = {
+export const streamOutputMethod: GrpcMethod<EmptyMessage, { readonly data: Uint8Array }> = {
   path: '/plugin.GRPCStdio/StreamStdio',
-  request: nothing,
+  request: empty,
   reply: message({ data: bytes(2) }),
 };
 
@@ -141,7 +146,15 @@ export function encodeStruct(object: JsonObject): Buffer {
     Object.entries(object).flatMap(([name, value]) =>
       value === undefined
         ? []
-        : [delimited(1, Buffer.concat([delimited(1, Buffer.from(name)), delimited(2, encodeValue(value))]))],
+        : [
+            encodeLengthDelimited(
+              1,
+              Buffer.concat([
+                encodeLengthDelimited(1, Buffer.from(name)),
+                encodeLengthDelimited(2, encodeValue(value)),
+              ]),
+            ),
+          ],
     ),
   );
 }
@@ -150,20 +163,21 @@ export function encodeStruct(object: JsonObject): Buffer {
 function encodeValue(value: Json): Buffer {
   if (value === null) return Buffer.from([0x08, 0]);
   if (typeof value === 'boolean') return Buffer.from([0x20, value ? 1 : 0]);
-  if (typeof value === 'string') return delimited(3, Buffer.from(value));
+  if (typeof value === 'string') return encodeLengthDelimited(3, Buffer.from(value));
   if (typeof value === 'number') {
     const encoded = Buffer.alloc(9, 0x11);
     encoded.writeDoubleLE(value, 1);
     return encoded;
   }
-  if (isList(value)) return delimited(6, Buffer.concat(value.map((one) => delimited(1, encodeValue(one)))));
-  return delimited(5, encodeStruct(value));
+  if (isList(value))
+    return encodeLengthDelimited(6, Buffer.concat(value.map((item) => encodeLengthDelimited(1, encodeValue(item)))));
+  return encodeLengthDelimited(5, encodeStruct(value));
 }
 
 function isList(value: Json): value is readonly Json[] {
   return Array.isArray(value);
 }
 
-function delimited(number: number, value: Uint8Array): Buffer {
+function encodeLengthDelimited(number: number, value: Uint8Array): Buffer {
   return message({ value: optionalBytes(number) }).encode({ value });
 }

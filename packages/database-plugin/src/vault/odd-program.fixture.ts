@@ -2,10 +2,10 @@ import { createHash, X509Certificate } from 'node:crypto';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
-import { makeCertificate } from './own-certificate.ts';
+import { generateClientIdentity } from './own-certificate.ts';
 
 /** Writes an executable and returns its plugin entry, pinned to its SHA-256. */
-export function writeProgram(path: string, text: string): PluginFile {
+export function writePluginExecutable(path: string, text: string): PluginFile {
   writeFileSync(path, text);
   chmodSync(path, 0o700);
   const sha256 = createHash('sha256').update(readFileSync(path)).digest('hex');
@@ -18,10 +18,10 @@ export function writeProgram(path: string, text: string): PluginFile {
  * @param methods - Source of an object that maps gRPC method names to `(request, reply)` handlers, which receive and
  * send raw bytes.
  */
-export async function oddProgram(methods: string): Promise<string> {
-  const { certificate, key } = await makeCertificate();
+export async function buildFakePluginSource(methods: string): Promise<string> {
+  const { certificate, key } = await generateClientIdentity();
   const grpc = createRequire(import.meta.url).resolve('@grpc/grpc-js');
-  const shown = new X509Certificate(certificate).raw.toString('base64').replace(/=+$/, '');
+  const encodedCertificate = new X509Certificate(certificate).raw.toString('base64').replace(/=+$/, '');
   return `#!${process.execPath}
 const grpc = require(${JSON.stringify(grpc)});
 const methods = { Initialize: (_request, reply) => reply(Buffer.alloc(0)), ...(${methods}) };
@@ -41,6 +41,6 @@ const credentials = grpc.ServerCredentials.createSsl(
   true,
 );
 const socket = process.env.PLUGIN_UNIX_SOCKET_DIR + '/plugin1';
-server.bindAsync('unix:' + socket, credentials, () => console.log('1|5|unix|' + socket + '|grpc|${shown}'));
+server.bindAsync('unix:' + socket, credentials, () => console.log('1|5|unix|' + socket + '|grpc|${encodedCertificate}'));
 `;
 }

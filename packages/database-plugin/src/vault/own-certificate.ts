@@ -1,22 +1,22 @@
 import { randomBytes } from 'node:crypto';
-import { extendedKeyUsage, keyUsage, leafConstraints, subjectAltName } from '@lockstep/x509/extensions';
-import { noNames } from '@lockstep/x509/general-names';
+import { extendedKeyUsage, keyUsage, leafBasicConstraints, subjectAltName } from '@lockstep/x509/extensions';
+import { emptyAlternativeNames } from '@lockstep/x509/general-names';
 import { generateKey } from '@lockstep/x509/generate-key';
 import { pem } from '@lockstep/x509/pem';
-import { drawSerial } from '@lockstep/x509/serials';
-import { signatureAlgorithm, signingKey } from '@lockstep/x509/sign-der';
-import { subjectName } from '@lockstep/x509/subject';
+import { generateSerial } from '@lockstep/x509/serials';
+import { selectSignatureAlgorithm, loadSigningKey } from '@lockstep/x509/sign-der';
+import { buildSubjectName } from '@lockstep/x509/subject';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 
 /** The PEM certificate and key that authenticate this node to one plugin process, which trusts no other client. */
-export interface OwnCertificate {
+export interface PluginClientIdentity {
   readonly certificate: string;
   readonly key: string;
 }
 
 const spec = { type: 'ec', bits: 256 } as const;
 /** Effectively unlimited validity. The key is discarded with the process, so no clock is needed. */
-const always = { notBeforeMs: 0, notAfterMs: Date.UTC(2999, 0) };
+const validity = { notBeforeMs: 0, notAfterMs: Date.UTC(2999, 0) };
 const purposes = {
   server_flag: true,
   client_flag: true,
@@ -26,24 +26,24 @@ const purposes = {
   ext_key_usage_oids: [],
 };
 
-export async function makeCertificate(): Promise<OwnCertificate> {
-  const { publicKey, pkcs8 } = await generateKey({ random: randomBytes, offload: neverOffloaded }, spec);
-  const signing = signingKey({ ...spec, pkcs8 });
-  const name = subjectName([], { commonName: 'localhost', serialNumber: undefined, userIds: [] });
+export async function generateClientIdentity(): Promise<PluginClientIdentity> {
+  const { publicKey, pkcs8 } = await generateKey({ random: randomBytes, offload: rejectOffload }, spec);
+  const signing = loadSigningKey({ ...spec, pkcs8 });
+  const name = buildSubjectName([], { commonName: 'localhost', serialNumber: undefined, userIds: [] });
   const extensions = [
-    leafConstraints,
+    leafBasicConstraints,
     keyUsage([0], spec.type),
     extendedKeyUsage(purposes),
-    subjectAltName({ ...noNames, dns: ['localhost'] }, { isSubjectEmpty: false }),
+    subjectAltName({ ...emptyAlternativeNames, dns: ['localhost'] }, { isSubjectEmpty: false }),
   ].filter((extension) => extension !== undefined);
   const der = writeCertificate(
-    { serial: drawSerial(randomBytes), issuer: name, subject: name, ...always, spki: publicKey.spki, extensions },
+    { serial: generateSerial(randomBytes), issuer: name, subject: name, ...validity, spki: publicKey.spki, extensions },
     signing,
-    signatureAlgorithm(signing.record),
+    selectSignatureAlgorithm(signing.record),
   );
   return { certificate: `${pem('CERTIFICATE', der)}\n`, key: `${pem('PRIVATE KEY', pkcs8)}\n` };
 }
 
-function neverOffloaded(): never {
+function rejectOffload(): never {
   throw new Error('invariant broken: EC key generation must not use a worker');
 }

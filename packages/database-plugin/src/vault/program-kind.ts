@@ -1,10 +1,10 @@
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { DatabaseKind } from '../database.ts';
-import { VaultDatabase } from './vault-database.ts';
+import { VaultPluginDatabase } from './vault-database.ts';
 import { VaultPlugin } from './vault-plugin.ts';
 
 /** Opens an unmodified executable that implements Vault's database plugin protocol. */
-export function openProgram(file: PluginFile): DatabaseKind & { readonly close: () => Promise<void> } {
+export function openVaultPlugin(file: PluginFile): DatabaseKind & { readonly close: () => Promise<void> } {
   const plugin = new VaultPlugin(file);
   return {
     names: [file.name],
@@ -13,7 +13,7 @@ export function openProgram(file: PluginFile): DatabaseKind & { readonly close: 
     // At most 30 simple characters, because the protocol does not expose the database's username limits.
     usernameTemplate: '{{ printf "v_%s_%s" (.RoleName | truncate 7 | replace "-" "_") (random 20) }}',
     usernameLengthMax: 255,
-    open: (details, told) => new VaultDatabase(plugin, details, told),
+    open: (details, told) => new VaultPluginDatabase(plugin, details, told),
     close: async () => await plugin.close(),
   };
 }

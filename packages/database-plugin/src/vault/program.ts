@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
-import { handshakeLengthMax, outputBytesMax, outputEveryMs } from '../limits.ts';
-import { LastWords } from './last-words.ts';
+import { handshakeLengthMax, outputBytesMax, outputWindowMs } from '../limits.ts';
+import { StderrTail } from './last-words.ts';
 
-export interface ProgramStart {
+export interface SupervisedProcessOptions {
   readonly path: string;
   readonly args: readonly string[];
   readonly env: { readonly [name: string]: string };
@@ -15,20 +15,20 @@ export interface ProgramStart {
  * Shell script that forks a watchdog, then execs the program. When the node exits, stdin closes and the watchdog
  * deletes the directory and kills the process group. The watchdog starts first, so the program is never unsupervised.
  */
-const script = `exec 3<&0
+const watchdogScript = `exec 3<&0
 (read -r line <&3; PATH=/usr/bin:/bin rm -rf "$0"; kill -9 -$$) >/dev/null 2>&1 &
 exec "$@" </dev/null 3<&-`;
 
 /** A third-party process that is killed, along with its children, when the node exits or crashes. */
-export class Program {
+export class SupervisedProcess {
   /** The first line of stdout. Rejects if the process exits before printing one. */
   readonly firstLine: Promise<string>;
   /** Resolves on exit with a description such as `exited (exit code 1): no such option`. */
   readonly ended: Promise<string>;
   readonly #child: ChildProcess;
 
-  constructor({ path, args, env, folder }: ProgramStart) {
-    const child = spawn('/bin/sh', ['-c', script, folder, path, ...args], {
+  constructor({ path, args, env, folder }: SupervisedProcessOptions) {
+    const child = spawn('/bin/sh', ['-c', watchdogScript, folder, path, ...args], {
       env,
       cwd: folder,
       // Start a new process group.
@@ -40,7 +40,7 @@ export class Program {
     const ended = Promise.withResolvers<string>();
     this.ended = ended.promise;
     child.once('error', (error) => ended.resolve(`can't be started: ${error.message}`));
-    const words = new LastWords(child.stderr);
+    const stderrTail = new StderrTail(child.stderr);
     child.once('exit', () => {
       // Surviving child processes could keep the output pipes open.
       this.kill();
@@ -50,10 +50,10 @@ export class Program {
       }, 100).unref();
     });
     child.once('close', (code, signal) => {
-      const how = `exited (${signal ?? `exit code ${code}`})`;
-      ended.resolve(words.reason === '' ? how : `${how}: ${words.reason}`);
+      const exitDescription = `exited (${signal ?? `exit code ${code}`})`;
+      ended.resolve(stderrTail.reason === '' ? exitDescription : `${exitDescription}: ${stderrTail.reason}`);
     });
-    this.firstLine = firstLineOf(child.stdout, this.ended);
+    this.firstLine = readFirstLine(child.stdout, this.ended);
     // Avoid an unhandled rejection. The exit is also reported through `ended`.
     this.firstLine.catch(() => undefined);
     const meter = new OutputMeter(() => this.kill());
@@ -72,23 +72,23 @@ export class Program {
   }
 }
 
-async function firstLineOf(from: Readable, ended: Promise<string>): Promise<string> {
+async function readFirstLine(stream: Readable, ended: Promise<string>): Promise<string> {
   const line = Promise.withResolvers<string>();
   let heard = '';
-  const hear = (piece: string): void => {
+  const onData = (piece: string): void => {
     heard += piece;
     const end = heard.indexOf('\n');
     if (end === -1 && heard.length <= handshakeLengthMax) return;
-    from.off('data', hear);
+    stream.off('data', onData);
     line.resolve(heard.slice(0, end === -1 ? handshakeLengthMax : end));
     heard = '';
   };
-  from.setEncoding('utf8');
-  from.on('data', hear);
+  stream.setEncoding('utf8');
+  stream.on('data', onData);
   return await Promise.race([
     line.promise,
-    ended.then((how) => {
-      throw new Error(how);
+    ended.then((exitDescription) => {
+      throw new Error(exitDescription);
     }),
   ]);
 }
@@ -103,7 +103,7 @@ export class OutputMeter {
     this.#onFlood = onFlood;
     this.#timer = setInterval(() => {
       this.#length = 0;
-    }, outputEveryMs);
+    }, outputWindowMs);
     this.#timer.unref();
   }
 

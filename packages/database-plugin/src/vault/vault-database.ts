@@ -3,37 +3,37 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { redact } from '@lockstep/contract/redact';
 import type { JsonObject } from '@lockstep/contract/json';
 import type {
-  ChangedUser,
+  ChangeUserParams,
   ConnectionDetails,
   Credential,
   Database,
-  DroppedUser,
-  ExtendedUser,
-  NewUser,
-  Told,
+  DropUserParams,
+  ExtendUserParams,
+  CreateUserParams,
+  StatementLogger,
 } from '../database.ts';
 import { callDeadlineMs, errorLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
-import { secretSettings } from '../secret-settings.ts';
-import { unavailable, within } from '../within.ts';
-import { CallFailed } from './calls.ts';
-import { credentialTypes, deleteUser, type Method, newUser, updateUser } from './messages.ts';
+import { listSecretSettings } from '../secret-settings.ts';
+import { pluginUnavailableError, awaitPluginCall } from '../within.ts';
+import { PluginCallError } from './calls.ts';
+import { credentialTypes, deleteUser, type GrpcMethod, newUser, updateUser } from './messages.ts';
 import type { VaultPlugin } from './vault-plugin.ts';
-import { VaultSession } from './vault-session.ts';
+import { VaultPluginSession } from './vault-session.ts';
 
 /**
  * A `Database` backed by a Vault plugin. The protocol has no `verify` or `canLogIn`, so both open a new session to test
  * the login.
  */
-export class VaultDatabase implements Database {
+export class VaultPluginDatabase implements Database {
   readonly #plugin: VaultPlugin;
   readonly #config: JsonObject;
   readonly #password: string;
-  readonly #told: Told;
-  #session: Promise<VaultSession> | undefined;
+  readonly #told: StatementLogger;
+  #session: Promise<VaultPluginSession> | undefined;
   #isClosed = false;
 
-  constructor(plugin: VaultPlugin, { fields, password }: ConnectionDetails, told: Told = () => undefined) {
+  constructor(plugin: VaultPlugin, { fields, password }: ConnectionDetails, told: StatementLogger = () => undefined) {
     this.#plugin = plugin;
     this.#password = password?.revealText() ?? '';
     this.#told = told;
@@ -45,48 +45,48 @@ export class VaultDatabase implements Database {
     await this.#logIn(this.#config, signal);
   }
 
-  async createUser(user: NewUser, signal: AbortSignal): Promise<string | undefined> {
+  async createUser(user: CreateUserParams, signal: AbortSignal): Promise<string | undefined> {
     const { username, statements, rollbackStatements, expiresMs } = user;
-    const credential = wordsOf(user.credential);
-    this.#tell('NewUser', username, statements);
+    const credential = toCredentialFields(user.credential);
+    this.#logCall('NewUser', username, statements);
     const asked = {
       name: { displayName: '', roleName: username },
       ...credential,
-      expiration: secondsOf(expiresMs),
+      expiration: toTimestamp(expiresMs),
       statements: { commands: statements },
       rollbackStatements: { commands: rollbackStatements },
     };
-    const made = await this.#ask(newUser, asked, { signal, secret: credential.password });
+    const made = await this.#call(newUser, asked, { signal, secret: credential.password });
     if (made.username === '')
       throw new LockstepError('failed-precondition', `the plugin "${this.#plugin.name}" returned no username`);
     return made.username === username ? undefined : made.username;
   }
 
-  async changeUser({ username, credential, statements }: ChangedUser, signal: AbortSignal): Promise<void> {
-    const { password, publicKey, credentialType } = wordsOf(credential);
-    this.#tell('UpdateUser', username, statements);
-    const by = { statements: { commands: statements } };
+  async changeUser({ username, credential, statements }: ChangeUserParams, signal: AbortSignal): Promise<void> {
+    const { password, publicKey, credentialType } = toCredentialFields(credential);
+    this.#logCall('UpdateUser', username, statements);
+    const statementFields = { statements: { commands: statements } };
     const change =
       credential.type === 'password'
-        ? { password: { password, ...by }, publicKey: undefined }
-        : { password: undefined, publicKey: { key: publicKey, ...by } };
-    await this.#ask(
+        ? { password: { password, ...statementFields }, publicKey: undefined }
+        : { password: undefined, publicKey: { key: publicKey, ...statementFields } };
+    await this.#call(
       updateUser,
       { username, ...change, expiration: undefined, credentialType },
       { signal, secret: password },
     );
   }
 
-  async extendUser({ username, expiresMs, statements }: ExtendedUser, signal: AbortSignal): Promise<void> {
-    this.#tell('UpdateUser', username, statements);
-    const change = { at: secondsOf(expiresMs), statements: { commands: statements } };
+  async extendUser({ username, expiresMs, statements }: ExtendUserParams, signal: AbortSignal): Promise<void> {
+    this.#logCall('UpdateUser', username, statements);
+    const change = { at: toTimestamp(expiresMs), statements: { commands: statements } };
     const others = { password: undefined, publicKey: undefined, credentialType: credentialTypes.password };
-    await this.#ask(updateUser, { username, ...others, expiration: change }, { signal });
+    await this.#call(updateUser, { username, ...others, expiration: change }, { signal });
   }
 
-  async dropUser({ username, statements }: DroppedUser, signal: AbortSignal): Promise<void> {
-    this.#tell('DeleteUser', username, statements);
-    await this.#ask(deleteUser, { username, statements: { commands: statements } }, { signal });
+  async dropUser({ username, statements }: DropUserParams, signal: AbortSignal): Promise<void> {
+    this.#logCall('DeleteUser', username, statements);
+    await this.#call(deleteUser, { username, statements: { commands: statements } }, { signal });
   }
 
   async canLogIn(account: Parameters<Database['canLogIn']>[0], signal: AbortSignal): Promise<boolean> {
@@ -109,57 +109,59 @@ export class VaultDatabase implements Database {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    if (this.#session !== undefined) this.#leave(this.#session);
+    if (this.#session !== undefined) this.#discardSession(this.#session);
   }
 
-  #tell(method: string, username: string, statements: readonly string[]): void {
+  #logCall(method: string, username: string, statements: readonly string[]): void {
     this.#told([`${method} ${username}`, ...statements].join('\n'));
   }
 
   /** Tests a login. Rejects with `LoginRefused` if the database is reachable but rejects it. */
   async #logIn(config: JsonObject, signal: AbortSignal): Promise<void> {
-    if (signal.aborted) throw unavailable(this.#plugin.name, 'was not called because the request was aborted');
+    if (signal.aborted)
+      throw pluginUnavailableError(this.#plugin.name, 'was not called because the request was aborted');
     try {
-      const opening = VaultSession.open(this.#plugin, config, { isVerified: true, signal });
+      const opening = VaultPluginSession.open(this.#plugin, config, { isVerified: true, signal });
       const close = opening.then((session) => session.close());
-      await within(signal, this.#plugin.name, close);
+      await awaitPluginCall(signal, this.#plugin.name, close);
     } catch (error) {
-      const refusal = this.#refusal(error, config['password']);
-      throw refusal.code === 'unavailable' ? refusal : new LoginRefused(refusal.message, { cause: error });
+      const failure = this.#refusal(error, config['password']);
+      throw failure.code === 'unavailable' ? failure : new LoginRefused(failure.message, { cause: error });
     }
   }
 
-  async #ask<Q, R>(
-    method: Method<Q, R>,
+  async #call<Q, R>(
+    method: GrpcMethod<Q, R>,
     asked: Q,
     { signal, secret }: { readonly signal: AbortSignal; readonly secret?: string },
   ): Promise<R> {
-    if (signal.aborted) throw unavailable(this.#plugin.name, 'was not called because the request was aborted');
+    if (signal.aborted)
+      throw pluginUnavailableError(this.#plugin.name, 'was not called because the request was aborted');
     const opening = this.#open();
     try {
-      const session = await within(signal, this.#plugin.name, opening);
-      return await session.ask(method, asked, signal);
+      const session = await awaitPluginCall(signal, this.#plugin.name, opening);
+      return await session.call(method, asked, signal);
     } catch (error) {
-      const refusal = this.#refusal(error, secret);
-      if (refusal.code === 'unavailable') this.#leave(opening);
+      const failure = this.#refusal(error, secret);
+      if (failure.code === 'unavailable') this.#discardSession(opening);
       // Plugin errors do not identify login failures, so check the administrator's login separately.
       else await this.verify(signal);
-      throw refusal;
+      throw failure;
     }
   }
 
-  #open(): Promise<VaultSession> {
-    if (this.#isClosed) throw unavailable(this.#plugin.name, 'is closed');
+  #open(): Promise<VaultPluginSession> {
+    if (this.#isClosed) throw pluginUnavailableError(this.#plugin.name, 'is closed');
     if (this.#session !== undefined) return this.#session;
     const signal = AbortSignal.timeout(callDeadlineMs);
-    const opening = VaultSession.open(this.#plugin, this.#config, { isVerified: false, signal });
+    const opening = VaultPluginSession.open(this.#plugin, this.#config, { isVerified: false, signal });
     this.#session = opening;
-    opening.catch(() => this.#leave(opening));
+    opening.catch(() => this.#discardSession(opening));
     return opening;
   }
 
   /** Closes the session, so that the next call opens a new one. */
-  #leave(opening: Promise<VaultSession>): void {
+  #discardSession(opening: Promise<VaultPluginSession>): void {
     if (this.#session !== opening) return;
     this.#session = undefined;
     opening.then(
@@ -170,9 +172,9 @@ export class VaultDatabase implements Database {
 
   #refusal(error: unknown, secret: unknown): LockstepError {
     if (error instanceof LockstepError) return error;
-    if (!(error instanceof CallFailed)) throw error;
-    const said = redact(error.message, [secret, ...secretSettings(this.#config)]).slice(0, errorLengthMax);
-    const isUnreachable = unanswered.has(error.status) || unreachable.test(said);
+    if (!(error instanceof PluginCallError)) throw error;
+    const said = redact(error.message, [secret, ...listSecretSettings(this.#config)]).slice(0, errorLengthMax);
+    const isUnreachable = transportStatuses.has(error.status) || networkErrorPattern.test(said);
     return new LockstepError(
       isUnreachable ? 'unavailable' : 'failed-precondition',
       `the plugin "${this.#plugin.name}" failed: ${said}`,
@@ -182,22 +184,22 @@ export class VaultDatabase implements Database {
 }
 
 /** gRPC statuses that indicate a transport failure rather than a database error. */
-const unanswered: ReadonlySet<status> = new Set([
+const transportStatuses: ReadonlySet<status> = new Set([
   status.CANCELLED,
   status.DEADLINE_EXCEEDED,
   status.RESOURCE_EXHAUSTED,
   status.UNAVAILABLE,
 ]);
 /** Matches Go network errors within a plugin's error message. */
-const unreachable =
+const networkErrorPattern =
   /connection refused|connection reset|broken pipe|no such host|no route to host|network is unreachable|i\/o timeout|deadline exceeded|context canceled|server misbehaving|unexpected EOF/i;
 
-function secondsOf(ms: number): { readonly seconds: number } {
+function toTimestamp(ms: number): { readonly seconds: number } {
   return { seconds: Math.floor(ms / 1_000) };
 }
 
 /** Converts a credential to the fields of a plugin request. */
-function wordsOf(credential: Credential): {
+function toCredentialFields(credential: Credential): {
   readonly password: string;
   readonly publicKey: Buffer;
   readonly subject: string;

@@ -7,18 +7,18 @@ import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import type { Database } from '../database.ts';
-import { openPlugin, type PluginKind } from '../open-plugin.ts';
-import { oddProgram, writeProgram } from './odd-program.fixture.ts';
+import { openPlugin, type PluginDatabaseKind } from '../open-plugin.ts';
+import { buildFakePluginSource, writePluginExecutable } from './odd-program.fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-odd-'));
-const opened: PluginKind[] = [];
+const opened: PluginDatabaseKind[] = [];
 afterEach(async () => {
   await Promise.all(opened.splice(0).map((kind) => kind.close()));
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const patient = { timeout: 60_000 };
-const soon = (): AbortSignal => AbortSignal.timeout(50_000);
+const longTimeout = { timeout: 60_000 };
+const deadline = (): AbortSignal => AbortSignal.timeout(50_000);
 
 function open(file: PluginFile): Database {
   const kind = openPlugin(file);
@@ -26,7 +26,7 @@ function open(file: PluginFile): Database {
   return kind.open({ fields: { username: 'admin' }, password: Secret.fromText('the-admin-password') });
 }
 
-function create(database: Database, signal = soon()): Promise<string | void> {
+function create(database: Database, signal = deadline()): Promise<string | void> {
   const credential = { type: 'password', password: Secret.fromText('the-password') } as const;
   const user = { username: 'v_1', credential, expiresMs: 4e12, statements: [], rollbackStatements: [] };
   return database.createUser(user, signal);
@@ -51,21 +51,21 @@ test.each([
   ['exits with an error message', "echo 'no such option' >&2; exit 3", /exited \(exit code 3\): no such option/],
   ['prints a secret environment variable', 'echo "panic: $SETTING" >&2; exit 2', /panic: \[secret\]$/],
   ['prints an endless line', 'exec tr "\\0" a < /dev/zero', /must be 1\|5\|unix/],
-])('rejects an executable that %s', patient, async (_name, script, why) => {
-  const file = writeProgram(join(folder, 'script'), `#!/bin/sh\n${script}\n`);
-  const verified = open({ ...file, env: ['SETTING=the-setting'] }).verify(soon());
-  await expect(verified).rejects.toMatchObject({ code: 'unavailable', message: expect.stringMatching(why) });
+])('rejects an executable that %s', longTimeout, async (_name, script, expectedError) => {
+  const file = writePluginExecutable(join(folder, 'script'), `#!/bin/sh\n${script}\n`);
+  const verified = open({ ...file, env: ['SETTING=the-setting'] }).verify(deadline());
+  await expect(verified).rejects.toMatchObject({ code: 'unavailable', message: expect.stringMatching(expectedError) });
 });
 
-test('times out if the executable never prints a handshake', patient, async () => {
-  const database = open(writeProgram(join(folder, 'silent'), '#!/bin/sh\nexec sleep 1000\n'));
+test('times out if the executable never prints a handshake', longTimeout, async () => {
+  const database = open(writePluginExecutable(join(folder, 'silent'), '#!/bin/sh\nexec sleep 1000\n'));
   await expect(database.verify(AbortSignal.timeout(300))).rejects.toThrow(/did not answer in time/);
 });
 
-test('backs off if the plugin crashes on every start', patient, async () => {
-  const database = open(writeProgram(join(folder, 'dying'), '#!/bin/sh\nexit 1\n'));
-  for (const _ of [1, 2, 3]) await expect(database.verify(soon())).rejects.toThrow(/exited \(exit code 1\)/);
-  await expect(database.verify(soon())).rejects.toThrow(/exited 3 times in a row, and restarts in \d s/);
+test('backs off if the plugin crashes on every start', longTimeout, async () => {
+  const database = open(writePluginExecutable(join(folder, 'dying'), '#!/bin/sh\nexit 1\n'));
+  for (const _ of [1, 2, 3]) await expect(database.verify(deadline())).rejects.toThrow(/exited \(exit code 1\)/);
+  await expect(database.verify(deadline())).rejects.toThrow(/exited 3 times in a row, and restarts in \d s/);
 });
 
 test.each([
@@ -83,54 +83,61 @@ test.each([
     '{ NewUser: (request, _reply, done) => done({ code: 13, details: String(request) + "the-admin-password" }) }',
     /^(?!.*(the-password|the-admin)).*failed: .*\[secret\]/s,
   ],
-])('fails the call and recovers if the plugin %s', patient, async (_name, methods, why) => {
-  const file = writeProgram(join(folder, 'odd'), await oddProgram(methods));
+])('fails the call and recovers if the plugin %s', longTimeout, async (_name, methods, expectedError) => {
+  const file = writePluginExecutable(join(folder, 'odd'), await buildFakePluginSource(methods));
   const database = open(file);
-  await expect(create(database)).rejects.toThrow(why);
-  await database.verify(soon());
+  await expect(create(database)).rejects.toThrow(expectedError);
+  await database.verify(deadline());
 });
 
-test('times out a call without a response and serves later calls', patient, async () => {
+test('times out a call without a response and serves later calls', longTimeout, async () => {
   const methods = '{ NewUser: () => {}, DeleteUser: (_request, reply) => reply(Buffer.alloc(0)) }';
-  const database = open(writeProgram(join(folder, 'mute'), await oddProgram(methods)));
-  await database.dropUser({ username: 'v_1', statements: [] }, soon());
+  const database = open(writePluginExecutable(join(folder, 'mute'), await buildFakePluginSource(methods)));
+  await database.dropUser({ username: 'v_1', statements: [] }, deadline());
   await expect(create(database, AbortSignal.timeout(300))).rejects.toThrow(/did not answer in time/);
-  await database.dropUser({ username: 'v_1', statements: [] }, soon());
+  await database.dropUser({ username: 'v_1', statements: [] }, deadline());
 });
 
-test('kills and restarts a hung plugin', patient, async () => {
+test('kills and restarts a hung plugin', longTimeout, async () => {
   const methods = '{ NewUser: () => { for (;;); }, DeleteUser: (_request, reply) => reply(Buffer.alloc(0)) }';
-  const database = open(writeProgram(join(folder, 'stuck'), await oddProgram(methods)));
-  await database.verify(soon());
+  const database = open(writePluginExecutable(join(folder, 'stuck'), await buildFakePluginSource(methods)));
+  await database.verify(deadline());
   await expect(create(database, AbortSignal.timeout(500))).rejects.toThrow(/did not answer in time/);
-  await database.dropUser({ username: 'v_1', statements: [] }, soon());
+  await database.dropUser({ username: 'v_1', statements: [] }, deadline());
 });
 
-test('runs only a regular file that matches the pinned hash and is writable only by its owner', patient, async () => {
-  const file = writeProgram(join(folder, 'pinned'), '#!/bin/sh\nexit 1\n');
-  const refused = async (changed: PluginFile, why: RegExp): Promise<void> =>
-    await expect(open(changed).verify(soon())).rejects.toThrow(why);
-  await refused({ ...file, sha256: '0'.repeat(64) }, /has the SHA-256 [0-9a-f]{64} on this node, and 0{64} is pinned/);
-  symlinkSync(file.path, join(folder, 'link'));
-  await refused({ ...file, path: join(folder, 'link') }, /is a symbolic link/);
-  await refused({ ...file, path: folder }, /is not a regular file/);
-  await refused({ ...file, path: join(folder, 'missing') }, /can't be read/);
-  chmodSync(file.path, 0o722);
-  await refused(file, /writable by group or others/);
-});
+test(
+  'runs only a regular file that matches the pinned hash and is writable only by its owner',
+  longTimeout,
+  async () => {
+    const file = writePluginExecutable(join(folder, 'pinned'), '#!/bin/sh\nexit 1\n');
+    const expectRejected = async (changed: PluginFile, expectedError: RegExp): Promise<void> =>
+      await expect(open(changed).verify(deadline())).rejects.toThrow(expectedError);
+    await expectRejected(
+      { ...file, sha256: '0'.repeat(64) },
+      /has the SHA-256 [0-9a-f]{64} on this node, and 0{64} is pinned/,
+    );
+    symlinkSync(file.path, join(folder, 'link'));
+    await expectRejected({ ...file, path: join(folder, 'link') }, /is a symbolic link/);
+    await expectRejected({ ...file, path: folder }, /is not a regular file/);
+    await expectRejected({ ...file, path: join(folder, 'missing') }, /can't be read/);
+    chmodSync(file.path, 0o722);
+    await expectRejected(file, /writable by group or others/);
+  },
+);
 
-test('kills the plugin when the node is killed', patient, async () => {
+test('kills the plugin when the node is killed', longTimeout, async () => {
   const path = join(folder, 'orphan');
-  const file = writeProgram(path, '#!/bin/sh\necho $$ > "$PIDS"\nexec sleep 1000\n');
+  const file = writePluginExecutable(path, '#!/bin/sh\necho $$ > "$PIDS"\nexec sleep 1000\n');
   const pids = join(folder, 'pids');
   const node = `import { openPlugin } from ${JSON.stringify(new URL('../open-plugin.ts', import.meta.url).href)};
     const kind = openPlugin(${JSON.stringify({ ...file, env: [`PIDS=${pids}`] })});
     await kind.open({ fields: {}, password: undefined }).verify(new AbortController().signal);`;
   writeFileSync(join(folder, 'node.mjs'), node);
   const child = spawn(process.execPath, [join(folder, 'node.mjs')], { stdio: 'ignore' });
-  const pidOf = (): number => (existsSync(pids) ? Number(readFileSync(pids, 'utf8')) : 0);
-  await expect.poll(pidOf, { timeout: 30_000 }).toBeGreaterThan(0);
-  const pid = pidOf();
+  const readPid = (): number => (existsSync(pids) ? Number(readFileSync(pids, 'utf8')) : 0);
+  await expect.poll(readPid, { timeout: 30_000 }).toBeGreaterThan(0);
+  const pid = readPid();
   child.kill('SIGKILL');
   await once(child, 'exit');
   await expect.poll(() => isAlive(pid), { timeout: 30_000 }).toBe(false);

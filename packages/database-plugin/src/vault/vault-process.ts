@@ -5,32 +5,32 @@ import { status } from '@grpc/grpc-js';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import { redact } from '@lockstep/contract/redact';
-import { callsAtOnceMax, endHeardMs, giveUpMs, startDeadlineMs } from '../limits.ts';
-import { copyPinned } from '../pinned-file.ts';
-import { unavailable, within } from '../within.ts';
-import { CallFailed, Calls } from './calls.ts';
-import { type Handshake, handshakeEnvironment, readHandshake } from './handshake.ts';
-import { health, type Method, multiplexingSupport, shutdown } from './messages.ts';
-import { makeCertificate } from './own-certificate.ts';
-import { OutputMeter, Program } from './program.ts';
+import { concurrentCallsMax, exitWaitMs, unresponsiveTimeoutMs, startDeadlineMs } from '../limits.ts';
+import { copyVerifiedPluginFile } from '../pinned-file.ts';
+import { pluginUnavailableError, awaitPluginCall } from '../within.ts';
+import { PluginCallError, PluginGrpcClient } from './calls.ts';
+import { type Handshake, buildHandshakeEnvironment, parseHandshake } from './handshake.ts';
+import { healthCheckMethod, type GrpcMethod, multiplexingSupportMethod, shutdownMethod } from './messages.ts';
+import { generateClientIdentity } from './own-certificate.ts';
+import { OutputMeter, SupervisedProcess } from './program.ts';
 
 /** One running process of a Vault plugin. */
-export class VaultProcess {
+export class VaultPluginProcess {
   /** Whether the process can serve several database connections. */
   readonly isMultiplexed: boolean;
   readonly #name: string;
-  readonly #program: Program;
-  readonly #calls: Calls;
+  readonly #program: SupervisedProcess;
+  readonly #client: PluginGrpcClient;
   #underWay = 0;
-  #isEnding = false;
+  #isStopping = false;
 
   constructor(
     name: string,
-    parts: { readonly program: Program; readonly calls: Calls; readonly isMultiplexed: boolean },
+    parts: { readonly program: SupervisedProcess; readonly client: PluginGrpcClient; readonly isMultiplexed: boolean },
   ) {
     this.#name = name;
     this.#program = parts.program;
-    this.#calls = parts.calls;
+    this.#client = parts.client;
     this.isMultiplexed = parts.isMultiplexed;
   }
 
@@ -40,53 +40,64 @@ export class VaultProcess {
   }
 
   /** Whether `stop` was called, in which case an exit is not a crash. */
-  get isEnding(): boolean {
-    return this.#isEnding;
+  get isStopping(): boolean {
+    return this.#isStopping;
   }
 
   /**
    * Calls the plugin. Rejects with `PluginCallError` if it returns an error, or `unavailable` if it does not respond.
    */
-  async ask<Q, R>(
-    method: Method<Q, R>,
+  async call<Q, R>(
+    method: GrpcMethod<Q, R>,
     asked: Q,
     { signal, instance }: { readonly signal: AbortSignal; readonly instance: string | undefined },
   ): Promise<R> {
-    if (this.#underWay >= callsAtOnceMax) throw unavailable(this.#name, `already has ${callsAtOnceMax} calls in flight`);
+    if (this.#underWay >= concurrentCallsMax)
+      throw pluginUnavailableError(this.#name, `already has ${concurrentCallsMax} calls in flight`);
     this.#underWay += 1;
     try {
-      return await within(signal, this.#name, this.#unlessEnded(this.#calls.ask(method, asked, { signal, instance })));
+      return await awaitPluginCall(
+        signal,
+        this.#name,
+        this.#withExitReason(this.#client.call(method, asked, { signal, instance })),
+      );
     } catch (error) {
-      if (signal.aborted) void this.#endIfStuck();
+      if (signal.aborted) void this.#killIfUnresponsive();
       throw error;
     } finally {
       this.#underWay -= 1;
     }
   }
 
-  async end(): Promise<void> {
-    this.#isEnding = true;
+  async stop(): Promise<void> {
+    this.#isStopping = true;
     // Request a graceful shutdown, then kill the process regardless of the result.
-    await this.#calls.ask(shutdown, {}, { signal: AbortSignal.timeout(giveUpMs) }).catch(() => undefined);
+    await this.#client
+      .call(shutdownMethod, {}, { signal: AbortSignal.timeout(unresponsiveTimeoutMs) })
+      .catch(() => undefined);
     this.#program.kill();
     await this.ended;
   }
 
-  async #unlessEnded<T>(answer: Promise<T>): Promise<T> {
+  async #withExitReason<T>(answer: Promise<T>): Promise<T> {
     try {
       return await answer;
     } catch (error) {
       // The connection error arrives first, but the exit status is more informative, so wait briefly for it.
-      if (!(error instanceof CallFailed) || error.status !== status.UNAVAILABLE) throw error;
-      const how = await Promise.race([this.ended, pause(endHeardMs)]);
-      throw unavailable(this.#name, how ?? `can't be reached: ${error.message}`);
+      if (!(error instanceof PluginCallError) || error.status !== status.UNAVAILABLE) throw error;
+      const exitDescription = await Promise.race([this.ended, pause(exitWaitMs)]);
+      throw pluginUnavailableError(this.#name, exitDescription ?? `can't be reached: ${error.message}`);
     }
   }
 
   /** Kills the process if it fails a health check. */
-  async #endIfStuck(): Promise<void> {
+  async #killIfUnresponsive(): Promise<void> {
     try {
-      await this.#calls.ask(health, { name: 'plugin' }, { signal: AbortSignal.timeout(giveUpMs) });
+      await this.#client.call(
+        healthCheckMethod,
+        { name: 'plugin' },
+        { signal: AbortSignal.timeout(unresponsiveTimeoutMs) },
+      );
     } catch {
       this.#program.kill();
     }
@@ -102,72 +113,76 @@ async function pause(ms: number): Promise<undefined> {
 /**
  * Verifies the executable's hash, starts it and completes the handshake. Rejects if a step fails or `signal` aborts.
  */
-export async function startVaultProcess(file: PluginFile, signal: AbortSignal): Promise<VaultProcess> {
+export async function startVaultPluginProcess(file: PluginFile, signal: AbortSignal): Promise<VaultPluginProcess> {
   const folder = await mkdtemp(join(tmpdir(), 'lockstep-plugin-'));
-  const removed = (): Promise<void> => rm(folder, { recursive: true, force: true });
+  const removeFolder = (): Promise<void> => rm(folder, { recursive: true, force: true });
   try {
     const path = join(folder, basename(file.path));
-    await copyPinned(file, path);
-    const own = await makeCertificate();
-    const given = Object.fromEntries((file.env ?? []).map((setting) => splitSetting(setting)));
-    const env = { ...given, ...handshakeEnvironment({ certificatePem: own.certificate, folder }) };
-    const program = new Program({ path, args: file.args ?? [], env, folder });
+    await copyVerifiedPluginFile(file, path);
+    const identity = await generateClientIdentity();
+    const configuredEnv = Object.fromEntries((file.env ?? []).map((setting) => splitSetting(setting)));
+    const env = { ...configuredEnv, ...buildHandshakeEnvironment({ certificatePem: identity.certificate, folder }) };
+    const program = new SupervisedProcess({ path, args: file.args ?? [], env, folder });
     const kill = (): void => program.kill();
     if (signal.aborted) kill();
     signal.addEventListener('abort', kill, { once: true });
     void program.ended.then(async () => {
       signal.removeEventListener('abort', kill);
-      await removed();
+      await removeFolder();
     });
-    const refused = (error: unknown): LockstepError => {
+    const abortStartup = (error: unknown): LockstepError => {
       program.kill();
       const why = error instanceof Error ? error.message : String(error);
-      return new LockstepError('unavailable', redact(`the plugin "${file.name}" ${why}`, Object.values(given)), {
-        cause: error,
-      });
+      return new LockstepError(
+        'unavailable',
+        redact(`the plugin "${file.name}" ${why}`, Object.values(configuredEnv)),
+        {
+          cause: error,
+        },
+      );
     };
     try {
-      const handshake = await shakeHands(program, folder);
+      const handshake = await awaitHandshake(program, folder);
       // The running process no longer needs the copy of its executable.
       await rm(path, { force: true });
-      const calls = new Calls(handshake, own);
-      void program.ended.then(() => calls.close());
-      hearOutput(program, calls);
-      const isMultiplexed = handshake.version > 5 && (await asksMultiplexing(calls));
-      return new VaultProcess(file.name, { program, calls, isMultiplexed });
+      const client = new PluginGrpcClient(handshake, identity);
+      void program.ended.then(() => client.close());
+      drainOutput(program, client);
+      const isMultiplexed = handshake.version > 5 && (await supportsMultiplexing(client));
+      return new VaultPluginProcess(file.name, { program, client, isMultiplexed });
     } catch (error) {
-      throw refused(error);
+      throw abortStartup(error);
     }
   } catch (error) {
-    await removed();
+    await removeFolder();
     throw error;
   }
 }
 
-async function shakeHands(program: Program, folder: string): Promise<Handshake> {
-  const late = pause(startDeadlineMs);
-  const line = await Promise.race([program.firstLine, late]);
+async function awaitHandshake(program: SupervisedProcess, folder: string): Promise<Handshake> {
+  const timeout = pause(startDeadlineMs);
+  const line = await Promise.race([program.firstLine, timeout]);
   if (line === undefined) throw new Error(`did not complete the handshake within ${startDeadlineMs / 1_000} s`);
-  return readHandshake(line, folder);
+  return parseHandshake(line, folder);
 }
 
-function hearOutput(program: Program, calls: Calls): void {
+function drainOutput(program: SupervisedProcess, client: PluginGrpcClient): void {
   const meter = new OutputMeter(() => program.kill());
-  calls.hearOutput((length) => meter.count(length));
+  client.drainOutput((length) => meter.count(length));
   void program.ended.then(() => meter.stop());
 }
 
-async function asksMultiplexing(calls: Calls): Promise<boolean> {
+async function supportsMultiplexing(client: PluginGrpcClient): Promise<boolean> {
   try {
     const signal = AbortSignal.timeout(startDeadlineMs);
-    return (await calls.ask(multiplexingSupport, {}, { signal })).isSupported;
+    return (await client.call(multiplexingSupportMethod, {}, { signal })).isSupported;
   } catch (error) {
-    if (error instanceof CallFailed && error.status === status.UNIMPLEMENTED) return false;
+    if (error instanceof PluginCallError && error.status === status.UNIMPLEMENTED) return false;
     throw error;
   }
 }
 
 function splitSetting(setting: string): readonly [string, string] {
-  const at = setting.indexOf('=');
-  return [setting.slice(0, at), setting.slice(at + 1)];
+  const index = setting.indexOf('=');
+  return [setting.slice(0, index), setting.slice(index + 1)];
 }

@@ -1,16 +1,16 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import { giveUpMs } from '../limits.ts';
-import { closeDatabase, encodeStruct, initialize, type Method } from './messages.ts';
-import type { Seat, VaultPlugin } from './vault-plugin.ts';
+import { unresponsiveTimeoutMs } from '../limits.ts';
+import { closeDatabaseMethod, encodeStruct, initializeMethod, type GrpcMethod } from './messages.ts';
+import type { ConnectionSlot, VaultPlugin } from './vault-plugin.ts';
 
 /** One initialized database connection within a Vault plugin process. */
-export class VaultSession {
-  readonly #seat: Seat;
+export class VaultPluginSession {
+  readonly #slot: ConnectionSlot;
   #underWay = 0;
   #isClosed = false;
 
-  private constructor(seat: Seat) {
-    this.#seat = seat;
+  private constructor(slot: ConnectionSlot) {
+    this.#slot = slot;
   }
 
   /**
@@ -20,10 +20,10 @@ export class VaultSession {
     plugin: VaultPlugin,
     config: JsonObject,
     { isVerified, signal }: { readonly isVerified: boolean; readonly signal: AbortSignal },
-  ): Promise<VaultSession> {
-    const session = new VaultSession(await plugin.takeSeat());
+  ): Promise<VaultPluginSession> {
+    const session = new VaultPluginSession(await plugin.acquireSlot());
     try {
-      await session.ask(initialize, { config: encodeStruct(config), isVerified }, signal);
+      await session.call(initializeMethod, { config: encodeStruct(config), isVerified }, signal);
       return session;
     } catch (error) {
       session.close();
@@ -31,14 +31,14 @@ export class VaultSession {
     }
   }
 
-  async ask<Q, R>(method: Method<Q, R>, asked: Q, signal: AbortSignal): Promise<R> {
-    const { process, instance } = this.#seat;
+  async call<Q, R>(method: GrpcMethod<Q, R>, asked: Q, signal: AbortSignal): Promise<R> {
+    const { process, instance } = this.#slot;
     this.#underWay += 1;
     try {
-      return await process.ask(method, asked, { signal, instance });
+      return await process.call(method, asked, { signal, instance });
     } finally {
       this.#underWay -= 1;
-      if (this.#isClosed && this.#underWay === 0) this.#leave();
+      if (this.#isClosed && this.#underWay === 0) this.#release();
     }
   }
 
@@ -46,15 +46,16 @@ export class VaultSession {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    if (this.#underWay === 0) this.#leave();
+    if (this.#underWay === 0) this.#release();
   }
 
   /** Closes the connection, or stops its dedicated process, in the background. */
-  #leave(): void {
-    const { process, instance } = this.#seat;
-    const signal = AbortSignal.timeout(giveUpMs);
-    const left = instance === undefined ? process.end() : process.ask(closeDatabase, {}, { signal, instance });
+  #release(): void {
+    const { process, instance } = this.#slot;
+    const signal = AbortSignal.timeout(unresponsiveTimeoutMs);
+    const released =
+      instance === undefined ? process.stop() : process.call(closeDatabaseMethod, {}, { signal, instance });
     // Ignore failures: the process may have exited already.
-    left.catch(() => undefined);
+    released.catch(() => undefined);
   }
 }

@@ -1,19 +1,20 @@
 import type { Socket } from 'node:net';
-import { answerBytesMax } from '../limits.ts';
+import { responseBytesMax } from '../limits.ts';
 
-const lookEveryMs = 50;
+const checkIntervalMs = 50;
 
 /**
  * Destroys the socket if a response exceeds `responseBytesMax`. Drivers buffer whole responses, which could exhaust
  * memory. Counting on the raw socket works with any driver and with TLS.
  */
-export function boundAnswers(socket: Socket): void {
-  let [asked, from] = [socket.bytesWritten, socket.bytesRead];
-  const looking = setInterval(() => {
-    if (socket.bytesWritten !== asked) [asked, from] = [socket.bytesWritten, socket.bytesRead];
-    else if (socket.bytesRead - from > answerBytesMax)
-      socket.destroy(new Error(`the server response exceeds ${answerBytesMax} bytes`));
-  }, lookEveryMs);
-  looking.unref();
-  socket.once('close', () => clearInterval(looking));
+export function limitResponseSize(socket: Socket): void {
+  let [lastBytesWritten, responseStart] = [socket.bytesWritten, socket.bytesRead];
+  const timer = setInterval(() => {
+    if (socket.bytesWritten !== lastBytesWritten)
+      [lastBytesWritten, responseStart] = [socket.bytesWritten, socket.bytesRead];
+    else if (socket.bytesRead - responseStart > responseBytesMax)
+      socket.destroy(new Error(`the server response exceeds ${responseBytesMax} bytes`));
+  }, checkIntervalMs);
+  timer.unref();
+  socket.once('close', () => clearInterval(timer));
 }

@@ -1,11 +1,11 @@
 import { booleanField, bodyField, type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { nameField } from '../names.ts';
-import { planFields } from '../rotations/rotation-plan.ts';
+import { rotationPlanFields } from '../rotations/rotation-plan.ts';
 import { statementsField } from '../statements/statement-fields.ts';
 
 /** Fields common to all connections. The rest of the request body is passed to the database implementation. */
-export const connectionFields: typeof planFields & {
+export const connectionFields: typeof rotationPlanFields & {
   readonly name: FieldSpec<string>;
   readonly plugin_name: FieldSpec<string | undefined>;
   readonly plugin_version: FieldSpec<string | undefined>;
@@ -25,13 +25,13 @@ export const connectionFields: typeof planFields & {
   }),
   root_rotation_statements: statementsField('Custom statements that rotate the root password'),
   password_policy: textField({ description: 'Policy in sys/policies/password used to generate passwords' }),
-  ...planFields,
+  ...rotationPlanFields,
   disable_automated_rotation: booleanField({ description: 'Suspend automatic rotation of the root password' }),
   details: bodyField({ description: 'Database-specific settings, such as connection_url, username and password' }),
 };
 
 /** Request fields that are excluded from the database-specific settings. */
-export const ownFields: ReadonlySet<string> = new Set([
+export const commonConnectionFieldNames: ReadonlySet<string> = new Set([
   ...Object.keys(connectionFields).filter((name) => name !== 'details'),
   'password',
 ]);

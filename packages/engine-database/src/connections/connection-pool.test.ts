@@ -2,15 +2,15 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { waitingForConnectionMax } from '../limits.ts';
-import { ConnectionPool, type Link } from './connection-pool.ts';
+import { ConnectionPool, type PooledConnection } from './connection-pool.ts';
 
-class FakeLink implements Link {
+class FakeConnection implements PooledConnection {
   state: 'open' | 'broken' | 'closed' | 'destroyed' = 'open';
-  isSound = (): boolean => this.state === 'open';
-  leave = (): void => {
+  isHealthy = (): boolean => this.state === 'open';
+  close = (): void => {
     this.state = 'closed';
   };
-  cut = (): void => {
+  destroy = (): void => {
     this.state = 'destroyed';
   };
 }
@@ -19,65 +19,68 @@ const size = { openMax: 1, idleMax: 1, lifetimeSeconds: 0 };
 const { signal } = new AbortController();
 const never = new Promise<never>(() => undefined);
 
-function poolOf(of: Partial<typeof size> = {}): { pool: ConnectionPool<FakeLink>; links: FakeLink[] } {
-  const links: FakeLink[] = [];
-  const connect = async (): Promise<FakeLink> => {
-    const link = new FakeLink();
-    links.push(link);
-    return link;
+function createPool(overrides: Partial<typeof size> = {}): {
+  pool: ConnectionPool<FakeConnection>;
+  connections: FakeConnection[];
+} {
+  const connections: FakeConnection[] = [];
+  const connect = async (): Promise<FakeConnection> => {
+    const connection = new FakeConnection();
+    connections.push(connection);
+    return connection;
   };
-  return { pool: new ConnectionPool(connect, { ...size, ...of }), links };
+  return { pool: new ConnectionPool(connect, { ...size, ...overrides }), connections };
 }
 
 test('reuses one connection for all callers in FIFO order', async () => {
-  const { pool, links } = poolOf();
+  const { pool, connections } = createPool();
   const served: number[] = [];
-  const work = async (at: number): Promise<void> => void served.push(at);
-  await Promise.all([1, 2, 3].map((at) => pool.use(signal, () => work(at))));
+  const work = async (id: number): Promise<void> => void served.push(id);
+  await Promise.all([1, 2, 3].map((id) => pool.use(signal, () => work(id))));
   expect(served).toEqual([1, 2, 3]);
   pool.close();
-  expect(links.map(({ state }) => state)).toEqual(['closed']);
+  expect(connections.map(({ state }) => state)).toEqual(['closed']);
 });
 
 test('frees the slot on abort even if the driver hangs', async () => {
-  const { pool, links } = poolOf();
+  const { pool, connections } = createPool();
   const giveUp = new AbortController();
   const stuck = pool.use(giveUp.signal, () => never);
   const next = pool.use(signal, async () => 'served');
   giveUp.abort(new Error('enough'));
   await expect(stuck).rejects.toThrow('enough');
   expect(await next).toBe('served');
-  expect(links.map(({ state }) => state)).toEqual(['destroyed', 'open']);
+  expect(connections.map(({ state }) => state)).toEqual(['destroyed', 'open']);
 });
 
 test('discards a connection after a failed operation or a disconnect', async () => {
-  const { pool, links } = poolOf();
+  const { pool, connections } = createPool();
   await expect(pool.use(signal, () => Promise.reject(new Error('no')))).rejects.toThrow('no');
-  await pool.use(signal, async (link) => {
-    link.state = 'broken';
+  await pool.use(signal, async (connection) => {
+    connection.state = 'broken';
   });
-  expect(await pool.use(signal, async (link) => link === links[2])).toBe(true);
+  expect(await pool.use(signal, async (connection) => connection === connections[2])).toBe(true);
 });
 
 test('frees the slot after a failed connection attempt', async () => {
-  const pool = new ConnectionPool<FakeLink>(() => Promise.reject(new Error('unreachable')), size);
+  const pool = new ConnectionPool<FakeConnection>(() => Promise.reject(new Error('unreachable')), size);
   for (const _ of [1, 2, 3]) await expect(pool.use(signal, () => never)).rejects.toThrow('unreachable');
 });
 
 test('destroys a connection that is established after an abort', async () => {
-  const late = Promise.withResolvers<FakeLink>();
+  const late = Promise.withResolvers<FakeConnection>();
   const pool = new ConnectionPool(() => late.promise, size);
   const giveUp = new AbortController();
-  const asked = pool.use(giveUp.signal, () => never);
+  const pending = pool.use(giveUp.signal, () => never);
   giveUp.abort(new Error('enough'));
-  await expect(asked).rejects.toThrow('enough');
-  const link = new FakeLink();
-  late.resolve(link);
-  await expect.poll(() => link.state).toBe('destroyed');
+  await expect(pending).rejects.toThrow('enough');
+  const connection = new FakeConnection();
+  late.resolve(connection);
+  await expect.poll(() => connection.state).toBe('destroyed');
 });
 
 test('rejects callers immediately when the wait queue is full', async () => {
-  const { pool } = poolOf();
+  const { pool } = createPool();
   const giveUp = new AbortController();
   const waiting = Array.from({ length: waitingForConnectionMax + 1 }, () => pool.use(giveUp.signal, () => never));
   await expect(pool.use(signal, () => never)).rejects.toMatchObject({ code: 'rate-limited' });

@@ -1,16 +1,16 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { ownForeignCode } from '@lockstep/contract/foreign-code';
+import { withDriverErrorHandler } from '@lockstep/contract/foreign-code';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { idleConnectionMs, waitingForConnectionMax } from '../limits.ts';
 
 /** A driver connection that `ConnectionPool` can manage. */
-export interface Link {
+export interface PooledConnection {
   /** Returns false once the connection is broken. */
-  readonly isSound: () => boolean;
+  readonly isHealthy: () => boolean;
   /** Closes the connection gracefully. */
-  readonly leave: () => void;
+  readonly close: () => void;
   /** Closes the connection immediately. Pending queries may never settle. */
-  readonly cut: () => void;
+  readonly destroy: () => void;
 }
 
 export interface PoolSize {
@@ -21,12 +21,12 @@ export interface PoolSize {
   readonly lifetimeSeconds: number;
 }
 
-interface Open<L> {
-  readonly link: L;
+interface PoolEntry<L> {
+  readonly connection: L;
   readonly sinceMs: number;
   /** Rejects if the driver throws inside a socket event handler. */
   readonly failed: Promise<never>;
-  idle: NodeJS.Timeout | undefined;
+  idleTimer: NodeJS.Timeout | undefined;
 }
 
 /**
@@ -34,13 +34,13 @@ interface Open<L> {
  * one until its signal aborts. Discarding a connection frees its slot immediately, without waiting for the server or
  * driver.
  */
-export class ConnectionPool<L extends Link> {
+export class ConnectionPool<L extends PooledConnection> {
   readonly #connect: (signal: AbortSignal) => Promise<L>;
   readonly #size: PoolSize;
-  readonly #idle: Open<L>[] = [];
+  readonly #idle: PoolEntry<L>[] = [];
   /** Waiters in FIFO order. Each receives a connection, or undefined if it may open a new one. */
-  readonly #waiting = new Set<(given: Open<L> | undefined) => void>();
-  #places = 0;
+  readonly #waiting = new Set<(handedOver: PoolEntry<L> | undefined) => void>();
+  #usedSlots = 0;
   #isClosed = false;
 
   constructor(connect: (signal: AbortSignal) => Promise<L>, size: PoolSize) {
@@ -49,14 +49,14 @@ export class ConnectionPool<L extends Link> {
   }
 
   /** Runs `work` on a pooled connection. On error, destroys the connection to discard its session state. */
-  async use<T>(signal: AbortSignal, work: (link: L) => Promise<T>): Promise<T> {
-    const open = await this.#take(signal);
+  async use<T>(signal: AbortSignal, work: (connection: L) => Promise<T>): Promise<T> {
+    const entry = await this.#acquire(signal);
     try {
-      const result = await untilAborted(Promise.race([open.failed, work(open.link)]), signal);
-      this.#giveBack(open);
+      const result = await untilAborted(Promise.race([entry.failed, work(entry.connection)]), signal);
+      this.#release(entry);
       return result;
     } catch (error) {
-      this.#giveUp(open);
+      this.#destroy(entry);
       throw error;
     }
   }
@@ -64,92 +64,94 @@ export class ConnectionPool<L extends Link> {
   /** Closes idle connections now, and busy ones when their operations finish. */
   close(): void {
     this.#isClosed = true;
-    for (const open of this.#idle.splice(0)) this.#end(open);
+    for (const entry of this.#idle.splice(0)) this.#retire(entry);
   }
 
-  async #take(signal: AbortSignal): Promise<Open<L>> {
+  async #acquire(signal: AbortSignal): Promise<PoolEntry<L>> {
     signal.throwIfAborted();
-    const idle = this.#soundIdle();
+    const idle = this.#takeHealthyIdle();
     if (idle !== undefined) return idle;
-    if (this.#places < this.#size.openMax) this.#places++;
+    if (this.#usedSlots < this.#size.openMax) this.#usedSlots++;
     else {
-      const given = await this.#turn(signal);
-      if (given !== undefined) return given;
+      const handedOver = await this.#waitForSlot(signal);
+      if (handedOver !== undefined) return handedOver;
     }
     try {
       return await this.#open(signal);
     } catch (error) {
-      this.#freePlace();
+      this.#freeSlot();
       throw error;
     }
   }
 
-  #soundIdle(): Open<L> | undefined {
-    for (let open = this.#idle.pop(); open !== undefined; open = this.#idle.pop()) {
-      clearTimeout(open.idle);
-      if (this.#isGood(open)) return open;
-      this.#end(open);
+  #takeHealthyIdle(): PoolEntry<L> | undefined {
+    for (let entry = this.#idle.pop(); entry !== undefined; entry = this.#idle.pop()) {
+      clearTimeout(entry.idleTimer);
+      if (this.#isReusable(entry)) return entry;
+      this.#retire(entry);
     }
     return undefined;
   }
 
-  async #turn(signal: AbortSignal): Promise<Open<L> | undefined> {
+  async #waitForSlot(signal: AbortSignal): Promise<PoolEntry<L> | undefined> {
     if (this.#waiting.size >= waitingForConnectionMax)
       throw new LockstepError('rate-limited', 'too many requests are waiting for this database');
     return await new Promise((resolve, reject) => {
-      const leave = (): void => {
-        this.#waiting.delete(turn);
+      const onAbort = (): void => {
+        this.#waiting.delete(waiter);
         reject(signal.reason);
       };
-      const turn = (given: Open<L> | undefined): void => {
-        this.#waiting.delete(turn);
-        signal.removeEventListener('abort', leave);
-        resolve(given);
+      const waiter = (handedOver: PoolEntry<L> | undefined): void => {
+        this.#waiting.delete(waiter);
+        signal.removeEventListener('abort', onAbort);
+        resolve(handedOver);
       };
-      signal.addEventListener('abort', leave, { once: true });
-      this.#waiting.add(turn);
+      signal.addEventListener('abort', onAbort, { once: true });
+      this.#waiting.add(waiter);
     });
   }
 
-  async #open(signal: AbortSignal): Promise<Open<L>> {
+  async #open(signal: AbortSignal): Promise<PoolEntry<L>> {
     const failure = Promise.withResolvers<never>();
     failure.promise.catch(() => undefined);
-    const connecting = ownForeignCode(failure.reject, () => this.#connect(signal));
-    const link = await untilAborted(Promise.race([failure.promise, connecting]), signal, (late) => late.cut());
-    return { link, sinceMs: performance.now(), failed: failure.promise, idle: undefined };
+    const connecting = withDriverErrorHandler(failure.reject, () => this.#connect(signal));
+    const connection = await untilAborted(Promise.race([failure.promise, connecting]), signal, (late) =>
+      late.destroy(),
+    );
+    return { connection, sinceMs: performance.now(), failed: failure.promise, idleTimer: undefined };
   }
 
-  #isGood({ link, sinceMs }: Open<L>): boolean {
+  #isReusable({ connection, sinceMs }: PoolEntry<L>): boolean {
     const { lifetimeSeconds } = this.#size;
-    return link.isSound() && (lifetimeSeconds === 0 || performance.now() - sinceMs < lifetimeSeconds * 1_000);
+    return connection.isHealthy() && (lifetimeSeconds === 0 || performance.now() - sinceMs < lifetimeSeconds * 1_000);
   }
 
-  #giveBack(open: Open<L>): void {
-    if (this.#isClosed || !this.#isGood(open)) return this.#end(open);
+  #release(entry: PoolEntry<L>): void {
+    if (this.#isClosed || !this.#isReusable(entry)) return this.#retire(entry);
     const [next] = this.#waiting;
-    if (next !== undefined) return next(open);
-    if (this.#idle.length >= this.#size.idleMax) return this.#end(open);
-    open.idle = setTimeout(() => {
-      this.#idle.splice(this.#idle.indexOf(open), 1);
-      this.#end(open);
+    if (next !== undefined) return next(entry);
+    if (this.#idle.length >= this.#size.idleMax) return this.#retire(entry);
+    entry.idleTimer = setTimeout(() => {
+      this.#idle.splice(this.#idle.indexOf(entry), 1);
+      this.#retire(entry);
     }, idleConnectionMs).unref();
-    this.#idle.push(open);
+    this.#idle.push(entry);
   }
 
-  #end(open: Open<L>): void {
-    clearTimeout(open.idle);
-    open.link.leave();
-    this.#freePlace();
+  #retire(entry: PoolEntry<L>): void {
+    clearTimeout(entry.idleTimer);
+    entry.connection.close();
+    this.#freeSlot();
   }
 
-  #giveUp(open: Open<L>): void {
-    open.link.cut();
-    this.#freePlace();
+  #destroy(entry: PoolEntry<L>): void {
+    entry.connection.destroy();
+    this.#freeSlot();
   }
 
-  #freePlace(): void {
+  #freeSlot(): void {
     const [next] = this.#waiting;
-    if (next === undefined) this.#places--;
+    if (next === undefined) this.#usedSlots--;
     else next(undefined);
   }
 }

@@ -1,18 +1,18 @@
-import { type Call, type Decision, type Route, routesOf } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { connectionPrefix } from '../keys.ts';
 import { listNames, nameField } from '../names.ts';
-import { isPlanned, planReply } from '../rotations/rotation-plan.ts';
+import { hasAutomaticRotation, formatRotationPlan } from '../rotations/rotation-plan.ts';
 import { connectionFields } from './connection-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
-import { passwordInUrl } from './password-in-url.ts';
-import { rotateRoot } from './rotate-root.ts';
+import { findPasswordInUrl } from './password-in-url.ts';
+import { rotateRootPassword } from './rotate-root.ts';
 import { writeConnection } from './write-connection.ts';
 
-const route = routesOf<DatabaseFact>();
+const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
 
 // biome-ignore format: a table, one row for each route
@@ -22,7 +22,7 @@ export const connectionRoutes: readonly Route<DatabaseFact>[] = [
   route({ operation: 'read', path: 'config/:name', summary: 'Read a connection, without its secrets', fields: named, handle: readConnection }),
   route({ operation: 'delete', path: 'config/:name', summary: 'Delete a connection', fields: named, handle: deleteConnection }),
   route({ operation: 'write', path: 'reset/:name', summary: 'Reconnect to the database on every node', fields: named, handle: resetConnection }),
-  route({ operation: 'write', path: 'rotate-root/:name', summary: 'Rotate the root password to a value that only the cluster knows', fields: named, handle: rotateRoot }),
+  route({ operation: 'write', path: 'rotate-root/:name', summary: 'Rotate the root password to a value that only the cluster knows', fields: named, handle: rotateRootPassword }),
 ];
 
 function readConnection(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
@@ -35,11 +35,11 @@ function readConnection(call: Call, { name }: { readonly name: string }): Decisi
         plugin_name: connection.pluginName,
         plugin_version: connection.pluginVersion,
         allowed_roles: connection.allowedRoles,
-        connection_details: shownDetails(connection),
+        connection_details: redactDetails(connection),
         password_policy: connection.passwordPolicy,
         root_credentials_rotate_statements: connection.rootRotationStatements,
-        ...(isPlanned(connection)
-          ? { ...planReply(connection), disable_automated_rotation: connection.isRotationDisabled }
+        ...(hasAutomaticRotation(connection)
+          ? { ...formatRotationPlan(connection), disable_automated_rotation: connection.isRotationDisabled }
           : {}),
       },
     },
@@ -55,13 +55,13 @@ const secretDetails: ReadonlySet<string> = new Set([
   'service_account_json',
 ]);
 
-function shownDetails({ details }: Connection): JsonObject {
+function redactDetails({ details }: Connection): JsonObject {
   const all: JsonObject = JSON.parse(details);
-  const shown = Object.entries(all).filter(([name]) => !secretDetails.has(name));
+  const visible = Object.entries(all).filter(([name]) => !secretDetails.has(name));
   return Object.fromEntries(
-    shown.map(([name, value]) => {
+    visible.map(([name, value]) => {
       if (typeof value !== 'string') return [name, value];
-      const password = passwordInUrl(value);
+      const password = findPasswordInUrl(value);
       return [name, password === undefined ? value : value.replaceAll(password, 'xxxxx')];
     }),
   );

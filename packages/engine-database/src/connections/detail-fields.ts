@@ -6,26 +6,26 @@ import { openConnectionsDefault, openConnectionsMax } from '../limits.ts';
 import type { PoolSize } from './connection-pool.ts';
 
 /** Returns a connection setting as a string, empty if unset. Accepts numbers too, because Vault clients send both. */
-export function textDetail(fields: JsonObject, name: string): string {
+export function readStringSetting(fields: JsonObject, name: string): string {
   const value = fields[name];
   if (value === undefined || value === null) return '';
   if (typeof value !== 'string' && typeof value !== 'number') throw fieldError(name, 'must be a string');
   return String(value);
 }
 
-export function integerDetail(fields: JsonObject, name: string, initial: number): number {
-  const text = textDetail(fields, name);
-  if (text === '') return initial;
+export function readIntegerSetting(fields: JsonObject, name: string, defaultValue: number): number {
+  const text = readStringSetting(fields, name);
+  if (text === '') return defaultValue;
   if (!/^-?\d{1,9}$/.test(text)) throw fieldError(name, 'must be a whole number');
   return Number(text);
 }
 
-export function booleanDetail(fields: JsonObject, name: string): boolean {
+export function readBooleanSetting(fields: JsonObject, name: string): boolean {
   const value = fields[name];
   return value === undefined || value === null || value === '' ? false : parseBoolean(name, value);
 }
 
-export function durationDetail(fields: JsonObject, name: string): number {
+export function readDurationSetting(fields: JsonObject, name: string): number {
   const value = fields[name];
   return value === undefined || value === null ? 0 : parseDuration(name, value);
 }
@@ -34,14 +34,14 @@ export function durationDetail(fields: JsonObject, name: string): number {
  * Parses the pool limits. As in Vault, a `max_idle_connections` of 0 means `max_open_connections`, and a negative value
  * means none.
  */
-export function poolSize(fields: JsonObject): PoolSize {
-  const openMax = integerDetail(fields, 'max_open_connections', openConnectionsDefault) || openConnectionsDefault;
+export function parsePoolSize(fields: JsonObject): PoolSize {
+  const openMax = readIntegerSetting(fields, 'max_open_connections', openConnectionsDefault) || openConnectionsDefault;
   if (openMax < 1 || openMax > openConnectionsMax)
     throw fieldError('max_open_connections', `must be from 1 to ${openConnectionsMax}`);
-  const idleMax = integerDetail(fields, 'max_idle_connections', 0) || openMax;
+  const idleMax = readIntegerSetting(fields, 'max_idle_connections', 0) || openMax;
   return {
     openMax,
     idleMax: Math.max(0, Math.min(idleMax, openMax)),
-    lifetimeSeconds: durationDetail(fields, 'max_connection_lifetime'),
+    lifetimeSeconds: readDurationSetting(fields, 'max_connection_lifetime'),
   };
 }

@@ -8,12 +8,12 @@ import { redis } from '../redis/redis.ts';
 // A connection can be configured to point at a malicious server. Its responses must not exhaust the node's memory.
 
 /** Behavior of a fake server: it sends the greeting and responses, then repeats `chunk` forever. */
-interface Endless {
+interface ServerScript {
   readonly kind: DatabaseKind;
   readonly greeting?: Buffer;
   /** Responses to the client's first messages, in order. */
-  readonly answers: readonly Buffer[];
-  readonly piece: Buffer;
+  readonly responses: readonly Buffer[];
+  readonly chunk: Buffer;
 }
 
 const filler = Buffer.alloc(60_000, 'x');
@@ -27,8 +27,8 @@ const postgresReady = Buffer.concat([postgresMessage('R', Buffer.alloc(4)), post
 const postgresColumn = postgresMessage('T', Buffer.from('\0\u0001c\0'.padEnd(22, '\0'), 'latin1'));
 const postgresRow = postgresMessage('D', Buffer.concat([Buffer.from([0, 1, 0, 0, 0xea, 0x60]), filler]));
 
-function mysqlPacket(at: number, body: Buffer): Buffer {
-  return Buffer.concat([Buffer.from([body.length & 255, body.length >> 8, 0, at]), body]);
+function mysqlPacket(sequence: number, body: Buffer): Buffer {
+  return Buffer.concat([Buffer.from([body.length & 255, body.length >> 8, 0, sequence]), body]);
 }
 const mysqlGreeting = Buffer.concat([
   Buffer.from('\n5.7.0\0\u0001\0\0\x0012345678\0', 'latin1'),
@@ -39,55 +39,55 @@ const mysqlDone = Buffer.from([0, 0, 0, 2, 0, 0, 0]);
 
 const redisDone = Buffer.from('+OK\r\n');
 
-const endless: { readonly [what: string]: Endless } = {
+const scripts: { readonly [what: string]: ServerScript } = {
   'PostgreSQL sending endless rows': {
     kind: postgresql,
-    answers: [postgresReady, postgresColumn],
-    piece: postgresRow,
+    responses: [postgresReady, postgresColumn],
+    chunk: postgresRow,
   },
   'PostgreSQL sending an endless message': {
     kind: postgresql,
-    answers: [postgresReady, Buffer.from([0x44, 0x7f, 0xff, 0xff, 0xff])],
-    piece: filler,
+    responses: [postgresReady, Buffer.from([0x44, 0x7f, 0xff, 0xff, 0xff])],
+    chunk: filler,
   },
   'PostgreSQL sending an endless greeting': {
     kind: postgresql,
-    answers: [Buffer.from([0x52, 0x7f, 0xff, 0xff, 0xff])],
-    piece: filler,
+    responses: [Buffer.from([0x52, 0x7f, 0xff, 0xff, 0xff])],
+    chunk: filler,
   },
   'MySQL sending an endless message': {
     kind: mysql,
     greeting: mysqlPacket(0, mysqlGreeting),
-    answers: [mysqlPacket(2, mysqlDone), mysqlPacket(1, mysqlDone)],
-    piece: Buffer.concat([Buffer.from([0xff, 0xff, 0xff, 1]), Buffer.alloc(0xffffff, 'x')]),
+    responses: [mysqlPacket(2, mysqlDone), mysqlPacket(1, mysqlDone)],
+    chunk: Buffer.concat([Buffer.from([0xff, 0xff, 0xff, 1]), Buffer.alloc(0xffffff, 'x')]),
   },
   'Redis sending an endless string': {
     kind: redis,
-    answers: [redisDone, Buffer.from('$2000000000\r\n')],
-    piece: filler,
+    responses: [redisDone, Buffer.from('$2000000000\r\n')],
+    chunk: filler,
   },
   'Redis sending an endless array': {
     kind: redis,
-    answers: [redisDone, Buffer.from('*2000000000\r\n')],
-    piece: Buffer.from(`+${'x'.repeat(60_000)}\r\n`),
+    responses: [redisDone, Buffer.from('*2000000000\r\n')],
+    chunk: Buffer.from(`+${'x'.repeat(60_000)}\r\n`),
   },
 };
 
-test.each(Object.entries(endless))('disconnects from %s', { timeout: 60_000 }, async (_, said) => {
-  expect(await refusalBy(said)).toContain('response exceeds');
+test.each(Object.entries(scripts))('disconnects from %s', { timeout: 60_000 }, async (_, script) => {
+  expect(await getVerifyError(script)).toContain('response exceeds');
 });
 
 test('truncates a long server error', { timeout: 60_000 }, async () => {
   const error = postgresMessage('E', Buffer.concat([Buffer.from('SERROR\0C42601\0M'), filler, Buffer.from('\0\0')]));
-  const refusal = await refusalBy({ kind: postgresql, answers: [postgresReady, error], piece: Buffer.alloc(0) });
-  expect(refusal).toMatch(/returned an error: x{1000} \(SQLSTATE 42601\)$/);
+  const message = await getVerifyError({ kind: postgresql, responses: [postgresReady, error], chunk: Buffer.alloc(0) });
+  expect(message).toMatch(/returned an error: x{1000} \(SQLSTATE 42601\)$/);
 });
 
-async function refusalBy({ kind, ...said }: Endless): Promise<string> {
+async function getVerifyError({ kind, ...script }: ServerScript): Promise<string> {
   const sockets: Socket[] = [];
   const server = createServer((socket) => {
     sockets.push(socket.on('error', () => undefined));
-    void speak(socket, said);
+    void playScript(socket, script);
   });
   const port = await new Promise<number>((resolve) => {
     server.listen(0, '127.0.0.1', () => resolve((server.address() as { readonly port: number }).port));
@@ -103,17 +103,20 @@ async function refusalBy({ kind, ...said }: Endless): Promise<string> {
   }
 }
 
-async function speak(socket: Socket, { greeting, answers, piece }: Omit<Endless, 'kind'>): Promise<void> {
+async function playScript(
+  socket: Socket,
+  { greeting, responses, chunk: piece }: Omit<ServerScript, 'kind'>,
+): Promise<void> {
   if (greeting !== undefined) socket.write(greeting);
-  for (const answer of answers) {
+  for (const answer of responses) {
     await new Promise((resolve) => {
       socket.once('data', resolve);
     });
     socket.write(answer);
   }
   socket.resume();
-  const more = (): void => {
-    if (!socket.destroyed && piece.length > 0) socket.write(piece, more);
+  const writeMore = (): void => {
+    if (!socket.destroyed && piece.length > 0) socket.write(piece, writeMore);
   };
-  more();
+  writeMore();
 }

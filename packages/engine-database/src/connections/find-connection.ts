@@ -1,37 +1,37 @@
-import { type Call, type Expect, observe } from '@lockstep/contract/engine';
+import { type Call, type Expectation, observe } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Connection, connectionCodec } from '../facts.generated.ts';
 import { connectionKey } from '../keys.ts';
 
-const parse = memoise((bytes) => connectionCodec.decode(bytes));
+const parse = memoizeParser((bytes) => connectionCodec.decode(bytes));
 
-export interface FoundConnection {
+export interface ConnectionLookup {
   readonly connection: Connection;
-  readonly unchanged: Expect;
+  readonly unchanged: Expectation;
 }
 
 export function findConnection(
   state: Pick<ReadableState, 'get' | 'version'>,
   name: string,
-): FoundConnection | undefined {
+): ConnectionLookup | undefined {
   const { value, unchanged } = observe(state, connectionKey(name));
   return value === undefined ? undefined : { connection: parse(value), unchanged };
 }
 
 /** Returns the connection, or throws `failed-precondition` with Vault's message if it does not exist. */
-export function requireConnection(state: Pick<ReadableState, 'get' | 'version'>, name: string): FoundConnection {
+export function requireConnection(state: Pick<ReadableState, 'get' | 'version'>, name: string): ConnectionLookup {
   const found = findConnection(state, name);
   if (found !== undefined) return found;
   throw new LockstepError('failed-precondition', `failed to find entry for connection with name: "${name}"`);
 }
 
 /** Returns the role's connection. Throws `failed-precondition` unless `allowed_roles` matches the role. */
-export function requireAllowed(
+export function requireAllowedConnection(
   call: Call,
   role: { readonly name: string; readonly connection: string },
-): FoundConnection {
+): ConnectionLookup {
   const found = requireConnection(call.state, role.connection);
   if (!found.connection.allowedRoles.some((pattern) => matchesGlob(pattern, role.name)))
     throw new LockstepError(

@@ -1,43 +1,43 @@
 import { unescape } from 'node:querystring';
-import type { Kept } from '@lockstep/contract/engine';
+import type { MountResource } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { runForeignCode } from '@lockstep/contract/foreign-code';
+import { runDriverOperation } from '@lockstep/contract/foreign-code';
 import type { JsonObject } from '@lockstep/contract/json';
 import { redactError } from '@lockstep/contract/redact';
 import { Secret } from '@lockstep/contract/secret';
-import type { Credential, Database, DatabaseKind, Told } from '@lockstep/database-plugin/database';
+import type { Credential, Database, DatabaseKind, StatementLogger } from '@lockstep/database-plugin/database';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
-import { secretSettings } from '@lockstep/database-plugin/secret-settings';
-import { type Catalog, requireKind } from '../databases.ts';
+import { listSecretSettings } from '@lockstep/database-plugin/secret-settings';
+import { type PluginCatalog, requireDatabaseKind } from '../databases.ts';
 import type { Connection } from '../facts.generated.ts';
-import { passwordInUrl } from './password-in-url.ts';
+import { findPasswordInUrl } from './password-in-url.ts';
 
-type Opened = Pick<Connection, 'name' | 'pluginName' | 'pluginVersion' | 'details' | 'password' | 'resets'>;
+type ConnectionConfig = Pick<Connection, 'name' | 'pluginName' | 'pluginVersion' | 'details' | 'password' | 'resets'>;
 
 /** Opens a database from a configuration, which need not be stored yet. The caller must close it. */
 export function openDatabase(
-  call: Catalog,
-  { pluginName, pluginVersion, details, password }: Omit<Opened, 'name' | 'resets'>,
-  told?: Told,
+  call: PluginCatalog,
+  { pluginName, pluginVersion, details, password }: Omit<ConnectionConfig, 'name' | 'resets'>,
+  told?: StatementLogger,
 ): Database {
   const secret = password === undefined ? undefined : new Secret(Buffer.from(password));
   const fields: JsonObject = JSON.parse(details);
-  const secrets = [secret?.revealText(), ...secretSettings(fields), ...urlPasswords(fields)];
-  const kind = requireKind(call, { pluginName, pluginVersion });
+  const secrets = [secret?.revealText(), ...listSecretSettings(fields), ...listUrlPasswords(fields)];
+  const kind = requireDatabaseKind(call, { pluginName, pluginVersion });
   try {
-    return contained(pluginName, kind.open({ fields, password: secret }, told), secrets);
+    return guardDatabase(pluginName, kind.open({ fields, password: secret }, told), secrets);
   } catch (error) {
     throw redactError(error, secrets);
   }
 }
 
-function urlPasswords(fields: JsonObject): readonly string[] {
+function listUrlPasswords(fields: JsonObject): readonly string[] {
   return Object.values(fields)
-    .flatMap((value) => (typeof value === 'string' ? (passwordInUrl(value) ?? []) : []))
+    .flatMap((value) => (typeof value === 'string' ? (findPasswordInUrl(value) ?? []) : []))
     .flatMap((password) => [password, unescape(password), password.replace(/^'|'$/g, '')]);
 }
 
-function passwordOf({ credential }: { readonly credential: Credential }): Secret | undefined {
+function getPassword({ credential }: { readonly credential: Credential }): Secret | undefined {
   return credential.type === 'password' ? credential.password : undefined;
 }
 
@@ -45,16 +45,16 @@ function passwordOf({ credential }: { readonly credential: Credential }): Secret
  * Wraps every call to a driver or plugin, from requests and background work alike. A driver's failure affects only that call,
  * and its error is redacted before it can reach a response, a log or the state.
  */
-function contained(name: string, database: Database, secrets: readonly unknown[]): Database {
+function guardDatabase(name: string, database: Database, secrets: readonly unknown[]): Database {
   const run = <T>(work: () => Promise<T>, password?: Secret): Promise<T> =>
-    runForeignCode(`the database (${name})`, work).catch((error: unknown) => {
+    runDriverOperation(`the database (${name})`, work).catch((error: unknown) => {
       throw redactError(error, [...secrets, password?.revealText()]);
     });
   const { listUsers } = database;
   return {
     verify: (signal) => run(() => database.verify(signal)),
-    createUser: (user, signal) => run(() => database.createUser(user, signal), passwordOf(user)),
-    changeUser: (user, signal) => run(() => database.changeUser(user, signal), passwordOf(user)),
+    createUser: (user, signal) => run(() => database.createUser(user, signal), getPassword(user)),
+    changeUser: (user, signal) => run(() => database.changeUser(user, signal), getPassword(user)),
     extendUser: (user, signal) => run(() => database.extendUser(user, signal)),
     dropUser: (user, signal) => run(() => database.dropUser(user, signal)),
     ...(listUsers === undefined ? {} : { listUsers: (signal) => run(() => listUsers.call(database, signal)) }),
@@ -63,27 +63,27 @@ function contained(name: string, database: Database, secrets: readonly unknown[]
   };
 }
 
-interface OpenedDatabase {
-  readonly config: Opened;
+interface CacheEntry {
+  readonly config: ConnectionConfig;
   readonly kind: DatabaseKind;
   readonly database: Database;
 }
 
 /** This node's open databases for one mount, keyed by connection name and password slot (current or next). */
-class OpenDatabases implements Kept {
-  readonly #open = new Map<string, OpenedDatabase>();
+class DatabaseCache implements MountResource {
+  readonly #open = new Map<string, CacheEntry>();
   #closing: Promise<unknown> = Promise.resolve();
 
-  of(call: Catalog, connection: Opened, slot: 'current' | 'next'): Database {
-    const place = `${slot}/${connection.name}`;
-    const known = this.#open.get(place);
+  get(call: PluginCatalog, connection: ConnectionConfig, slot: 'current' | 'next'): Database {
+    const cacheKey = `${slot}/${connection.name}`;
+    const cached = this.#open.get(cacheKey);
     // Compare the plugin instance too, because a reloaded plugin loses its predecessor's connections.
-    const kind = requireKind(call, connection);
-    if (known !== undefined && known.kind === kind && isSame(known.config, connection)) return known.database;
+    const kind = requireDatabaseKind(call, connection);
+    if (cached !== undefined && cached.kind === kind && isSameConfig(cached.config, connection)) return cached.database;
     const database = openDatabase(call, connection);
-    this.#open.set(place, { config: connection, kind, database });
+    this.#open.set(cacheKey, { config: connection, kind, database });
     // Close the replaced database in the background. Its calls in flight may finish.
-    if (known !== undefined) this.#closing = Promise.allSettled([this.#closing, known.database.close()]);
+    if (cached !== undefined) this.#closing = Promise.allSettled([this.#closing, cached.database.close()]);
     return database;
   }
 
@@ -92,39 +92,39 @@ class OpenDatabases implements Kept {
   }
 }
 
-function isSame(one: Opened, other: Opened): boolean {
+function isSameConfig(one: ConnectionConfig, other: ConnectionConfig): boolean {
   return (
     one.pluginName === other.pluginName &&
     one.details === other.details &&
     one.resets === other.resets &&
-    Buffer.compare(one.password ?? nothing, other.password ?? nothing) === 0
+    Buffer.compare(one.password ?? emptyBytes, other.password ?? emptyBytes) === 0
   );
 }
-const nothing = Buffer.alloc(0);
+const emptyBytes = Buffer.alloc(0);
 
 /**
  * Runs `work` on the connection's cached database. If the login fails during a root rotation, retries with the pending
  * password.
  */
-export async function useDatabase<T>(
-  call: Catalog,
+export async function withDatabase<T>(
+  call: PluginCatalog,
   connection: Connection,
   work: (database: Database) => Promise<T>,
 ): Promise<T> {
-  const databases = call.keep('databases', () => new OpenDatabases());
+  const databases = call.keep('databases', () => new DatabaseCache());
   const { nextPassword } = connection;
   try {
-    return await work(databases.of(call, connection, 'current'));
+    return await work(databases.get(call, connection, 'current'));
   } catch (error) {
     if (!(error instanceof LoginRefused) || nextPassword === undefined) throw error;
-    return await work(databases.of(call, { ...connection, password: nextPassword }, 'next'));
+    return await work(databases.get(call, { ...connection, password: nextPassword }, 'next'));
   }
 }
 
 /** Opens a database, runs `work` and closes it, bypassing the cache. */
-export async function tryDatabase<T>(
-  call: Catalog,
-  connection: Omit<Opened, 'name' | 'resets'>,
+export async function withTemporaryDatabase<T>(
+  call: PluginCatalog,
+  connection: Omit<ConnectionConfig, 'name' | 'resets'>,
   work: (database: Database) => Promise<T>,
 ): Promise<T> {
   const database = openDatabase(call, connection);
@@ -136,6 +136,6 @@ export async function tryDatabase<T>(
 }
 
 /** Prepends context to the message of a `LockstepError`. Returns other errors unchanged. */
-export function because(error: unknown, wanted: string): unknown {
-  return error instanceof LockstepError ? new LockstepError(error.code, `${wanted}: ${error.message}`) : error;
+export function prefixError(error: unknown, prefix: string): unknown {
+  return error instanceof LockstepError ? new LockstepError(error.code, `${prefix}: ${error.message}`) : error;
 }

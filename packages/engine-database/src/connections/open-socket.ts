@@ -1,32 +1,36 @@
 import { Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { boundAnswers } from './bound-answers.ts';
+import { limitResponseSize } from './bound-answers.ts';
 
 /** Opens a TCP or Unix socket. Destroys it if `signal` aborts before it connects. */
 export async function openSocket(
-  to: { readonly host: string; readonly port: number } | { readonly path: string },
+  target: { readonly host: string; readonly port: number } | { readonly path: string },
   signal: AbortSignal,
 ): Promise<Socket> {
   const socket = new Socket();
   socket.setNoDelay(true);
-  boundAnswers(socket);
-  return await ready(socket, { event: 'connect', signal, begin: () => void socket.connect(to) });
+  limitResponseSize(socket);
+  return await waitUntilReady(socket, { event: 'connect', signal, begin: () => void socket.connect(target) });
 }
 
 /** Performs a TLS handshake on a connected socket. */
-export async function secured(socket: Socket, options: ConnectionOptions, signal: AbortSignal): Promise<TLSSocket> {
+export async function upgradeToTls(
+  socket: Socket,
+  options: ConnectionOptions,
+  signal: AbortSignal,
+): Promise<TLSSocket> {
   const stream = connectTls({ ...options, socket });
-  return await ready(stream, { event: 'secureConnect', signal, begin: () => undefined });
+  return await waitUntilReady(stream, { event: 'secureConnect', signal, begin: () => undefined });
 }
 
-async function ready<S extends Socket>(
+async function waitUntilReady<S extends Socket>(
   stream: S,
   of: { readonly event: string; readonly signal: AbortSignal; readonly begin: () => void },
 ): Promise<S> {
   const { promise, resolve, reject } = Promise.withResolvers<undefined>();
-  const closed = (): void => reject(new Error('the connection was closed'));
-  stream.once(of.event, resolve).once('error', reject).once('close', closed);
+  const onClose = (): void => reject(new Error('the connection was closed'));
+  stream.once(of.event, resolve).once('error', reject).once('close', onClose);
   // Prevent unhandled error events. The caller attaches its own listener for later errors.
   stream.on('error', () => undefined);
   of.begin();
@@ -37,6 +41,6 @@ async function ready<S extends Socket>(
     stream.destroy();
     throw error;
   } finally {
-    stream.off('error', reject).off('close', closed);
+    stream.off('error', reject).off('close', onClose);
   }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { passwordInUrl } from './password-in-url.ts';
+import { findPasswordInUrl } from './password-in-url.ts';
 
 test.each([
   ['postgresql://u:se:c@ret@db:5432/x', 'se:c@ret'],
@@ -16,9 +16,12 @@ test.each([
   ['host=::1 user=a@b', undefined],
   ['', undefined],
 ])('the password in %s is %s', (url, password) => {
-  expect(passwordInUrl(url)).toBe(password);
+  expect(findPasswordInUrl(url)).toBe(password);
 });
 
-test.each([':', '@', 'password=', "password='", 'a://:', '@tcp('])('handles many repetitions of %s quickly', (piece) => {
-  for (const start of ['', 'a://', 'u:']) passwordInUrl(start + piece.repeat(100_000));
-});
+test.each([':', '@', 'password=', "password='", 'a://:', '@tcp('])(
+  'handles many repetitions of %s quickly',
+  (fragment) => {
+    for (const start of ['', 'a://', 'u:']) findPasswordInUrl(start + fragment.repeat(100_000));
+  },
+);

@@ -1,37 +1,37 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { drawPassword } from '@lockstep/contract/draw-password';
+import { generatePassword } from '@lockstep/contract/draw-password';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import { passwordPolicyOf } from '../credentials/password-policy.ts';
+import { resolvePasswordPolicy } from '../credentials/password-policy.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { isInWindow, nextRotationMs } from '../rotations/rotation-plan.ts';
-import { textDetail } from './detail-fields.ts';
+import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
+import { readStringSetting } from './detail-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
-import { because, tryDatabase, useDatabase } from './open-databases.ts';
+import { prefixError, withTemporaryDatabase, withDatabase } from './open-databases.ts';
 
 /**
  * Rotates the administrator's password: records the new one, sets it, verifies it, then discards the old one. An
  * interrupted rotation resumes later.
  */
-export function rotateRoot(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
+export function rotateRootPassword(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
   const { connection, unchanged } = requireConnection(call.state, name);
   requireRotatable(connection);
-  const begun: readonly DatabaseFact[] =
+  const facts: readonly DatabaseFact[] =
     connection.nextPassword === undefined
       ? [{ type: 'rootPasswordGenerated', connection: name, password: drawn(call, connection) }]
       : [];
-  return { facts: begun, expects: [unchanged], reply: {}, effect: (during) => finishRootRotation(during, name) };
+  return { facts, expects: [unchanged], reply: {}, effect: (during) => finishRootRotation(during, name) };
 }
 
 /** Starts a scheduled root rotation, or resumes an unfinished one. */
-export function rotateRootDue(call: Call, name: string): Decision<DatabaseFact> {
+export function rotateRootPasswordIfDue(call: Call, name: string): Decision<DatabaseFact> {
   const connection = findConnection(call.state, name)?.connection;
   if (connection === undefined) return { reply: {} };
   const { rotateAtMs, nextPassword } = connection;
   if (nextPassword !== undefined) return { reply: {}, effect: (during) => finishRootRotation(during, name) };
   if (connection.isRotationDisabled || rotateAtMs === 0 || rotateAtMs > call.now) return { reply: {} };
-  if (isInWindow(connection, rotateAtMs, call.now)) return rotateRoot(call, { name });
-  const next = nextRotationMs(connection, call.now);
+  if (isInRotationWindow(connection, rotateAtMs, call.now)) return rotateRootPassword(call, { name });
+  const next = getNextRotationMs(connection, call.now);
   return { facts: [{ type: 'rootRotationPostponed', connection: name, rotateAtMs: next }], reply: {} };
 }
 
@@ -41,14 +41,14 @@ export function requireRotatable(connection: Connection): void {
   const refuse = (why: string): never => {
     throw new LockstepError('failed-precondition', `unable to rotate root credentials: ${why}`);
   };
-  if (textDetail(details, 'username') === '') refuse('no username in configuration');
-  const url = textDetail(details, 'connection_url');
+  if (readStringSetting(details, 'username') === '') refuse('no username in configuration');
+  const url = readStringSetting(details, 'connection_url');
   if (url !== '' && !/\{\{\s*password\s*\}\}/.test(url))
     refuse('connection_url must have {{password}} in place of the password');
 }
 
 function drawn(call: Call, connection: Connection): Uint8Array {
-  return Buffer.from(drawPassword(call.random, passwordPolicyOf(call, connection)));
+  return Buffer.from(generatePassword(call.random, resolvePasswordPolicy(call, connection)));
 }
 
 /** Sets the pending root password on the database and verifies it. Safe to repeat. */
@@ -56,17 +56,17 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
   const connection = findConnection(call.state, name)?.connection;
   const next = connection?.nextPassword;
   if (connection === undefined || next === undefined) return { reply: {} };
-  const username = textDetail(JSON.parse(connection.details), 'username');
+  const username = readStringSetting(JSON.parse(connection.details), 'username');
   const credential = { type: 'password', password: new Secret(Buffer.from(next)) } as const;
   try {
-    await useDatabase(call, connection, (database) =>
+    await withDatabase(call, connection, (database) =>
       database.changeUser({ username, credential, statements: connection.rootRotationStatements }, call.signal),
     );
-    await tryDatabase(call, { ...connection, password: next }, (database) => database.verify(call.signal));
+    await withTemporaryDatabase(call, { ...connection, password: next }, (database) => database.verify(call.signal));
   } catch (error) {
-    throw because(error, 'the password rotation is incomplete and will be retried');
+    throw prefixError(error, 'the password rotation is incomplete and will be retried');
   }
-  const rotateAtMs = nextRotationMs(connection, call.now);
+  const rotateAtMs = getNextRotationMs(connection, call.now);
   return {
     facts: [{ type: 'rootPasswordChanged', connection: name, password: next, rotateAtMs }],
     events: [

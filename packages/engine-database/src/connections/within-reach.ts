@@ -1,7 +1,7 @@
 import { connectTimeoutMs } from '../limits.ts';
 
 /** Adds the connect timeout to `signal`. A healthy server accepts connections well before the request deadline. */
-export function withinReach(signal: AbortSignal): AbortSignal {
+export function withConnectTimeout(signal: AbortSignal): AbortSignal {
   return AbortSignal.any([signal, AbortSignal.timeout(connectTimeoutMs)]);
 }
 

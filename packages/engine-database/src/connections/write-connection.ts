@@ -2,18 +2,24 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { requireKind, versionFor } from '../databases.ts';
+import { requireDatabaseKind, getDefaultPluginVersion } from '../databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { connectionKey, markKey } from '../keys.ts';
+import { connectionKey, ownershipMarkKey } from '../keys.ts';
 import { detailsLengthMax, markKeyBytes, urlLengthMax } from '../limits.ts';
 import { checkUsernameTemplate } from '../credentials/username.ts';
-import { type connectionFields, ownFields } from './connection-fields.ts';
-import { textDetail } from './detail-fields.ts';
+import { type connectionFields, commonConnectionFieldNames } from './connection-fields.ts';
+import { readStringSetting } from './detail-fields.ts';
 import { findConnection } from './find-connection.ts';
-import { passwordInUrl } from './password-in-url.ts';
+import { findPasswordInUrl } from './password-in-url.ts';
 import { requireRotatable } from './rotate-root.ts';
-import { changedPlan, isPlanned, isSamePlan, nextRotationMs, noPlan } from '../rotations/rotation-plan.ts';
-import { because, tryDatabase } from './open-databases.ts';
+import {
+  updateRotationPlan,
+  hasAutomaticRotation,
+  isSameRotationPlan,
+  getNextRotationMs,
+  emptyRotationPlan,
+} from '../rotations/rotation-plan.ts';
+import { prefixError, withTemporaryDatabase } from './open-databases.ts';
 
 /**
  * Creates a connection or updates the provided fields. Verifies the login first, unless `verify_connection` is false.
@@ -27,72 +33,73 @@ export async function writeConnection(
   const pluginName = fields.plugin_name ?? before?.pluginName ?? '';
   if (pluginName === '') throw new LockstepError('invalid-input', 'empty plugin name');
   const versionBefore = before?.pluginName === pluginName ? before.pluginVersion : undefined;
-  const pluginVersion = (fields.plugin_version ?? versionBefore) || versionFor(call, pluginName);
-  requireKind(call, { pluginName, pluginVersion });
+  const pluginVersion = (fields.plugin_version ?? versionBefore) || getDefaultPluginVersion(call, pluginName);
+  requireDatabaseKind(call, { pluginName, pluginVersion });
 
-  const given = textDetail(fields.details, 'password');
-  const plan = changedPlan(before ?? noPlan, fields);
-  const details = mergedDetails(before, fields.details);
+  const provided = readStringSetting(fields.details, 'password');
+  const plan = updateRotationPlan(before ?? emptyRotationPlan, fields);
+  const details = mergeDetails(before, fields.details);
   const changed: Connection = {
     name: fields.name,
     pluginName,
     pluginVersion,
     details: JSON.stringify(details),
-    password: given === '' ? before?.password : Buffer.from(given),
+    password: provided === '' ? before?.password : Buffer.from(provided),
     allowedRoles: fields.allowed_roles ?? before?.allowedRoles ?? [],
     rootRotationStatements: fields.root_rotation_statements ?? before?.rootRotationStatements ?? [],
     passwordPolicy: fields.password_policy ?? before?.passwordPolicy ?? '',
     resets: before?.resets ?? 0,
     // An explicit password supersedes any rotation in progress.
-    nextPassword: given === '' ? before?.nextPassword : undefined,
+    nextPassword: provided === '' ? before?.nextPassword : undefined,
     ...plan,
     isRotationDisabled: fields.disable_automated_rotation ?? before?.isRotationDisabled ?? false,
     // Rewriting the same schedule must not postpone the next rotation.
-    rotateAtMs: before !== undefined && isSamePlan(plan, before) ? before.rotateAtMs : nextRotationMs(plan, call.now),
+    rotateAtMs:
+      before !== undefined && isSameRotationPlan(plan, before) ? before.rotateAtMs : getNextRotationMs(plan, call.now),
   };
-  if (textDetail(details, 'connection_url').length > urlLengthMax)
+  if (readStringSetting(details, 'connection_url').length > urlLengthMax)
     throw fieldError('connection_url', `must be at most ${urlLengthMax} characters long`);
   if (changed.details.length > detailsLengthMax)
     throw new LockstepError('too-large', `connection settings must not exceed ${detailsLengthMax} characters`);
-  if (isPlanned(plan)) requireRotatable(changed);
-  checkUsernameTemplate(textDetail(details, 'username_template'));
-  await check(call, changed, fields.verify_connection);
-  const isMarkDrawn = call.state.get(markKey) !== undefined;
+  if (hasAutomaticRotation(plan)) requireRotatable(changed);
+  checkUsernameTemplate(readStringSetting(details, 'username_template'));
+  await validateConnection(call, changed, fields.verify_connection);
+  const hasMarkKey = call.state.get(ownershipMarkKey) !== undefined;
   return {
-    facts: [...(isMarkDrawn ? [] : [markDrawn(call)]), { type: 'connectionWritten', ...changed }],
+    facts: [...(hasMarkKey ? [] : [generateMarkKeyFact(call)]), { type: 'connectionWritten', ...changed }],
     expects: [found?.unchanged ?? { kind: 'absent', key: connectionKey(fields.name) }],
-    reply: warningsOf(details),
+    reply: buildWarnings(details),
   };
 }
 
-function markDrawn(call: Call): DatabaseFact {
+function generateMarkKeyFact(call: Call): DatabaseFact {
   return { type: 'markerKeyGenerated', key: call.random(markKeyBytes) };
 }
 
-function mergedDetails(before: Connection | undefined, given: JsonObject): JsonObject {
-  const known: JsonObject = before === undefined ? {} : JSON.parse(before.details);
-  const own = Object.entries(given).filter(([name]) => !ownFields.has(name));
-  return { ...known, ...Object.fromEntries(own) };
+function mergeDetails(before: Connection | undefined, provided: JsonObject): JsonObject {
+  const stored: JsonObject = before === undefined ? {} : JSON.parse(before.details);
+  const specific = Object.entries(provided).filter(([name]) => !commonConnectionFieldNames.has(name));
+  return { ...stored, ...Object.fromEntries(specific) };
 }
 
-async function check(call: Call, connection: Connection, isVerified: boolean): Promise<void> {
+async function validateConnection(call: Call, connection: Connection, shouldVerify: boolean): Promise<void> {
   try {
-    await tryDatabase(call, connection, async (database) => {
-      if (isVerified) await database.verify(call.signal);
+    await withTemporaryDatabase(call, connection, async (database) => {
+      if (shouldVerify) await database.verify(call.signal);
     });
   } catch (error) {
     // During verification, an unreachable database is a configuration error: return 400, as Vault does.
     if (error instanceof LockstepError && error.code === 'unavailable')
       throw new LockstepError('failed-precondition', `error verifying connection: ${error.message}`);
-    throw isVerified && error instanceof LockstepError && error.field === undefined
-      ? because(error, 'error verifying connection')
+    throw shouldVerify && error instanceof LockstepError && error.field === undefined
+      ? prefixError(error, 'error verifying connection')
       : error;
   }
 }
 
-function warningsOf(details: JsonObject): { readonly warnings?: readonly string[] } {
-  const url = textDetail(details, 'connection_url');
-  if (passwordInUrl(url) === undefined) return {};
+function buildWarnings(details: JsonObject): { readonly warnings?: readonly string[] } {
+  const url = readStringSetting(details, 'connection_url');
+  if (findPasswordInUrl(url) === undefined) return {};
   return {
     warnings: [
       'Password found in connection_url, use a templated url to enable root rotation and prevent read access to password information.',

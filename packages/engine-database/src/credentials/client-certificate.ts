@@ -5,20 +5,25 @@ import {
   authorityKeyIdentifier,
   extendedKeyUsage,
   keyUsage,
-  leafConstraints,
+  leafBasicConstraints,
   subjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
-import { generateKey, type KeySpec, keySpec } from '@lockstep/x509/generate-key';
+import { generateKey, type KeySpec, resolveKeySpec } from '@lockstep/x509/generate-key';
 import { importPrivateKey } from '@lockstep/x509/import-key';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
-import { derFromPem, pem, pemBlocks } from '@lockstep/x509/pem';
-import { keyIdentifier } from '@lockstep/x509/public-key';
-import { drawSerial } from '@lockstep/x509/serials';
-import { signatureAlgorithm, signatureBitsAllowed, type SigningKey, signingKey } from '@lockstep/x509/sign-der';
-import { subjectName } from '@lockstep/x509/subject';
+import { derFromPem, pem, parsePemBlocks } from '@lockstep/x509/pem';
+import { computeKeyIdentifier } from '@lockstep/x509/public-key';
+import { generateSerial } from '@lockstep/x509/serials';
+import {
+  selectSignatureAlgorithm,
+  signatureBitsAllowed,
+  type SigningKey,
+  loadSigningKey,
+} from '@lockstep/x509/sign-der';
+import { buildSubjectName } from '@lockstep/x509/subject';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import type { Setting } from '../facts.generated.ts';
-import { authorityBytesMax, certificateBackdatedMs } from '../limits.ts';
+import { caCertificateBytesMax, certificateBackdatedMs } from '../limits.ts';
 
 export interface ClientCertificate {
   /** PEM-encoded certificate. */
@@ -39,32 +44,32 @@ const purposes = {
 };
 
 /** Generates a key pair and a client certificate with the username as its common name. */
-export async function drawCertificate(
+export async function generateClientCertificate(
   call: Call,
-  of: { readonly username: string; readonly settings: readonly Setting[]; readonly untilMs: number },
+  params: { readonly username: string; readonly settings: readonly Setting[]; readonly untilMs: number },
 ): Promise<ClientCertificate> {
-  const { username, settings, untilMs } = of;
-  const { authority, signer, signatureBits, spec } = readIssuer(settings);
+  const { username, settings, untilMs } = params;
+  const { authority, signer, signatureBits, spec } = parseIssuerSettings(settings);
   const { publicKey, pkcs8 } = await generateKey(call, spec);
   const extensions = [
-    leafConstraints,
+    leafBasicConstraints,
     keyUsage([0], spec.type),
     extendedKeyUsage(purposes),
-    subjectKeyIdentifier(keyIdentifier(publicKey)),
+    subjectKeyIdentifier(computeKeyIdentifier(publicKey)),
     authorityKeyIdentifier(authority.subjectKeyId),
   ].filter((extension) => extension !== undefined);
   const der = writeCertificate(
     {
-      serial: drawSerial(call.random),
+      serial: generateSerial(call.random),
       issuer: authority.subject,
-      subject: subjectName([], { commonName: username, serialNumber: undefined, userIds: [] }),
+      subject: buildSubjectName([], { commonName: username, serialNumber: undefined, userIds: [] }),
       notBeforeMs: call.now - certificateBackdatedMs,
       notAfterMs: Math.min(untilMs, authority.notAfterMs),
       spki: publicKey.spki,
       extensions,
     },
     signer,
-    signatureAlgorithm(signer.record, { bits: signatureBits, isPss: false }),
+    selectSignatureAlgorithm(signer.record, { bits: signatureBits, isPss: false }),
   );
   return {
     certificate: pem('CERTIFICATE', der),
@@ -85,21 +90,25 @@ interface Issuer {
  * Parses the CA and key settings in a role's `credential_config`. Throws `invalid-input` if they cannot be used for
  * signing.
  */
-export function readIssuer(settings: readonly Setting[]): Issuer {
+export function parseIssuerSettings(settings: readonly Setting[]): Issuer {
   const getSetting = (name: string): string => settings.find((setting) => setting.name === name)?.value ?? '';
-  const certificateRules = { field: 'ca_cert', labels: ['CERTIFICATE'], bytesMax: authorityBytesMax };
+  const certificateRules = { field: 'ca_cert', labels: ['CERTIFICATE'], bytesMax: caCertificateBytesMax };
   const authority = parseCertificate(derFromPem(getSetting('ca_cert'), certificateRules), 'ca_cert');
   if (!authority.isAuthority) refuse('ca_cert is not a CA certificate');
-  const [block = refuse('ca_private_key is missing')] = pemBlocks(getSetting('ca_private_key'), 'ca_private_key');
+  const [block = refuse('ca_private_key is missing')] = parsePemBlocks(getSetting('ca_private_key'), 'ca_private_key');
   const { key, publicKey } = importPrivateKey(block, 'ca_private_key');
-  if (!Buffer.from(publicKey.spki).equals(authority.publicKey.spki))
-    refuse('ca_private_key does not match ca_cert');
+  if (!Buffer.from(publicKey.spki).equals(authority.publicKey.spki)) refuse('ca_private_key does not match ca_cert');
   const signatureBits = Number(getSetting('signature_bits') || 0);
   if (!signatureBitsAllowed.includes(signatureBits))
     refuse(`signature_bits must be one of ${signatureBitsAllowed.join(', ')}`);
   const type = getSetting('key_type') || 'rsa';
   if (type !== 'rsa' && type !== 'ec' && type !== 'ed25519') return refuse('key_type must be rsa, ec or ed25519');
-  return { authority, signer: signingKey(key), signatureBits, spec: keySpec(type, Number(getSetting('key_bits') || 0)) };
+  return {
+    authority,
+    signer: loadSigningKey(key),
+    signatureBits,
+    spec: resolveKeySpec(type, Number(getSetting('key_bits') || 0)),
+  };
 }
 
 function refuse(why: string): never {

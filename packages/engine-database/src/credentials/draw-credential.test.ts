@@ -3,10 +3,10 @@ import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { database } from '../engine.ts';
 import { postgresql } from '../postgresql/postgresql.ts';
-import { drawCredential } from './draw-credential.ts';
+import { generateCredential } from './draw-credential.ts';
 
 const engine = tryEngine(database, { random: randomBytes });
-const terms = {
+const params = {
   connection: { name: 'db', passwordPolicy: '' } as never,
   kind: { ...postgresql, credentialTypes: ['rsa_private_key'] as const },
   username: 'v-x',
@@ -15,7 +15,10 @@ const terms = {
 };
 
 test('returns the RSA private key to the client and only the public key to the database', async () => {
-  const { credential, reply } = await drawCredential(engine.call(), { ...terms, credentialType: 'rsa_private_key' });
+  const { credential, reply } = await generateCredential(engine.call(), {
+    ...params,
+    credentialType: 'rsa_private_key',
+  });
   const { rsa_private_key: pem } = reply();
   if (credential.type !== 'rsa_private_key' || typeof pem !== 'string') return expect.unreachable();
   expect(pem).toMatch(/^-----BEGIN PRIVATE KEY-----/);
@@ -26,6 +29,6 @@ test('returns the RSA private key to the client and only the public key to the d
 });
 
 test('rejects a credential type that the database does not support', async () => {
-  const drawn = drawCredential(engine.call(), { ...terms, credentialType: 'password' });
+  const drawn = generateCredential(engine.call(), { ...params, credentialType: 'password' });
   await expect(drawn).rejects.toThrow('unsupported credential_type: "password" for postgresql-database-plugin');
 });

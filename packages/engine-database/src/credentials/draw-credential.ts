@@ -1,19 +1,19 @@
 import type { Call } from '@lockstep/contract/engine';
-import { drawPassword } from '@lockstep/contract/draw-password';
+import { generatePassword } from '@lockstep/contract/draw-password';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
 import type { Credential, CredentialType, DatabaseKind } from '@lockstep/database-plugin/database';
-import { generateKey, keySpec } from '@lockstep/x509/generate-key';
+import { generateKey, resolveKeySpec } from '@lockstep/x509/generate-key';
 import { pem } from '@lockstep/x509/pem';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import type { Connection, Setting } from '../facts.generated.ts';
-import { drawCertificate } from './client-certificate.ts';
-import { passwordPolicyOf } from './password-policy.ts';
+import { generateClientCertificate } from './client-certificate.ts';
+import { resolvePasswordPolicy } from './password-policy.ts';
 
 /** A generated credential, in the forms needed by the database and by the client. */
-export interface DrawnCredential {
+export interface GeneratedCredential {
   readonly credential: Credential;
   /** The password, or the private key as PEM. */
   readonly secret: Secret;
@@ -21,7 +21,7 @@ export interface DrawnCredential {
   readonly reply: () => JsonObject;
 }
 
-export interface CredentialTerms {
+export interface CredentialParams {
   readonly connection: Connection;
   readonly kind: DatabaseKind;
   readonly credentialType: string;
@@ -31,21 +31,21 @@ export interface CredentialTerms {
   readonly untilMs: number;
 }
 
-export async function drawCredential(call: Call, terms: CredentialTerms): Promise<DrawnCredential> {
-  const { settings } = terms;
-  const type = requireType(terms);
+export async function generateCredential(call: Call, params: CredentialParams): Promise<GeneratedCredential> {
+  const { settings } = params;
+  const type = requireType(params);
   switch (type) {
     case 'password': {
-      const policy = passwordPolicyOf(call, terms.connection, settings);
-      return knownCredential(type, Secret.fromText(drawPassword(call.random, policy)));
+      const policy = resolvePasswordPolicy(call, params.connection, settings);
+      return buildCredentialFromSecret(type, Secret.fromText(generatePassword(call.random, policy)));
     }
     case 'rsa_private_key': {
       const bits = Number(settings.find(({ name }) => name === 'key_bits')?.value ?? 0);
-      const { pkcs8 } = await generateKey(call, keySpec('rsa', bits));
-      return knownCredential(type, Secret.fromText(pem('PRIVATE KEY', pkcs8)));
+      const { pkcs8 } = await generateKey(call, resolveKeySpec('rsa', bits));
+      return buildCredentialFromSecret(type, Secret.fromText(pem('PRIVATE KEY', pkcs8)));
     }
     case 'client_certificate': {
-      const { subject, certificate, privateKey, keyType } = await drawCertificate(call, terms);
+      const { subject, certificate, privateKey, keyType } = await generateClientCertificate(call, params);
       return {
         credential: { type, subject },
         secret: privateKey,
@@ -62,7 +62,7 @@ export async function drawCredential(call: Call, terms: CredentialTerms): Promis
 }
 
 /** Builds a credential from an existing password or RSA private key. */
-export function knownCredential(type: string, secret: Secret): DrawnCredential {
+export function buildCredentialFromSecret(type: string, secret: Secret): GeneratedCredential {
   if (type !== 'rsa_private_key')
     return {
       credential: { type: 'password', password: secret },
@@ -81,7 +81,7 @@ export function knownCredential(type: string, secret: Secret): DrawnCredential {
   };
 }
 
-function requireType({ kind, credentialType }: CredentialTerms): CredentialType {
+function requireType({ kind, credentialType }: CredentialParams): CredentialType {
   const type = kind.credentialTypes.find((known) => known === credentialType);
   if (type !== undefined) return type;
   throw new LockstepError('invalid-input', `unsupported credential_type: "${credentialType}" for ${kind.names[0]}`);

@@ -1,20 +1,20 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { requireAllowed } from '../connections/find-connection.ts';
-import { useDatabase } from '../connections/open-databases.ts';
+import { requireAllowedConnection } from '../connections/find-connection.ts';
+import { withDatabase } from '../connections/open-databases.ts';
 import type { DatabaseFact } from '../facts.generated.ts';
 import { userKey } from '../keys.ts';
 import { expiryLeewayMs } from '../limits.ts';
-import { findRole, requireKnown } from '../roles/find-role.ts';
-import { drawUser } from './draw-user.ts';
+import { findRole, requireKnownRole } from '../roles/find-role.ts';
+import { generateUser } from './draw-user.ts';
 
 /** Issues a leased credential. The account is created only after the lease is recorded, so it can always be revoked. */
 export async function issueCredential(
   call: Call,
   { name }: { readonly name: string },
 ): Promise<Decision<DatabaseFact>> {
-  const { role, unchanged } = requireKnown(findRole(call.state, name), name);
-  const { connection } = requireAllowed(call, role);
-  const { username, drawn, payload } = await drawUser(call, { role, connection });
+  const { role, unchanged } = requireKnownRole(findRole(call.state, name), name);
+  const { connection } = requireAllowedConnection(call, role);
+  const { username, drawn, payload } = await generateUser(call, { role, connection });
   return {
     facts: [{ type: 'userLeased', username }],
     expects: [unchanged, { kind: 'absent', key: userKey(username) }],
@@ -24,10 +24,10 @@ export async function issueCredential(
       const expiresMs = requireLease(during).expiresMs + expiryLeewayMs;
       const { credential } = drawn;
       const { creationStatements: statements, rollbackStatements } = role;
-      const named = await useDatabase(during, connection, (database) =>
+      const assignedName = await withDatabase(during, connection, (database) =>
         database.createUser({ username, credential, expiresMs, statements, rollbackStatements }, during.signal),
       );
-      const given = typeof named === 'string' ? named : username;
+      const given = typeof assignedName === 'string' ? assignedName : username;
       return {
         facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
         reply: { data: { username: given, ...drawn.reply() } },

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { drawName } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/draw-name';
 import { expect, test } from 'vitest';
-import { drawMarked, isMarked, markedLength } from './marks.ts';
+import { generateMarkedName, hasOwnershipMark, ownershipMarkLength } from './marks.ts';
 
 const key = randomBytes(32);
 
@@ -10,14 +10,15 @@ test.each([
   ['uppercased', (drawn: string) => `V_TOKEN_${drawn.toUpperCase()}_1797523900`],
   ['without separators', (drawn: string) => `app${drawn}1797523900`],
 ])('recognizes a marked username: %s', (_, name) => {
-  const drawn = drawMarked(key, randomBytes, markedLength);
+  const drawn = generateMarkedName(key, randomBytes, ownershipMarkLength);
   expect(drawn).toMatch(/^[A-Za-z0-9]{20}$/);
-  expect(isMarked(key, name(drawn))).toBe(true);
-  expect(isMarked(randomBytes(32), name(drawn))).toBe(false);
+  expect(hasOwnershipMark(key, name(drawn))).toBe(true);
+  expect(hasOwnershipMark(randomBytes(32), name(drawn))).toBe(false);
 });
 
 test('marks names of 20 or more characters and does not match unmarked names', () => {
-  expect(isMarked(key, drawMarked(key, randomBytes, 40))).toBe(true);
-  expect(drawMarked(key, randomBytes, 19)).toHaveLength(19);
-  for (let name = 0; name < 10_000; name++) expect(isMarked(key, `v-${drawName(randomBytes, 20)}`)).toBe(false);
+  expect(hasOwnershipMark(key, generateMarkedName(key, randomBytes, 40))).toBe(true);
+  expect(generateMarkedName(key, randomBytes, 19)).toHaveLength(19);
+  for (let name = 0; name < 10_000; name++)
+    expect(hasOwnershipMark(key, `v-${generateAlphanumeric(randomBytes, 20)}`)).toBe(false);
 });

@@ -1,35 +1,37 @@
 import { createHmac } from 'node:crypto';
-import { drawName } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/draw-name';
 import { markedNameLengthMax } from '../limits.ts';
 
 /**
  * Length of the ownership mark in a username: random characters followed by their truncated HMAC. The mark identifies
  * accounts that this mount created.
  */
-export const markedLength = 20;
-const checkLength = 8;
+export const ownershipMarkLength = 20;
+const tagLength = 8;
 const alphanumeric = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
 /** Generates random letters and digits, ending in an ownership mark if `length` has room for one. */
-export function drawMarked(key: Uint8Array, random: (size: number) => Buffer, length: number): string {
-  if (length < markedLength) return drawName(random, length);
-  const block = drawName(random, markedLength - checkLength);
-  return drawName(random, length - markedLength) + block + checkOf(key, block);
+export function generateMarkedName(key: Uint8Array, random: (size: number) => Buffer, length: number): string {
+  if (length < ownershipMarkLength) return generateAlphanumeric(random, length);
+  const block = generateAlphanumeric(random, ownershipMarkLength - tagLength);
+  return generateAlphanumeric(random, length - ownershipMarkLength) + block + computeTag(key, block);
 }
 
 /** Returns whether a username contains a mark generated with `key`. Ignores case, because templates may change it. */
-export function isMarked(key: Uint8Array, username: string): boolean {
+export function hasOwnershipMark(key: Uint8Array, username: string): boolean {
   if (username.length > markedNameLengthMax) return false;
   const runs = username.match(/[A-Za-z0-9]{20,}/g) ?? [];
   return runs.some((run) =>
-    Array.from({ length: run.length - markedLength + 1 }, (_, at) => run.slice(at, at + markedLength)).some((block) => {
-      const [drawn, check] = [block.slice(0, -checkLength), block.slice(-checkLength)];
-      return checkOf(key, drawn).toLowerCase() === check.toLowerCase();
+    Array.from({ length: run.length - ownershipMarkLength + 1 }, (_, offset) =>
+      run.slice(offset, offset + ownershipMarkLength),
+    ).some((block) => {
+      const [drawn, tag] = [block.slice(0, -tagLength), block.slice(-tagLength)];
+      return computeTag(key, drawn).toLowerCase() === tag.toLowerCase();
     }),
   );
 }
 
-function checkOf(key: Uint8Array, block: string): string {
+function computeTag(key: Uint8Array, block: string): string {
   const digest = createHmac('sha256', key).update(block.toLowerCase()).digest();
-  return Array.from(digest.subarray(0, checkLength), (byte) => alphanumeric[byte % alphanumeric.length]).join('');
+  return Array.from(digest.subarray(0, tagLength), (byte) => alphanumeric[byte % alphanumeric.length]).join('');
 }

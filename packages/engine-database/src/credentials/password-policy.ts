@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Connection, Setting } from '../facts.generated.ts';
 
 /** Returns the role's password policy, falling back to the connection's and then to Vault's default. */
-export function passwordPolicyOf(
+export function resolvePasswordPolicy(
   call: Pick<Call, 'passwordPolicy'>,
   connection: Pick<Connection, 'passwordPolicy'>,
   settings: readonly Setting[] = [],

@@ -2,51 +2,59 @@ import { setImmediate } from 'node:timers/promises';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { ReadableState } from '@lockstep/contract/state';
 import { findConnection } from '../connections/find-connection.ts';
-import { useDatabase } from '../connections/open-databases.ts';
+import { withDatabase } from '../connections/open-databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { markKey, userKey } from '../keys.ts';
-import { namesAtOnceMax, orphansAtOnceMax } from '../limits.ts';
-import { isMarked } from './marks.ts';
+import { ownershipMarkKey, userKey } from '../keys.ts';
+import { usernamesPerYieldMax, orphansPerSweepMax } from '../limits.ts';
+import { hasOwnershipMark } from './marks.ts';
 
 /**
  * Drops accounts that Lockstep created but that have no lease, as left by a delayed create call or a snapshot restore.
  * Lists accounts before reading leases, because a lease is always recorded before its account exists.
  */
-export function sweepOrphans(call: Call, name: string): Decision<DatabaseFact> {
+export function sweepOrphanedAccounts(call: Call, name: string): Decision<DatabaseFact> {
   if (findConnection(call.state, name) === undefined) return { reply: {} };
-  return { facts: [{ type: 'sweepStarted', connection: name }], reply: {}, effect: (during) => find(during, name) };
+  return {
+    facts: [{ type: 'sweepStarted', connection: name }],
+    reply: {},
+    effect: (during) => findOrphans(during, name),
+  };
 }
 
-async function find(call: Call, name: string): Promise<Decision<DatabaseFact>> {
+async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const connection = findConnection(call.state, name)?.connection;
-  const key = call.state.get(markKey);
+  const key = call.state.get(ownershipMarkKey);
   if (connection === undefined || key === undefined) return { reply: {} };
-  const usernames = await useDatabase(call, connection, async (database) => await database.listUsers?.(call.signal));
-  const ours = await marked(usernames ?? [], key);
-  const orphans = ours.filter((username) => !isLeased(call.state, username)).slice(0, orphansAtOnceMax);
+  const usernames = await withDatabase(call, connection, async (database) => await database.listUsers?.(call.signal));
+  const owned = await filterMarked(usernames ?? [], key);
+  const orphans = owned.filter((username) => !isLeased(call.state, username)).slice(0, orphansPerSweepMax);
   if (orphans.length === 0) return { reply: {} };
   return {
     // This fact is a barrier: once it is applied, the leases of all listed accounts are visible locally.
     facts: [{ type: 'orphansFound', connection: name, usernames: orphans }],
     reply: {},
-    effect: (during) => drop(during, connection, orphans),
+    effect: (during) => dropOrphans(during, connection, orphans),
   };
 }
 
 /** Returns the usernames with this mount's ownership mark. Yields to the event loop, because the list can be long. */
-async function marked(usernames: readonly string[], key: Uint8Array): Promise<readonly string[]> {
-  const ours: string[] = [];
-  for (const [at, username] of usernames.entries()) {
-    if (at % namesAtOnceMax === 0) await setImmediate();
-    if (isMarked(key, username)) ours.push(username);
+async function filterMarked(usernames: readonly string[], key: Uint8Array): Promise<readonly string[]> {
+  const owned: string[] = [];
+  for (const [index, username] of usernames.entries()) {
+    if (index % usernamesPerYieldMax === 0) await setImmediate();
+    if (hasOwnershipMark(key, username)) owned.push(username);
   }
-  return ours;
+  return owned;
 }
 
-async function drop(call: Call, connection: Connection, orphans: readonly string[]): Promise<Decision<DatabaseFact>> {
+async function dropOrphans(
+  call: Call,
+  connection: Connection,
+  orphans: readonly string[],
+): Promise<Decision<DatabaseFact>> {
   for (const username of orphans) {
     if (isLeased(call.state, username)) continue;
-    await useDatabase(call, connection, (database) => database.dropUser({ username, statements: [] }, call.signal));
+    await withDatabase(call, connection, (database) => database.dropUser({ username, statements: [] }, call.signal));
   }
   return { reply: {} };
 }

@@ -2,20 +2,20 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Database } from '@lockstep/database-plugin/database';
-import { requireAllowed } from '../connections/find-connection.ts';
+import { requireAllowedConnection } from '../connections/find-connection.ts';
 import { openDatabase } from '../connections/open-databases.ts';
 import type { DatabaseFact, Role } from '../facts.generated.ts';
 import { userKey } from '../keys.ts';
-import { expiryLeewayMs, trialTtlSeconds } from '../limits.ts';
-import { findRole, requireKnown } from '../roles/find-role.ts';
-import { drawUser } from './draw-user.ts';
-import type { DrawnCredential } from './draw-credential.ts';
+import { expiryLeewayMs, roleTestTtlSeconds } from '../limits.ts';
+import { findRole, requireKnownRole } from '../roles/find-role.ts';
+import { generateUser } from './draw-user.ts';
+import type { GeneratedCredential } from './draw-credential.ts';
 
-interface Trial {
+interface RoleTest {
   readonly role: Role;
   /** The test account. Mutable, because the plugin may assign a different username. */
   readonly account: { username: string };
-  readonly drawn: DrawnCredential;
+  readonly drawn: GeneratedCredential;
   readonly expiresMs: number;
 }
 
@@ -27,21 +27,21 @@ export async function tryRole(
   call: Call,
   { name, role: roleName }: { readonly name: string; readonly role: string },
 ): Promise<Decision<DatabaseFact>> {
-  const { role } = requireKnown(findRole(call.state, roleName), roleName);
+  const { role } = requireKnownRole(findRole(call.state, roleName), roleName);
   if (role.connection !== name)
     throw new LockstepError('invalid-input', `the role "${roleName}" uses the connection "${role.connection}"`);
-  const { connection } = requireAllowed(call, role);
-  const { username, drawn, payload } = await drawUser(call, { role, connection });
+  const { connection } = requireAllowedConnection(call, role);
+  const { username, drawn, payload } = await generateUser(call, { role, connection });
   return {
     facts: [{ type: 'userLeased', username }],
     expects: [{ kind: 'absent', key: userKey(username) }],
-    lease: { ttlSeconds: trialTtlSeconds, maxTtlSeconds: trialTtlSeconds, isRenewable: false, payload },
+    lease: { ttlSeconds: roleTestTtlSeconds, maxTtlSeconds: roleTestTtlSeconds, isRenewable: false, payload },
     reply: {},
     effect: async (during) => {
       const statements: string[] = [];
       const database = openDatabase(during, connection, (statement) => void statements.push(statement));
       try {
-        const expiresMs = during.now + trialTtlSeconds * 1_000 + expiryLeewayMs;
+        const expiresMs = during.now + roleTestTtlSeconds * 1_000 + expiryLeewayMs;
         const account = { username };
         const steps = await runSteps(during, { database, statements, trial: { role, account, drawn, expiresMs } });
         const given = account.username;
@@ -58,11 +58,11 @@ export async function tryRole(
 
 async function runSteps(
   call: Call,
-  of: { readonly database: Database; readonly statements: string[]; readonly trial: Trial },
+  of: { readonly database: Database; readonly statements: string[]; readonly trial: RoleTest },
 ): Promise<readonly JsonObject[]> {
   const { database, statements } = of;
   const steps: JsonObject[] = [];
-  for (const [name, run] of stepsOf(of.trial)) {
+  for (const [name, run] of buildSteps(of.trial)) {
     statements.length = 0;
     const error = await run(database, call.signal).then(
       () => '',
@@ -80,18 +80,19 @@ async function runSteps(
 
 type Step = readonly [name: string, run: (database: Database, signal: AbortSignal) => Promise<void>];
 
-function stepsOf({ role, account, drawn, expiresMs }: Trial): readonly Step[] {
+function buildSteps({ role, account, drawn, expiresMs }: RoleTest): readonly Step[] {
   const { credential } = drawn;
   // Only password logins can be tested, so skip these steps for keys and certificates.
-  const logsIn = (name: string, wanted: boolean): readonly Step[] =>
+  const loginSteps = (name: string, shouldSucceed: boolean): readonly Step[] =>
     credential.type !== 'password'
       ? []
       : [
           [
             name,
             async (database, signal) => {
-              if ((await database.canLogIn({ ...account, password: credential.password }, signal)) === wanted) return;
-              const why = wanted ? 'the account cannot log in' : 'the account can still log in';
+              if ((await database.canLogIn({ ...account, password: credential.password }, signal)) === shouldSucceed)
+                return;
+              const why = shouldSucceed ? 'the account cannot log in' : 'the account can still log in';
               throw new LockstepError('failed-precondition', why);
             },
           ],
@@ -106,12 +107,12 @@ function stepsOf({ role, account, drawn, expiresMs }: Trial): readonly Step[] {
         if (typeof given === 'string') account.username = given;
       },
     ],
-    ...logsIn('log in', true),
+    ...loginSteps('log in', true),
     [
       'renew',
       (database, signal) => database.extendUser({ ...account, expiresMs, statements: renewStatements }, signal),
     ],
     ['revoke', (database, signal) => database.dropUser({ ...account, statements: revocationStatements }, signal)],
-    ...logsIn('be refused', false),
+    ...loginSteps('be refused', false),
   ];
 }

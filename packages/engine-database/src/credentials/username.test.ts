@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { database } from '../engine.ts';
 import { leasedUserCodec } from '../facts.generated.ts';
-import { markKey } from '../keys.ts';
+import { ownershipMarkKey } from '../keys.ts';
 import { mysql } from '../mysql/mysql.ts';
 import { postgresql } from '../postgresql/postgresql.ts';
 import { redis } from '../redis/redis.ts';
-import { isMarked } from './marks.ts';
+import { hasOwnershipMark } from './marks.ts';
 
 // A failed creation revokes the lease and drops the username, so a generated name must never match an existing account.
 
-async function configured(username_template: string, role = 'billing'): Promise<TriedEngine> {
+async function setUpEngine(username_template: string, role = 'billing'): Promise<EngineHarness> {
   const engine = tryEngine(database, { random: randomBytes });
   const connection = {
     plugin_name: 'postgresql-database-plugin',
@@ -26,33 +26,39 @@ async function configured(username_template: string, role = 'billing'): Promise<
 test.each(['{{.RoleName}}', 'billing', '{{ printf "%s-%s" .RoleName (random 20) | truncate 2 }}'])(
   'rejects a template that always produces the same name: %s',
   async (template) => {
-    await expect(configured(template)).rejects.toThrow(/username_template can't be used: it produces the same name/);
+    await expect(setUpEngine(template)).rejects.toThrow(/username_template can't be used: it produces the same name/);
   },
 );
 
 test('creates no lease if a long role name truncates the random part', async () => {
   const role = 'r'.repeat(63);
-  const engine = await configured('{{ printf "%s-%s" .RoleName (random 20) | truncate 63 }}', role);
+  const engine = await setUpEngine('{{ printf "%s-%s" .RoleName (random 20) | truncate 63 }}', role);
   await expect(engine.request('read', `creds/${role}`)).rejects.toThrow('produces the same name every time');
   expect(engine.leases()).toEqual([]);
 });
 
 test('rejects a username that is already leased', async () => {
-  const engine = await configured('{{.RoleName}}-{{unix_time}}');
+  const engine = await setUpEngine('{{.RoleName}}-{{unix_time}}');
   engine.record(await engine.decide('read', 'creds/billing'));
   await expect(engine.decide('read', 'creds/billing')).rejects.toThrow('is already leased');
 });
 
-test.each([postgresql, mysql, redis])('the default template of $names.0 preserves the ownership mark with long names', async (kind) => {
-  const { caller = expect.unreachable() } = tryEngine(database, { random: randomBytes }).call();
-  const displayName = 'kubernetes-production-payments-api';
-  const engine = tryEngine(database, { random: randomBytes, caller: { ...caller, displayName } });
-  const role = 'read-only-of-all-orders';
-  const connection = { plugin_name: kind.names[0], connection_url: 'u:p@tcp(db)/', host: 'db', allowed_roles: '*' };
-  const url = kind === postgresql ? { connection_url: 'postgresql://db/x' } : {};
-  await engine.request('write', 'config/db', { ...connection, ...url, verify_connection: false });
-  await engine.request('write', `roles/${role}`, { db_name: 'db', creation_statements: 'any' });
-  const { lease } = await engine.decide('read', `creds/${role}`);
-  const { username } = leasedUserCodec.decode(lease?.payload ?? Buffer.alloc(0));
-  expect(isMarked(engine.call().state.get(markKey) ?? expect.unreachable(), username), username).toBe(true);
-});
+test.each([postgresql, mysql, redis])(
+  'the default template of $names.0 preserves the ownership mark with long names',
+  async (kind) => {
+    const { caller = expect.unreachable() } = tryEngine(database, { random: randomBytes }).call();
+    const displayName = 'kubernetes-production-payments-api';
+    const engine = tryEngine(database, { random: randomBytes, caller: { ...caller, displayName } });
+    const role = 'read-only-of-all-orders';
+    const connection = { plugin_name: kind.names[0], connection_url: 'u:p@tcp(db)/', host: 'db', allowed_roles: '*' };
+    const url = kind === postgresql ? { connection_url: 'postgresql://db/x' } : {};
+    await engine.request('write', 'config/db', { ...connection, ...url, verify_connection: false });
+    await engine.request('write', `roles/${role}`, { db_name: 'db', creation_statements: 'any' });
+    const { lease } = await engine.decide('read', `creds/${role}`);
+    const { username } = leasedUserCodec.decode(lease?.payload ?? Buffer.alloc(0));
+    expect(
+      hasOwnershipMark(engine.call().state.get(ownershipMarkKey) ?? expect.unreachable(), username),
+      username,
+    ).toBe(true);
+  },
+);

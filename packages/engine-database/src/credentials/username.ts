@@ -1,16 +1,16 @@
-import { drawName } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/draw-name';
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from '@lockstep/database-plugin/database';
-import { textDetail } from '../connections/detail-fields.ts';
+import { readStringSetting } from '../connections/detail-fields.ts';
 import type { Connection } from '../facts.generated.ts';
-import { markKey, userKey } from '../keys.ts';
+import { ownershipMarkKey, userKey } from '../keys.ts';
 import { templateLengthMax } from '../limits.ts';
 import { renderTemplate } from '../templates/render.ts';
-import { drawMarked } from './marks.ts';
+import { generateMarkedName } from './marks.ts';
 
 /** Generates a username from the role's template, the connection's, or the database type's default, in that order. */
-export function drawUsername(
+export function generateUsername(
   call: Call,
   of: {
     readonly connection: Connection;
@@ -20,9 +20,9 @@ export function drawUsername(
     readonly template?: string | undefined;
   },
 ): string {
-  const ofConnection = textDetail(JSON.parse(of.connection.details), 'username_template');
-  const template = of.template || ofConnection || of.kind.usernameTemplate;
-  const mark = call.state.get(markKey);
+  const connectionTemplate = readStringSetting(JSON.parse(of.connection.details), 'username_template');
+  const template = of.template || connectionTemplate || of.kind.usernameTemplate;
+  const mark = call.state.get(ownershipMarkKey);
   // Display names of users and pods can contain characters that are invalid in a username.
   const fields = {
     DisplayName: (call.caller?.displayName ?? '').replace(/[^\w.@-]/g, '-'),
@@ -30,11 +30,12 @@ export function drawUsername(
   };
   const username = renderTemplate(template, {
     fields,
-    draw: (length) => (mark === undefined ? drawName(call.random, length) : drawMarked(mark, call.random, length)),
+    randomString: (length) =>
+      mark === undefined ? generateAlphanumeric(call.random, length) : generateMarkedName(mark, call.random, length),
     nowMs: call.now,
   });
-  if (isAlwaysSame(template, fields))
-    throw new LockstepError('failed-precondition', `username_template ${alwaysSame}: "${username}"`);
+  if (isConstantTemplate(template, fields))
+    throw new LockstepError('failed-precondition', `username_template ${constantTemplateMessage}: "${username}"`);
   if (call.state.get(userKey(username)) !== undefined)
     throw new LockstepError('failed-precondition', `username_template produced "${username}", which is already leased`);
   if (username.length > 0 && Buffer.byteLength(username) <= of.kind.usernameLengthMax) return username;
@@ -49,23 +50,23 @@ export function checkUsernameTemplate(template: string): void {
   if (template.length > templateLengthMax)
     throw fieldError('username_template', `must be at most ${templateLengthMax} characters long`);
   try {
-    if (template !== '' && isAlwaysSame(template, { DisplayName: 'x', RoleName: 'x' }))
-      throw new LockstepError('invalid-input', `it ${alwaysSame}`);
+    if (template !== '' && isConstantTemplate(template, { DisplayName: 'x', RoleName: 'x' }))
+      throw new LockstepError('invalid-input', `it ${constantTemplateMessage}`);
   } catch (error) {
     if (!(error instanceof LockstepError)) throw error;
     throw fieldError('username_template', `can't be used: ${error.message}`);
   }
 }
 
-const alwaysSame = 'produces the same name every time; add {{random 20}} where it is not truncated';
+const constantTemplateMessage = 'produces the same name every time; add {{random 20}} where it is not truncated';
 
 /**
  * Returns whether the template always produces the same name. That name could belong to an existing account, which the
  * cleanup after a failed creation would drop.
  */
-function isAlwaysSame(template: string, fields: { readonly [name: string]: string }): boolean {
-  const [one, other] = ['x', 'y'].map((letter, at) =>
-    renderTemplate(template, { fields, draw: (length) => letter.repeat(length), nowMs: at * 1e12 }),
+function isConstantTemplate(template: string, fields: { readonly [name: string]: string }): boolean {
+  const [one, other] = ['x', 'y'].map((letter, index) =>
+    renderTemplate(template, { fields, randomString: (length) => letter.repeat(length), nowMs: index * 1e12 }),
   );
   return one === other;
 }

@@ -1,27 +1,27 @@
 import { randomBytes } from 'node:crypto';
-import { drawName } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/draw-name';
 import { Secret } from '@lockstep/contract/secret';
 import { tryEngine } from '@lockstep/contract/try-engine';
-import { conformanceChecks } from '@lockstep/database-plugin/conformance';
+import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { database } from '../engine.ts';
-import { type RealMariadb, startMariadb } from '../test-servers/mariadb.fixture.ts';
+import { type MariadbTestServer, startMariadb } from '../test-servers/mariadb.fixture.ts';
 import { mysql } from './mysql.ts';
-import { serverAddress } from './server-address.ts';
+import { parseConnectionUrl } from './server-address.ts';
 
-let server: RealMariadb | undefined;
+let server: MariadbTestServer | undefined;
 beforeAll(async () => {
   server = await startMariadb();
-  await server?.query(backslashesAreLetters);
+  await server?.query(disableBackslashEscapes);
 }, 60_000);
 afterAll(async () => {
   await server?.stop();
 });
 
 // Password escaping relies on backslash escapes. Disable them globally to check that each session enables them again.
-const backslashesAreLetters = `SET GLOBAL sql_mode = 'NO_BACKSLASH_ESCAPES,STRICT_TRANS_TABLES'`;
+const disableBackslashEscapes = `SET GLOBAL sql_mode = 'NO_BACKSLASH_ESCAPES,STRICT_TRANS_TABLES'`;
 
-const kit = conformanceChecks(() => {
+const kit = createConformanceChecks(() => {
   const { connectionUrl, admin } = server ?? expect.unreachable();
   return {
     kind: mysql,
@@ -33,7 +33,7 @@ const kit = conformanceChecks(() => {
       `CREATE USER '{{name}}'@'%' IDENTIFIED BY '{{password}}'; GRANT SELECT ON *.* TO '{{name}}'@'%'`,
     ],
     brokenStatements: [`NONSENSE '{{password}}'`],
-    drawUsername: () => `o'"dd\\-${drawName(randomBytes, 12)}`,
+    generateUsername: () => `o'"dd\\-${generateAlphanumeric(randomBytes, 12)}`,
   };
 });
 test.for(kit)('$name', async ({ run }, context) => {
@@ -73,7 +73,7 @@ test.each([
   ['{{username}}:{{password}}@/', { host: '127.0.0.1', port: 3306 }],
   ['root:p@ss@tcp(db1)/?tls=true', { user: 'root', password: 'p@ss', ssl: { rejectUnauthorized: true } }],
 ])('parses %s', (url, expected) => {
-  expect(serverAddress(url, login, noTls)).toMatchObject({ user: 'admin', password: login.password, ...expected });
+  expect(parseConnectionUrl(url, login, noTls)).toMatchObject({ user: 'admin', password: login.password, ...expected });
 });
 
 test.each([
@@ -82,8 +82,8 @@ test.each([
   ['u:secret@tcp(h:x)/', /no address of the form/],
   ['u:secret@tcp(h)/?tls=maybe', /tls=true, false or skip-verify/],
   ['u:secret@tcp(h)/?serverPubKey=x', /"serverPubKey", which is not supported/],
-])('rejects %s without revealing the password', (url, why) => {
-  const refused = (): unknown => serverAddress(url, login, noTls);
-  expect(refused).toThrow(why);
-  expect(refused).not.toThrow(/secret/);
+])('rejects %s without revealing the password', (url, expectedError) => {
+  const parse = (): unknown => parseConnectionUrl(url, login, noTls);
+  expect(parse).toThrow(expectedError);
+  expect(parse).not.toThrow(/secret/);
 });

@@ -1,21 +1,21 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type {
-  ChangedUser,
+  ChangeUserParams,
   ConnectionDetails,
   Credential,
   Database,
   DatabaseKind,
-  DroppedUser,
-  ExtendedUser,
-  NewUser,
-  Told,
+  DropUserParams,
+  ExtendUserParams,
+  CreateUserParams,
+  StatementLogger,
 } from '@lockstep/database-plugin/database';
 import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
-import { booleanDetail, poolSize, textDetail } from '../connections/detail-fields.ts';
-import { bindStatement, quoteText, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
+import { readBooleanSetting, parsePoolSize, readStringSetting } from '../connections/detail-fields.ts';
+import { bindStatement, quoteLiteral, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
-import { serverAddress } from './server-address.ts';
-import { Sessions } from './sessions.ts';
+import { parseConnectionUrl } from './server-address.ts';
+import { MysqlSessionPool } from './sessions.ts';
 
 export const mysql: DatabaseKind = {
   names: ['mysql-database-plugin', 'mysql-aurora-database-plugin', 'mysql-rds-database-plugin'],
@@ -38,17 +38,17 @@ export const legacyMysql: DatabaseKind = {
 };
 
 class MysqlDatabase implements Database {
-  readonly #sessions: Sessions;
+  readonly #sessions: MysqlSessionPool;
 
-  constructor({ fields, password }: ConnectionDetails, told: Told | undefined) {
-    const login = { username: textDetail(fields, 'username'), password: password?.revealText() ?? '' };
-    const address = serverAddress(textDetail(fields, 'connection_url'), login, {
-      ca: checkTlsCertificates(textDetail(fields, 'tls_ca'), 'tls_ca'),
-      certificateKey: checkTlsKey(textDetail(fields, 'tls_certificate_key'), 'tls_certificate_key'),
-      serverName: textDetail(fields, 'tls_server_name'),
-      isUnverified: booleanDetail(fields, 'tls_skip_verify'),
+  constructor({ fields, password }: ConnectionDetails, told: StatementLogger | undefined) {
+    const login = { username: readStringSetting(fields, 'username'), password: password?.revealText() ?? '' };
+    const address = parseConnectionUrl(readStringSetting(fields, 'connection_url'), login, {
+      ca: checkTlsCertificates(readStringSetting(fields, 'tls_ca'), 'tls_ca'),
+      certificateKey: checkTlsKey(readStringSetting(fields, 'tls_certificate_key'), 'tls_certificate_key'),
+      serverName: readStringSetting(fields, 'tls_server_name'),
+      isUnverified: readBooleanSetting(fields, 'tls_skip_verify'),
     });
-    this.#sessions = new Sessions(address, poolSize(fields), told);
+    this.#sessions = new MysqlSessionPool(address, parsePoolSize(fields), told);
   }
 
   async verify(signal: AbortSignal): Promise<void> {
@@ -56,10 +56,10 @@ class MysqlDatabase implements Database {
   }
 
   /** Creates an account, and drops it if a statement fails, because MySQL cannot roll back account creation. */
-  async createUser(user: NewUser, signal: AbortSignal): Promise<void> {
+  async createUser(user: CreateUserParams, signal: AbortSignal): Promise<void> {
     const { username, credential, statements, rollbackStatements } = user;
     if (statements.length === 0) throw new LockstepError('failed-precondition', 'empty creation statements');
-    const values = { ...namesOf(username), expiration: timeText(user.expiresMs) };
+    const values = { ...buildUsernameValues(username), expiration: formatTimestamp(user.expiresMs) };
     try {
       await this.#run(signal, { statements, credential, values });
     } catch (error) {
@@ -69,33 +69,35 @@ class MysqlDatabase implements Database {
     }
   }
 
-  async changeUser({ username, credential, statements }: ChangedUser, signal: AbortSignal): Promise<void> {
-    const values = namesOf(username);
+  async changeUser({ username, credential, statements }: ChangeUserParams, signal: AbortSignal): Promise<void> {
+    const values = buildUsernameValues(username);
     if (statements.length > 0) return await this.#run(signal, { statements, credential, values });
     await this.#sessions.use(
       signal,
       async (connection) => {
-        for (const account of await accountsOf(connection, username))
-          await connection.query(`ALTER USER ${account} IDENTIFIED BY ${quoteText(passwordOf(credential), 'mysql')}`);
+        for (const account of await listAccounts(connection, username))
+          await connection.query(
+            `ALTER USER ${account} IDENTIFIED BY ${quoteLiteral(revealPassword(credential), 'mysql')}`,
+          );
       },
-      [passwordOf(credential)],
+      [revealPassword(credential)],
     );
   }
 
   /** Runs the renew statements, if any. MySQL accounts do not expire by default. */
-  async extendUser({ username, expiresMs, statements }: ExtendedUser, signal: AbortSignal): Promise<void> {
+  async extendUser({ username, expiresMs, statements }: ExtendUserParams, signal: AbortSignal): Promise<void> {
     if (statements.length === 0) return;
-    const values = { ...namesOf(username), expiration: timeText(expiresMs) };
+    const values = { ...buildUsernameValues(username), expiration: formatTimestamp(expiresMs) };
     await this.#run(signal, { statements, credential: undefined, values });
   }
 
-  async dropUser({ username, statements }: DroppedUser, signal: AbortSignal): Promise<void> {
+  async dropUser({ username, statements }: DropUserParams, signal: AbortSignal): Promise<void> {
     if (statements.length > 0)
-      return await this.#run(signal, { statements, credential: undefined, values: namesOf(username) });
+      return await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
     await this.#sessions.use(signal, async (connection) => {
-      for (const account of await accountsOf(connection, username))
+      for (const account of await listAccounts(connection, username))
         await connection.query(`DROP USER IF EXISTS ${account}`);
-      await endSessions(connection, username);
+      await killSessions(connection, username);
     });
   }
 
@@ -113,7 +115,7 @@ class MysqlDatabase implements Database {
     const login = { user: username, password: account.password.revealText() };
     if (await this.#sessions.canLogIn(login, signal)) return true;
     // MySQL returns the same error for a wrong password and a disallowed client host.
-    const hosts = await this.#sessions.use(signal, (connection) => hostsOf(connection, username));
+    const hosts = await this.#sessions.use(signal, (connection) => listHosts(connection, username));
     if (hosts.length === 0 || hosts.includes('%')) return false;
     throw new LockstepError(
       'failed-precondition',
@@ -150,29 +152,29 @@ class MysqlDatabase implements Database {
   }
 }
 
-function passwordOf(credential: Credential): string {
+function revealPassword(credential: Credential): string {
   if (credential.type === 'password') return credential.password.revealText();
   throw new LockstepError('failed-precondition', 'only passwords of MySQL accounts can be changed');
 }
 
-function namesOf(username: string): StatementValues {
+function buildUsernameValues(username: string): StatementValues {
   return { name: username, username };
 }
 
-function timeText(ms: number): string {
+function formatTimestamp(ms: number): string {
   return new Date(ms).toISOString().slice(0, 19).replace('T', ' ');
 }
 
 /** Returns the quoted `'user'@'host'` accounts for a username. Assumes host `%` if the administrator can see none. */
-async function accountsOf(connection: SqlSession, username: string): Promise<readonly string[]> {
-  const hosts = await hostsOf(connection, username);
+async function listAccounts(connection: SqlSession, username: string): Promise<readonly string[]> {
+  const hosts = await listHosts(connection, username);
   return (hosts.length === 0 ? ['%'] : hosts).map(
-    (host) => `${quoteText(username, 'mysql')}@${quoteText(host, 'mysql')}`,
+    (host) => `${quoteLiteral(username, 'mysql')}@${quoteLiteral(host, 'mysql')}`,
   );
 }
 
 /** Returns the hosts for which the username has an account. */
-async function hostsOf(connection: SqlSession, username: string): Promise<readonly string[]> {
+async function listHosts(connection: SqlSession, username: string): Promise<readonly string[]> {
   const rows = await connection.query(
     `SELECT DISTINCT GRANTEE AS account FROM information_schema.USER_PRIVILEGES WHERE LEFT(GRANTEE, ?) = ?`,
     [Array.from(username).length + 3, `'${username}'@`],
@@ -181,14 +183,15 @@ async function hostsOf(connection: SqlSession, username: string): Promise<readon
 }
 
 /** Kills the user's sessions, which DROP USER leaves open. Skips those that the administrator may not see or kill. */
-async function endSessions(connection: SqlSession, username: string): Promise<void> {
+async function killSessions(connection: SqlSession, username: string): Promise<void> {
   const rows = await connection.query('SELECT ID AS id FROM information_schema.PROCESSLIST WHERE USER = ?', [username]);
   for (const { id } of rows) {
     try {
       await connection.query(`KILL ${Number(id)}`);
     } catch (error) {
-      const isGone = error instanceof Error && 'errno' in error && [1094, 1095, 1227].includes(Number(error.errno));
-      if (!isGone) throw error;
+      const isIgnorable =
+        error instanceof Error && 'errno' in error && [1094, 1095, 1227].includes(Number(error.errno));
+      if (!isIgnorable) throw error;
     }
   }
 }

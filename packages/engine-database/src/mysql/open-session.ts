@@ -1,12 +1,12 @@
 import { createConnection } from 'mysql2/promise';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import type { Link } from '../connections/connection-pool.ts';
+import type { PooledConnection } from '../connections/connection-pool.ts';
 import { openSocket } from '../connections/open-socket.ts';
 import { connectTimeoutMs, statementTimeoutMs } from '../limits.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import type { ServerAddress } from './server-address.ts';
 
-export interface MysqlSession extends Link, SqlSession {}
+export interface MysqlSession extends PooledConnection, SqlSession {}
 
 /**
  * Connects and logs in. Uses its own socket, because the driver's `destroy` leaves the socket open and queries pending.
@@ -21,10 +21,10 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
     const connecting = createConnection({ ...login, host: serverName, stream, connectTimeout: connectTimeoutMs });
     const connection = await untilAborted(connecting, signal);
     let isSound = true;
-    const broken = (): void => {
+    const markBroken = (): void => {
       isSound = false;
     };
-    connection.on('error', broken).on('end', broken);
+    connection.on('error', markBroken).on('end', markBroken);
     // Bound lock waits, so that an abandoned statement times out on the server. Enable backslash escapes, which value
     // escaping relies on.
     const settings = `SET SESSION lock_wait_timeout = ${Math.ceil(statementTimeoutMs / 1_000)},
@@ -36,12 +36,12 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
         const [rows] = await connection.query(text, [...values]);
         return Array.isArray(rows) ? rows.flatMap((row) => (isRow(row) ? [row] : [])) : [];
       },
-      isSound: () => isSound && !stream.destroyed,
-      leave: () => {
+      isHealthy: () => isSound && !stream.destroyed,
+      close: () => {
         stream.setTimeout(connectTimeoutMs, () => stream.destroy());
         void connection.end();
       },
-      cut: () => void stream.destroy(),
+      destroy: () => void stream.destroy(),
     };
   } catch (error) {
     stream.destroy();

@@ -30,7 +30,7 @@ export interface ServerAddress {
 }
 
 /** Parameters of Go's MySQL driver that are accepted for compatibility and ignored. */
-const meaningless: ReadonlySet<string> = new Set([
+const ignoredParameters: ReadonlySet<string> = new Set([
   'parseTime',
   'loc',
   'charset',
@@ -44,41 +44,41 @@ const meaningless: ReadonlySet<string> = new Set([
 ]);
 
 /** Parses a `connection_url` in Vault's format: `{{username}}:{{password}}@tcp(host:3306)/database?tls=true`. */
-export function serverAddress(connectionUrl: string, login: Login, tls: TlsFields): ServerAddress {
+export function parseConnectionUrl(connectionUrl: string, login: Login, tls: TlsFields): ServerAddress {
   if (connectionUrl === '') throw fieldError('connection_url', 'cannot be empty');
   // Split at the last `@`, because the password may contain one.
-  const found = /^(?:(.*)@)?(?:(tcp|unix)\(([^()]*)\))?\/([^/?]*)(?:\?(.*))?$/s.exec(connectionUrl);
-  if (found === null)
+  const match = /^(?:(.*)@)?(?:(tcp|unix)\(([^()]*)\))?\/([^/?]*)(?:\?(.*))?$/s.exec(connectionUrl);
+  if (match === null)
     throw fieldError('connection_url', 'must be of the form {{username}}:{{password}}@tcp(host:3306)/database');
-  const [, written = '', network = 'tcp', address = '', database = '', query = ''] = found;
-  const [user = '', ...rest] = written.split(':');
-  const filled = (text: string): string => fillPlaceholder(text, 'username', login.username);
-  rejectPasswordPlaceholder([filled(user), address, database, query]);
+  const [, userInfo = '', network = 'tcp', address = '', database = '', query = ''] = match;
+  const [user = '', ...rest] = userInfo.split(':');
+  const fillUsername = (text: string): string => fillPlaceholder(text, 'username', login.username);
+  rejectPasswordPlaceholder([fillUsername(user), address, database, query]);
   const parameters = new URLSearchParams(query);
   for (const name of parameters.keys())
-    if (name !== 'tls' && !meaningless.has(name))
+    if (name !== 'tls' && !ignoredParameters.has(name))
       throw fieldError('connection_url', `has the parameter "${name}", which is not supported`);
-  const server = hostAndPort(network === 'unix' ? '' : address);
+  const server = parseHostAndPort(network === 'unix' ? '' : address);
   return {
-    user: filled(user) || login.username,
-    password: fillPlaceholder(filled(rest.join(':')), 'password', login.password) || login.password,
+    user: fillUsername(user) || login.username,
+    password: fillPlaceholder(fillUsername(rest.join(':')), 'password', login.password) || login.password,
     ...server,
     ...(network === 'unix' ? { socketPath: address } : {}),
     serverName: tls.serverName || server.host,
     ...(database === '' ? {} : { database }),
-    ...tlsOptions(parameters.get('tls') ?? '', tls),
+    ...buildTlsOptions(parameters.get('tls') ?? '', tls),
   };
 }
 
-function hostAndPort(address: string): { readonly host: string; readonly port: number } {
-  const found = /^(?:\[([^\]]+)\]|([^:]*))(?::(\d{1,5}))?$/.exec(address);
-  if (found === null) throw fieldError('connection_url', 'has no address of the form tcp(host:3306)');
-  return { host: found[1] ?? (found[2] || '127.0.0.1'), port: Number(found[3] ?? 3306) };
+function parseHostAndPort(address: string): { readonly host: string; readonly port: number } {
+  const match = /^(?:\[([^\]]+)\]|([^:]*))(?::(\d{1,5}))?$/.exec(address);
+  if (match === null) throw fieldError('connection_url', 'has no address of the form tcp(host:3306)');
+  return { host: match[1] ?? (match[2] || '127.0.0.1'), port: Number(match[3] ?? 3306) };
 }
 
-function tlsOptions(mode: string, fields: TlsFields): { readonly ssl?: SslOptions } {
-  const hasOwn = fields.ca !== '' || fields.certificateKey !== '';
-  if ((mode === '' || mode === 'false') && !hasOwn) return {};
+function buildTlsOptions(mode: string, fields: TlsFields): { readonly ssl?: SslOptions } {
+  const hasCustomCertificates = fields.ca !== '' || fields.certificateKey !== '';
+  if ((mode === '' || mode === 'false') && !hasCustomCertificates) return {};
   if (!['', 'true', 'skip-verify', 'custom'].includes(mode))
     throw fieldError('connection_url', 'must have tls=true, false or skip-verify');
   const isVerified = mode !== 'skip-verify' && !fields.isUnverified;

@@ -1,24 +1,24 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Told } from '@lockstep/database-plugin/database';
+import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { ConnectionPool, type PoolSize } from '../connections/connection-pool.ts';
-import { isTimeout, withinReach } from '../connections/within-reach.ts';
+import { isTimeout, withConnectTimeout } from '../connections/within-reach.ts';
 import { hideSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { type MysqlSession, openSession } from './open-session.ts';
 import type { ServerAddress } from './server-address.ts';
 
 /** A pool of sessions for one MySQL server and login. A slow server blocks only its own callers. */
-export class Sessions {
+export class MysqlSessionPool {
   readonly #address: ServerAddress;
   readonly #pool: ConnectionPool<MysqlSession>;
-  readonly #told: Told | undefined;
+  readonly #told: StatementLogger | undefined;
 
-  constructor(address: ServerAddress, size: PoolSize, logStatement?: Told) {
+  constructor(address: ServerAddress, size: PoolSize, logStatement?: StatementLogger) {
     this.#told = logStatement;
     this.#address = address;
-    this.#pool = new ConnectionPool((signal) => openSession(address, withinReach(signal)), size);
+    this.#pool = new ConnectionPool((signal) => openSession(address, withConnectTimeout(signal)), size);
   }
 
   /**
@@ -46,11 +46,11 @@ export class Sessions {
     try {
       // Select no database, because only authentication is being tested.
       const { database: _, ...server } = this.#address;
-      const session = await openSession({ ...server, ...login }, withinReach(signal));
-      session.leave();
+      const session = await openSession({ ...server, ...login }, withConnectTimeout(signal));
+      session.close();
       return true;
     } catch (error) {
-      if (numberOf(error) === accessDenied) return false;
+      if (getErrorNumber(error) === accessDenied) return false;
       throw this.#refusal(error, { signal, secrets: [login.password] });
     }
   }
@@ -66,22 +66,22 @@ export class Sessions {
     const name = `MySQL at ${socketPath ?? `${host}:${port}`}`;
     if (of.signal.aborted || isTimeout(error))
       return new LockstepError('unavailable', `${name} did not answer in time`);
-    const number = numberOf(error);
+    const number = getErrorNumber(error);
     const said = error instanceof Error ? error.message : String(error);
     const message = hideSecrets(said.slice(0, errorLengthMax), of.secrets);
     if (number === undefined) return new LockstepError('unavailable', `${name} can't be reached: ${message}`);
-    const told = `${name} returned an error: ${message} (error ${number})`;
-    if (number === accessDenied) return new LoginRefused(told);
-    return new LockstepError(passing.has(number) ? 'unavailable' : 'failed-precondition', told);
+    const description = `${name} returned an error: ${message} (error ${number})`;
+    if (number === accessDenied) return new LoginRefused(description);
+    return new LockstepError(transientErrorNumbers.has(number) ? 'unavailable' : 'failed-precondition', description);
   }
 }
 
 const accessDenied = 1045;
 /** Transient MySQL errors: too many connections, shutdown, lock wait timeout, deadlock and read-only mode. */
-const passing: ReadonlySet<number> = new Set([1040, 1053, 1205, 1213, 1290, 1792]);
+const transientErrorNumbers: ReadonlySet<number> = new Set([1040, 1053, 1205, 1213, 1290, 1792]);
 
 /** Returns the MySQL server error number, or undefined for network and driver errors. */
-function numberOf(error: unknown): number | undefined {
+function getErrorNumber(error: unknown): number | undefined {
   if (!(error instanceof Error) || !('errno' in error) || !('sqlState' in error)) return undefined;
   return typeof error.errno === 'number' && error.errno >= 1_000 ? error.errno : undefined;
 }

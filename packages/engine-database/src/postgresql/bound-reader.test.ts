@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { boundReader } from './bound-reader.ts';
+import { patchPgBufferReader } from './bound-reader.ts';
 
 test.each(['E', 'N'])('rejects an unterminated %s message instead of hanging', (type) => {
   const stream = new EventEmitter();
-  boundReader().parse(stream);
+  patchPgBufferReader().parse(stream);
   const bytes = Buffer.concat([Buffer.from(type), Buffer.from([0, 0, 0, 5]), Buffer.from('S')]);
   expect(() => stream.emit('data', bytes)).toThrow('unterminated message');
 });

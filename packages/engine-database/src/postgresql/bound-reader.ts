@@ -7,19 +7,19 @@ interface Reader {
 }
 
 /** The `pg-protocol` module instance that `pg` uses. */
-export interface Protocol {
+export interface PgProtocol {
   readonly parse: (stream: { readonly on: (event: string, listener: (data: Buffer) => void) => unknown }) => unknown;
 }
 
 const requireHere = createRequire(import.meta.url);
-const requireOfPg = createRequire(requireHere.resolve('pg'));
+const requireFromPg = createRequire(requireHere.resolve('pg'));
 
 /**
  * Patches `pg` to throw when it reads past the end of a buffer. Otherwise it loops forever on an unterminated error
  * message, which lets a malicious server hang the node.
  */
-export function boundReader(): Protocol {
-  const { BufferReader }: { readonly BufferReader: { readonly prototype: Reader } } = requireOfPg(
+export function patchPgBufferReader(): PgProtocol {
+  const { BufferReader }: { readonly BufferReader: { readonly prototype: Reader } } = requireFromPg(
     'pg-protocol/dist/buffer-reader',
   );
   const { prototype } = BufferReader;
@@ -28,5 +28,5 @@ export function boundReader(): Protocol {
     if (this.offset + length > this.buffer.length) throw new Error('the server sent an unterminated message');
     return read.call(this, length);
   };
-  return requireOfPg('pg-protocol');
+  return requireFromPg('pg-protocol');
 }

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { quoteName } from '../statements/bind-statement.ts';
+import { quoteIdentifier } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { runTransaction } from './run-transaction.ts';
 
@@ -8,14 +8,14 @@ import { runTransaction } from './run-transaction.ts';
  * throws `failed-precondition`, to avoid data loss.
  */
 export async function dropRole(client: SqlSession, username: string): Promise<void> {
-  const role = quoteName(username, 'postgresql');
+  const role = quoteIdentifier(username, 'postgresql');
   const found = await client.query('SELECT oid FROM pg_catalog.pg_roles WHERE rolname = $1', [username]);
   if (found.length === 0) return;
   // Block logins and terminate sessions before counting owned objects. A non-superuser needs membership in the role to
   // do so.
   await client.query(`ALTER ROLE ${role} NOLOGIN; GRANT ${role} TO CURRENT_USER`);
-  await client.query(endSessions, [username]);
-  const [owned] = await client.query(ownedObjects, [username]);
+  await client.query(terminateSessionsSql, [username]);
+  const [owned] = await client.query(countOwnedObjectsSql, [username]);
   if (Number(owned?.['count']) > 0)
     throw new LockstepError(
       'failed-precondition',
@@ -25,7 +25,7 @@ export async function dropRole(client: SqlSession, username: string): Promise<vo
   await runTransaction(client, [`DROP OWNED BY ${role}`, `DROP ROLE IF EXISTS ${role}`]);
 }
 
-const endSessions = `SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity WHERE usename = $1`;
-const ownedObjects = `
+const terminateSessionsSql = `SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity WHERE usename = $1`;
+const countOwnedObjectsSql = `
   SELECT count(*) FROM pg_catalog.pg_shdepend d JOIN pg_catalog.pg_roles r ON r.oid = d.refobjid
   WHERE d.refclassid = 'pg_catalog.pg_authid'::regclass AND d.deptype = 'o' AND r.rolname = $1`;

@@ -1,15 +1,15 @@
 import { isIP, type Socket } from 'node:net';
 import { Client, type QueryResult } from 'pg';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { type Link } from '../connections/connection-pool.ts';
-import { openSocket, secured } from '../connections/open-socket.ts';
-import { boundReader } from './bound-reader.ts';
-import { standardTexts } from './run-transaction.ts';
+import { type PooledConnection } from '../connections/connection-pool.ts';
+import { openSocket, upgradeToTls } from '../connections/open-socket.ts';
+import { patchPgBufferReader } from './bound-reader.ts';
+import { enableStandardStringsSql } from './run-transaction.ts';
 import type { ServerAddress } from './server-address.ts';
 
-boundReader();
+patchPgBufferReader();
 
-export interface PostgresqlSession extends Link {
+export interface PostgresqlSession extends PooledConnection {
   /** Runs a query. Without values it uses the simple query protocol, which allows multiple statements. */
   readonly query: (text: string, values: readonly (string | number)[]) => Promise<QueryResult>;
 }
@@ -41,25 +41,25 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
     stream: () => stream,
   });
   let isSound = true;
-  const broken = (): void => {
+  const markBroken = (): void => {
     isSound = false;
   };
-  client.on('error', broken).on('end', broken);
+  client.on('error', markBroken).on('end', markBroken);
   try {
     await untilAborted(client.connect(), signal);
-    await untilAborted(client.query(standardTexts), signal);
+    await untilAborted(client.query(enableStandardStringsSql), signal);
   } catch (error) {
     stream.destroy();
     throw error;
   }
   return {
     query: (text, values) => (values.length === 0 ? client.query(text) : client.query(text, [...values])),
-    isSound: () => isSound,
-    leave: () => {
+    isHealthy: () => isSound,
+    close: () => {
       stream.once('finish', () => stream.destroy());
       void client.end();
     },
-    cut: () => void stream.destroy(),
+    destroy: () => void stream.destroy(),
   };
 }
 
@@ -68,11 +68,15 @@ async function openStream({ host, port, tls }: ServerAddress, signal: AbortSigna
   const socket = await openSocket(isLocal ? { path: `${host}/.s.PGSQL.${port}` } : { host, port }, signal);
   if (isLocal || tls.kind === 'off') return socket;
   try {
-    if (!(await hasTls(socket, signal))) {
+    if (!(await requestTls(socket, signal))) {
       if (tls.kind === 'preferred') return socket;
       throw new Error('the server does not support TLS, which sslmode requires');
     }
-    return await secured(socket, { host, ...(isIP(host) === 0 ? { servername: host } : {}), ...tls.options }, signal);
+    return await upgradeToTls(
+      socket,
+      { host, ...(isIP(host) === 0 ? { servername: host } : {}), ...tls.options },
+      signal,
+    );
   } catch (error) {
     socket.destroy();
     throw error;
@@ -82,10 +86,10 @@ async function openStream({ host, port, tls }: ServerAddress, signal: AbortSigna
 /** The SSLRequest message of the PostgreSQL protocol. */
 const tlsRequest = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);
 
-async function hasTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
+async function requestTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
   const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
-  const closed = (): void => reject(new Error('the connection was closed'));
-  socket.once('data', resolve).once('close', closed);
+  const onClose = (): void => reject(new Error('the connection was closed'));
+  socket.once('data', resolve).once('close', onClose);
   socket.write(tlsRequest);
   try {
     const answer = (await untilAborted(promise, signal)).toString('latin1');
@@ -94,6 +98,6 @@ async function hasTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
     throw new Error('the server sent an unexpected response to the TLS request');
   } finally {
     socket.pause();
-    socket.off('data', resolve).off('close', closed);
+    socket.off('data', resolve).off('close', onClose);
   }
 }

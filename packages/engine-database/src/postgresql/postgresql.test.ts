@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
-import { drawName } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/draw-name';
 import { Secret } from '@lockstep/contract/secret';
-import { conformanceChecks } from '@lockstep/database-plugin/conformance';
+import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { postgresql } from './postgresql.ts';
-import { type RealPostgresql, startPostgresql } from '../test-servers/postgresql.fixture.ts';
-import { serverAddress } from './server-address.ts';
+import { type PostgresqlTestServer, startPostgresql } from '../test-servers/postgresql.fixture.ts';
+import { parseConnectionUrl } from './server-address.ts';
 
-let server: RealPostgresql;
+let server: PostgresqlTestServer;
 beforeAll(async () => {
   server = await startPostgresql();
   // Password escaping relies on standard-conforming strings. Turn them off to check that each session turns them on
@@ -18,7 +18,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-const kit = conformanceChecks(() => ({
+const kit = createConformanceChecks(() => ({
   kind: postgresql,
   details: {
     fields: {
@@ -30,7 +30,7 @@ const kit = conformanceChecks(() => ({
   },
   creationStatements: [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`],
   brokenStatements: [`GRANT nobody TO "{{name}}"; SELECT '{{password}}'`],
-  drawUsername: () => `o'"dd-${drawName(randomBytes, 12)}`,
+  generateUsername: () => `o'"dd-${generateAlphanumeric(randomBytes, 12)}`,
 }));
 test.for(kit)('$name', async ({ run }) => {
   await run();
@@ -42,7 +42,7 @@ test('grants and revokes privileges on one table for many accounts concurrently'
   const fields = { connection_url: server.connectionUrl, username: server.admin.username, max_open_connections: 12 };
   const database = postgresql.open({ fields, password: Secret.fromText(server.admin.password) });
   const { signal } = new AbortController();
-  const usernames = Array.from({ length: 60 }, (_, at) => `wants-${at}`);
+  const usernames = Array.from({ length: 60 }, (_, index) => `wants-${index}`);
   const statements = [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`, 'GRANT SELECT ON wanted TO "{{name}}"'];
   const credential = { type: 'password', password: Secret.fromText('p') } as const;
   const user = { credential, expiresMs: Date.now() + 60_000, statements, rollbackStatements: [] };
@@ -62,7 +62,7 @@ test.each([
   ['host=db1', { host: 'db1', database: 'ad/min' }],
 ])('parses %s and preserves the credentials', (url, expected) => {
   const { username, password } = login;
-  expect(serverAddress(url, login, noTls)).toMatchObject({ ...expected, username, password });
+  expect(parseConnectionUrl(url, login, noTls)).toMatchObject({ ...expected, username, password });
 });
 
 test.each([
@@ -74,8 +74,8 @@ test.each([
   ['postgresql://h/x?sslmode=maybe', /sslmode "maybe"/],
   ['postgresql://h/x?sslrootcert=/etc/passwd', /"sslrootcert", which is not supported/],
   ['host=h port=99999', /has an invalid port/],
-])('rejects %s without revealing the password', (url, why) => {
-  const refused = (): unknown => serverAddress(url, login, noTls);
-  expect(refused).toThrow(why);
-  expect(refused).not.toThrow(/secret|p@ss/);
+])('rejects %s without revealing the password', (url, expectedError) => {
+  const parse = (): unknown => parseConnectionUrl(url, login, noTls);
+  expect(parse).toThrow(expectedError);
+  expect(parse).not.toThrow(/secret|p@ss/);
 });

@@ -1,24 +1,24 @@
 import { randomBytes } from 'node:crypto';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type {
-  ChangedUser,
+  ChangeUserParams,
   ConnectionDetails,
   Credential,
   Database,
   DatabaseKind,
-  DroppedUser,
-  ExtendedUser,
-  NewUser,
-  Told,
+  DropUserParams,
+  ExtendUserParams,
+  CreateUserParams,
+  StatementLogger,
 } from '@lockstep/database-plugin/database';
 import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
-import { booleanDetail, poolSize, textDetail } from '../connections/detail-fields.ts';
+import { readBooleanSetting, parsePoolSize, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
 import { dropRole } from './drop-role.ts';
 import { runTransaction } from './run-transaction.ts';
-import { scramVerifier } from './scram-verifier.ts';
-import { serverAddress } from './server-address.ts';
-import { Sessions } from './sessions.ts';
+import { computeScramVerifier } from './scram-verifier.ts';
+import { parseConnectionUrl } from './server-address.ts';
+import { PostgresqlSessionPool } from './sessions.ts';
 
 export const postgresql: DatabaseKind = {
   names: ['postgresql-database-plugin'],
@@ -34,60 +34,60 @@ export const postgresql: DatabaseKind = {
  * Encoding of passwords in statements. `hashed` always sends a SCRAM verifier; `auto` does so only in statements that
  * set a role's password.
  */
-type PasswordForm = 'plain' | 'hashed' | 'auto';
+type PasswordEncoding = 'plain' | 'hashed' | 'auto';
 
 class PostgresqlDatabase implements Database {
-  readonly #sessions: Sessions;
-  readonly #passwordForm: PasswordForm;
+  readonly #sessions: PostgresqlSessionPool;
+  readonly #passwordEncoding: PasswordEncoding;
 
-  constructor({ fields, password }: ConnectionDetails, told: Told | undefined) {
-    const address = serverAddress(
-      textDetail(fields, 'connection_url'),
+  constructor({ fields, password }: ConnectionDetails, told: StatementLogger | undefined) {
+    const address = parseConnectionUrl(
+      readStringSetting(fields, 'connection_url'),
       {
-        username: textDetail(fields, 'username'),
+        username: readStringSetting(fields, 'username'),
         password: password?.revealText() ?? '',
-        isEscaped: booleanDetail(fields, 'disable_escaping'),
+        isEscaped: readBooleanSetting(fields, 'disable_escaping'),
       },
       {
-        ca: checkTlsCertificates(textDetail(fields, 'tls_ca'), 'tls_ca'),
-        certificate: checkTlsCertificates(textDetail(fields, 'tls_certificate'), 'tls_certificate'),
-        privateKey: checkTlsKey(textDetail(fields, 'private_key'), 'private_key'),
+        ca: checkTlsCertificates(readStringSetting(fields, 'tls_ca'), 'tls_ca'),
+        certificate: checkTlsCertificates(readStringSetting(fields, 'tls_certificate'), 'tls_certificate'),
+        privateKey: checkTlsKey(readStringSetting(fields, 'private_key'), 'private_key'),
       },
     );
-    this.#passwordForm = passwordForm(textDetail(fields, 'password_authentication'));
-    this.#sessions = new Sessions(address, poolSize(fields), told);
+    this.#passwordEncoding = parsePasswordEncoding(readStringSetting(fields, 'password_authentication'));
+    this.#sessions = new PostgresqlSessionPool(address, parsePoolSize(fields), told);
   }
 
   async verify(signal: AbortSignal): Promise<void> {
     await this.#sessions.use(signal, async (client) => void (await client.query('SELECT 1')));
   }
 
-  async createUser(user: NewUser, signal: AbortSignal): Promise<void> {
+  async createUser(user: CreateUserParams, signal: AbortSignal): Promise<void> {
     if (user.statements.length === 0) throw new LockstepError('failed-precondition', 'empty creation statements');
     const { username, credential, statements } = user;
     await this.#run(signal, {
       statements,
       credential,
-      values: { ...namesOf(username), expiration: timeText(user.expiresMs) },
+      values: { ...buildUsernameValues(username), expiration: formatTimestamp(user.expiresMs) },
     });
   }
 
-  async changeUser({ username, credential, statements }: ChangedUser, signal: AbortSignal): Promise<void> {
+  async changeUser({ username, credential, statements }: ChangeUserParams, signal: AbortSignal): Promise<void> {
     if (credential.type !== 'password')
       throw new LockstepError('failed-precondition', 'only passwords of PostgreSQL accounts can be changed');
-    const chosen = statements.length > 0 ? statements : [`ALTER ROLE "{{username}}" WITH PASSWORD '{{password}}'`];
-    await this.#run(signal, { statements: chosen, credential, values: namesOf(username) });
+    const effective = statements.length > 0 ? statements : [`ALTER ROLE "{{username}}" WITH PASSWORD '{{password}}'`];
+    await this.#run(signal, { statements: effective, credential, values: buildUsernameValues(username) });
   }
 
-  async extendUser({ username, expiresMs, statements }: ExtendedUser, signal: AbortSignal): Promise<void> {
-    const chosen = statements.length > 0 ? statements : [`ALTER ROLE "{{name}}" VALID UNTIL '{{expiration}}'`];
-    const values = { ...namesOf(username), expiration: timeText(expiresMs) };
-    await this.#run(signal, { statements: chosen, credential: undefined, values });
+  async extendUser({ username, expiresMs, statements }: ExtendUserParams, signal: AbortSignal): Promise<void> {
+    const effective = statements.length > 0 ? statements : [`ALTER ROLE "{{name}}" VALID UNTIL '{{expiration}}'`];
+    const values = { ...buildUsernameValues(username), expiration: formatTimestamp(expiresMs) };
+    await this.#run(signal, { statements: effective, credential: undefined, values });
   }
 
-  async dropUser({ username, statements }: DroppedUser, signal: AbortSignal): Promise<void> {
+  async dropUser({ username, statements }: DropUserParams, signal: AbortSignal): Promise<void> {
     if (statements.length > 0)
-      await this.#run(signal, { statements, credential: undefined, values: namesOf(username) });
+      await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
     else await this.#sessions.use(signal, (client) => dropRole(client, username));
   }
 
@@ -120,18 +120,18 @@ class PostgresqlDatabase implements Database {
     const { credential } = of;
     const password = credential?.type === 'password' ? credential.password.revealText() : undefined;
     const hashed =
-      password === undefined || this.#passwordForm === 'plain' || !/^[ -~]+$/.test(password)
+      password === undefined || this.#passwordEncoding === 'plain' || !/^[ -~]+$/.test(password)
         ? password
-        : await scramVerifier(password, randomBytes(16));
+        : await computeScramVerifier(password, randomBytes(16));
     const subject = credential?.type === 'client_certificate' ? { subject: credential.subject } : {};
     const bound = of.statements
       .flatMap((text) => splitStatements(text, 'postgresql'))
       .map((statement) => {
-        const isHashed = this.#passwordForm === 'hashed' || setsRolePassword.test(statement);
-        const chosen = isHashed ? hashed : password;
+        const isHashed = this.#passwordEncoding === 'hashed' || setsRolePassword.test(statement);
+        const effective = isHashed ? hashed : password;
         return bindStatement(
           statement,
-          { ...of.values, ...subject, ...(chosen === undefined ? {} : { password: chosen }) },
+          { ...of.values, ...subject, ...(effective === undefined ? {} : { password: effective }) },
           'postgresql',
         );
       });
@@ -145,17 +145,17 @@ class PostgresqlDatabase implements Database {
  */
 const setsRolePassword = /^\s*(?:create|alter)\s+(?:role|user)\s+(?!mapping\b)/i;
 
-function passwordForm(given: string): PasswordForm {
-  if (given === '') return 'auto';
-  if (given === 'password') return 'plain';
-  if (given === 'scram-sha-256') return 'hashed';
+function parsePasswordEncoding(value: string): PasswordEncoding {
+  if (value === '') return 'auto';
+  if (value === 'password') return 'plain';
+  if (value === 'scram-sha-256') return 'hashed';
   throw fieldError('password_authentication', 'must be password or scram-sha-256');
 }
 
-function namesOf(username: string): StatementValues {
+function buildUsernameValues(username: string): StatementValues {
   return { name: username, username };
 }
 
-function timeText(ms: number): string {
+function formatTimestamp(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')}+0000`;
 }

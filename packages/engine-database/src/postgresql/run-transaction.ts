@@ -1,5 +1,5 @@
 import { DatabaseError } from 'pg';
-import { conflictTriesMax, statementTimeoutMs } from '../limits.ts';
+import { conflictAttemptsMax, statementTimeoutMs } from '../limits.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 
 /**
@@ -9,14 +9,14 @@ import type { SqlSession } from '../statements/sql-session.ts';
  */
 export async function runTransaction(session: SqlSession, statements: readonly string[]): Promise<void> {
   const begin = ['BEGIN', `SET LOCAL statement_timeout = ${statementTimeoutMs}`];
-  const end = ['COMMIT', 'RESET SESSION AUTHORIZATION', 'RESET ALL', standardTexts];
+  const end = ['COMMIT', 'RESET SESSION AUTHORIZATION', 'RESET ALL', enableStandardStringsSql];
   const all = [...begin, ...statements, ...end].join('\n;\n');
   for (let attempt = 1; ; attempt++) {
     try {
       await session.query(all);
       return;
     } catch (error) {
-      if (attempt === conflictTriesMax || !isConflict(error)) throw error;
+      if (attempt === conflictAttemptsMax || !isConflict(error)) throw error;
       await session.query('ROLLBACK');
     }
   }
@@ -26,7 +26,7 @@ export async function runTransaction(session: SqlSession, statements: readonly s
  * Makes backslashes literal in strings, which value escaping relies on. The server, database or role may default
  * otherwise.
  */
-export const standardTexts = 'SET standard_conforming_strings = on';
+export const enableStandardStringsSql = 'SET standard_conforming_strings = on';
 
 /**
  * Returns whether the error is a deadlock or a concurrent catalog update. Checks the routine name, because messages are

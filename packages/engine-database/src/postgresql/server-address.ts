@@ -11,11 +11,11 @@ export interface ServerAddress {
   readonly username: string;
   readonly password: string;
   readonly applicationName: string | undefined;
-  readonly tls: TlsUse;
+  readonly tls: TlsMode;
 }
 
 /** TLS policy of a connection. `preferred` falls back to plaintext if the server does not support TLS. */
-export type TlsUse =
+export type TlsMode =
   | { readonly kind: 'off' }
   | { readonly kind: 'preferred' | 'required'; readonly options: ConnectionOptions };
 
@@ -36,13 +36,13 @@ interface Login {
  * Parses a `connection_url` in URL or `key=value` form. Throws `invalid-input` for unsupported settings, without
  * revealing the password.
  */
-export function serverAddress(connectionUrl: string, login: Login, tls: TlsFields): ServerAddress {
+export function parseConnectionUrl(connectionUrl: string, login: Login, tls: TlsFields): ServerAddress {
   if (connectionUrl === '') throw fieldError('connection_url', 'cannot be empty');
   const isUrl = /^postgres(ql)?:\/\//.test(connectionUrl);
   const escape = (value: string): string => (isUrl && !login.isEscaped ? encodeURIComponent(value) : value);
   const settings = isUrl
-    ? urlSettings(fillPlaceholder(connectionUrl, 'username', escape(login.username)))
-    : pairSettings(connectionUrl, login);
+    ? parseUrlSettings(fillPlaceholder(connectionUrl, 'username', escape(login.username)))
+    : parseKeyValueSettings(connectionUrl, login);
   rejectPasswordPlaceholder([...settings].filter(([name]) => name !== 'password').flat());
   for (const name of settings.keys())
     if (!knownSettings.has(name))
@@ -60,7 +60,7 @@ export function serverAddress(connectionUrl: string, login: Login, tls: TlsField
     username,
     password: template === undefined ? login.password : fillPlaceholder(template, 'password', password),
     applicationName: settings.get('application_name'),
-    tls: tlsUse(settings.get('sslmode') ?? (tls.ca === '' ? 'prefer' : 'verify-full'), tls),
+    tls: parseSslMode(settings.get('sslmode') ?? (tls.ca === '' ? 'prefer' : 'verify-full'), tls),
   };
 }
 
@@ -75,7 +75,7 @@ const knownSettings: ReadonlySet<string> = new Set([
   'connect_timeout',
 ]);
 
-function urlSettings(spelled: string): Map<string, string> {
+function parseUrlSettings(spelled: string): Map<string, string> {
   const url = URL.parse(spelled);
   if (url === null)
     throw fieldError(
@@ -84,7 +84,7 @@ function urlSettings(spelled: string): Map<string, string> {
     );
   const settings = new Map<string, string>();
   const set = (name: string, value: string): void => {
-    if (value !== '') settings.set(name, decoded(value));
+    if (value !== '') settings.set(name, percentDecode(value));
   };
   set('host', url.hostname.replace(/^\[(.*)\]$/, '$1'));
   set('port', url.port);
@@ -95,7 +95,7 @@ function urlSettings(spelled: string): Map<string, string> {
   return settings;
 }
 
-function decoded(value: string): string {
+function percentDecode(value: string): string {
   try {
     return decodeURIComponent(value);
   } catch (cause) {
@@ -104,7 +104,7 @@ function decoded(value: string): string {
 }
 
 /** Parses settings such as `host=db1 port=5432 user={{username}}`. Values with spaces must be single-quoted. */
-function pairSettings(spelled: string, login: Login): Map<string, string> {
+function parseKeyValueSettings(spelled: string, login: Login): Map<string, string> {
   const settings = new Map<string, string>();
   const pair = /\s*([a-z_]+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'|([^\s']*))(?=\s|$)/y;
   while (pair.lastIndex < spelled.trimEnd().length) {
@@ -116,8 +116,8 @@ function pairSettings(spelled: string, login: Login): Map<string, string> {
   return settings;
 }
 
-function tlsUse(mode: string, { ca, certificate, privateKey }: TlsFields): TlsUse {
-  const own = {
+function parseSslMode(mode: string, { ca, certificate, privateKey }: TlsFields): TlsMode {
+  const certificates = {
     ...(ca === '' ? {} : { ca }),
     ...(certificate === '' ? {} : { cert: certificate }),
     ...(privateKey === '' ? {} : { key: privateKey }),
@@ -127,17 +127,17 @@ function tlsUse(mode: string, { ca, certificate, privateKey }: TlsFields): TlsUs
       return { kind: 'off' };
     case 'allow':
     case 'prefer':
-      return { kind: 'preferred', options: { ...own, rejectUnauthorized: false } };
+      return { kind: 'preferred', options: { ...certificates, rejectUnauthorized: false } };
     case 'require':
       // As in libpq, `require` encrypts but verifies the certificate only if a CA is configured.
       return {
         kind: 'required',
-        options: { ...own, rejectUnauthorized: ca !== '', checkServerIdentity: () => undefined },
+        options: { ...certificates, rejectUnauthorized: ca !== '', checkServerIdentity: () => undefined },
       };
     case 'verify-ca':
-      return { kind: 'required', options: { ...own, checkServerIdentity: () => undefined } };
+      return { kind: 'required', options: { ...certificates, checkServerIdentity: () => undefined } };
     case 'verify-full':
-      return { kind: 'required', options: own };
+      return { kind: 'required', options: certificates };
     default:
       throw fieldError('connection_url', `has an unknown sslmode "${mode}"`);
   }

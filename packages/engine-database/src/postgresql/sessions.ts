@@ -1,25 +1,25 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Told } from '@lockstep/database-plugin/database';
+import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { DatabaseError } from 'pg';
 import { ConnectionPool, type PoolSize } from '../connections/connection-pool.ts';
-import { isTimeout, withinReach } from '../connections/within-reach.ts';
+import { isTimeout, withConnectTimeout } from '../connections/within-reach.ts';
 import { hideSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { openSession, type PostgresqlSession } from './open-session.ts';
 import type { ServerAddress } from './server-address.ts';
 
 /** A pool of sessions for one PostgreSQL server and login. A slow server blocks only its own callers. */
-export class Sessions {
+export class PostgresqlSessionPool {
   readonly #address: ServerAddress;
   readonly #pool: ConnectionPool<PostgresqlSession>;
-  readonly #told: Told | undefined;
+  readonly #told: StatementLogger | undefined;
 
-  constructor(address: ServerAddress, size: PoolSize, logStatement?: Told) {
+  constructor(address: ServerAddress, size: PoolSize, logStatement?: StatementLogger) {
     this.#address = address;
     this.#told = logStatement;
-    this.#pool = new ConnectionPool((signal) => openSession(address, withinReach(signal)), size);
+    this.#pool = new ConnectionPool((signal) => openSession(address, withConnectTimeout(signal)), size);
   }
 
   /**
@@ -50,13 +50,13 @@ export class Sessions {
     signal: AbortSignal,
   ): Promise<boolean> {
     try {
-      const session = await openSession({ ...this.#address, ...login }, withinReach(signal));
-      session.leave();
+      const session = await openSession({ ...this.#address, ...login }, withConnectTimeout(signal));
+      session.close();
       return true;
     } catch (error) {
-      if (sqlStateOf(error) === wrongPassword) return false;
+      if (getSqlState(error) === invalidPassword) return false;
       // Authentication succeeded, but the account may not connect to this database.
-      if (sqlStateOf(error) === notAllowed) return true;
+      if (getSqlState(error) === insufficientPrivilege) return true;
       throw this.#refusal(error, { signal, secrets: [] });
     }
   }
@@ -71,21 +71,21 @@ export class Sessions {
     const name = `PostgreSQL at ${this.#address.host}:${this.#address.port}`;
     if (of.signal.aborted || isTimeout(error))
       return new LockstepError('unavailable', `${name} did not answer in time`);
-    const state = sqlStateOf(error);
-    const message = hideSecrets(messageOf(error).slice(0, errorLengthMax), of.secrets);
+    const state = getSqlState(error);
+    const message = hideSecrets(getErrorMessage(error).slice(0, errorLengthMax), of.secrets);
     if (state === undefined)
-      return new LockstepError('unavailable', `${name} can't be reached: ${message || codeOf(error)}`);
-    const told = `${name} returned an error: ${message} (SQLSTATE ${state})`;
-    if (state === wrongPassword) return new LoginRefused(told);
+      return new LockstepError('unavailable', `${name} can't be reached: ${message || getErrorCode(error)}`);
+    const description = `${name} returned an error: ${message} (SQLSTATE ${state})`;
+    if (state === invalidPassword) return new LoginRefused(description);
     // Transient SQLSTATE classes: 53 (insufficient resources), 57 (operator intervention) and 58 (system error).
-    return new LockstepError(/^(53|57|58)/.test(state) ? 'unavailable' : 'failed-precondition', told);
+    return new LockstepError(/^(53|57|58)/.test(state) ? 'unavailable' : 'failed-precondition', description);
   }
 }
 
-const wrongPassword = '28P01';
-const notAllowed = '42501';
+const invalidPassword = '28P01';
+const insufficientPrivilege = '42501';
 
-function sqlStateOf(error: unknown): string | undefined {
+function getSqlState(error: unknown): string | undefined {
   return error instanceof DatabaseError ? error.code : undefined;
 }
 
@@ -93,12 +93,13 @@ function sqlStateOf(error: unknown): string | undefined {
  * Returns the error message. Includes the detail only for privilege errors, because other details can contain table
  * data.
  */
-function messageOf(error: unknown): string {
+function getErrorMessage(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  const isTold = error instanceof DatabaseError && error.code === notAllowed && error.detail !== undefined;
-  return isTold ? `${error.message}: ${error.detail}` : error.message;
+  const includesDetail =
+    error instanceof DatabaseError && error.code === insufficientPrivilege && error.detail !== undefined;
+  return includesDetail ? `${error.message}: ${error.detail}` : error.message;
 }
 
-function codeOf(error: unknown): string {
+function getErrorCode(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : 'unknown error';
 }

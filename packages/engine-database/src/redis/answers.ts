@@ -2,28 +2,28 @@ import type { Socket } from 'node:net';
 import { redisDepthMax, redisLineBytesMax } from '../limits.ts';
 
 /** An error reply from Redis, as opposed to a network or protocol failure. */
-export class RedisRefusal extends Error {}
+export class RedisReplyError extends Error {}
 
 /** Buffers socket data for reading by line or by byte count. */
-export class Incoming {
-  #pieces: Buffer[] = [];
+export class SocketReader {
+  #chunks: Buffer[] = [];
   #length = 0;
-  #ended: Error | undefined;
-  #news = Promise.withResolvers<undefined>();
+  #closeReason: Error | undefined;
+  #activity = Promise.withResolvers<undefined>();
 
   constructor(socket: Socket) {
     let why = new Error('the connection was closed');
     socket.on('data', (piece: Buffer) => {
-      this.#pieces.push(piece);
+      this.#chunks.push(piece);
       this.#length += piece.length;
-      this.#tell();
+      this.#notify();
     });
     socket.on('error', (error) => {
       why = error;
     });
     socket.once('close', () => {
-      this.#ended = why;
-      this.#tell();
+      this.#closeReason = why;
+      this.#notify();
     });
   }
 
@@ -32,62 +32,62 @@ export class Incoming {
   }
 
   /** Reads one line, without the terminator. */
-  async line(): Promise<string> {
+  async readLine(): Promise<string> {
     for (;;) {
-      const end = this.#joined().indexOf('\r\n');
-      if (end >= 0) return (await this.take(end + 2)).toString('utf8', 0, end);
+      const end = this.#coalesce().indexOf('\r\n');
+      if (end >= 0) return (await this.readBytes(end + 2)).toString('utf8', 0, end);
       if (this.#length > redisLineBytesMax) throw new Error('the server sent a line that is too long');
-      await this.#more();
+      await this.#waitForData();
     }
   }
 
-  async take(length: number): Promise<Buffer> {
-    while (this.#length < length) await this.#more();
-    const held = this.#joined();
-    this.#pieces = [held.subarray(length)];
+  async readBytes(length: number): Promise<Buffer> {
+    while (this.#length < length) await this.#waitForData();
+    const buffered = this.#coalesce();
+    this.#chunks = [buffered.subarray(length)];
     this.#length -= length;
-    return held.subarray(0, length);
+    return buffered.subarray(0, length);
   }
 
-  #joined(): Buffer {
-    const [first = Buffer.alloc(0), ...others] = this.#pieces;
-    const held = others.length === 0 ? first : Buffer.concat(this.#pieces);
-    this.#pieces = [held];
-    return held;
+  #coalesce(): Buffer {
+    const [first = Buffer.alloc(0), ...others] = this.#chunks;
+    const buffered = others.length === 0 ? first : Buffer.concat(this.#chunks);
+    this.#chunks = [buffered];
+    return buffered;
   }
 
-  async #more(): Promise<void> {
-    if (this.#ended !== undefined) throw this.#ended;
-    await this.#news.promise;
+  async #waitForData(): Promise<void> {
+    if (this.#closeReason !== undefined) throw this.#closeReason;
+    await this.#activity.promise;
   }
 
-  #tell(): void {
-    this.#news.resolve(undefined);
-    this.#news = Promise.withResolvers<undefined>();
+  #notify(): void {
+    this.#activity.resolve(undefined);
+    this.#activity = Promise.withResolvers<undefined>();
   }
 }
 
 /** Reads one RESP2 reply: a string, a number, null or an array of these. */
-export async function readAnswer(from: Incoming, depth = 0): Promise<unknown> {
-  const line = await from.line();
+export async function readRedisReply(reader: SocketReader, depth = 0): Promise<unknown> {
+  const line = await reader.readLine();
   const [kind, rest] = [line[0], line.slice(1)];
   if (kind === '+') return rest;
-  if (kind === '-') throw new RedisRefusal(rest);
+  if (kind === '-') throw new RedisReplyError(rest);
   const number = Number(rest);
-  if (!/^-?\d+$/.test(rest) || !Number.isSafeInteger(number) || depth > redisDepthMax) throw unreadable();
+  if (!/^-?\d+$/.test(rest) || !Number.isSafeInteger(number) || depth > redisDepthMax) throw protocolError();
   if (kind === ':') return number;
   if (number < 0) return null;
-  if (kind === '$') return (await from.take(number + 2)).toString('utf8', 0, number);
-  if (kind !== '*') throw unreadable();
+  if (kind === '$') return (await reader.readBytes(number + 2)).toString('utf8', 0, number);
+  if (kind !== '*') throw protocolError();
   const items: unknown[] = [];
-  while (items.length < number) items.push(await readAnswer(from, depth + 1));
+  while (items.length < number) items.push(await readRedisReply(reader, depth + 1));
   return items;
 }
 
-function unreadable(): Error {
+function protocolError(): Error {
   return new Error('the server sent an invalid Redis reply');
 }
 
-export function writtenCommand(words: readonly string[]): string {
-  return [`*${words.length}`, ...words.flatMap((word) => [`$${Buffer.byteLength(word)}`, word]), ''].join('\r\n');
+export function encodeRedisCommand(args: readonly string[]): string {
+  return [`*${args.length}`, ...args.flatMap((arg) => [`$${Buffer.byteLength(arg)}`, arg]), ''].join('\r\n');
 }

@@ -1,12 +1,12 @@
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import type { Link } from '../connections/connection-pool.ts';
-import { openSocket, secured } from '../connections/open-socket.ts';
-import { Incoming, readAnswer, writtenCommand } from './answers.ts';
+import type { PooledConnection } from '../connections/connection-pool.ts';
+import { openSocket, upgradeToTls } from '../connections/open-socket.ts';
+import { SocketReader, readRedisReply, encodeRedisCommand } from './answers.ts';
 import type { RedisAddress, RedisLogin } from './sessions.ts';
 
-export interface RedisSession extends Link {
+export interface RedisSession extends PooledConnection {
   /** Sends a command. Calls must not overlap. Rejects with `RedisReplyError` on an error reply. */
-  readonly command: (words: readonly string[]) => Promise<unknown>;
+  readonly command: (args: readonly string[]) => Promise<unknown>;
 }
 
 /** Connects to Redis and authenticates. */
@@ -17,16 +17,16 @@ export async function openSession(
 ): Promise<RedisSession> {
   const socket = await openSocket({ host, port }, signal);
   try {
-    const stream = tls === undefined ? socket : await secured(socket, { host, ...tls }, signal);
-    const incoming = new Incoming(stream);
-    const command = async (words: readonly string[]): Promise<unknown> => {
-      stream.write(writtenCommand(words));
-      return await readAnswer(incoming);
+    const stream = tls === undefined ? socket : await upgradeToTls(socket, { host, ...tls }, signal);
+    const reader = new SocketReader(stream);
+    const command = async (args: readonly string[]): Promise<unknown> => {
+      stream.write(encodeRedisCommand(args));
+      return await readRedisReply(reader);
     };
     await untilAborted(command(['AUTH', username, password]), signal);
-    const cut = (): void => void stream.destroy();
+    const destroy = (): void => void stream.destroy();
     // Unsolicited data means that replies no longer match commands, so the connection cannot be reused.
-    return { command, isSound: () => !stream.destroyed && incoming.isEmpty, leave: cut, cut };
+    return { command, isHealthy: () => !stream.destroyed && reader.isEmpty, close: destroy, destroy };
   } catch (error) {
     socket.destroy();
     throw error;

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { drawName } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/draw-name';
 import { Secret } from '@lockstep/contract/secret';
-import { conformanceChecks } from '@lockstep/database-plugin/conformance';
+import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type RealRedis, startRedis } from '../test-servers/redis.fixture.ts';
+import { type RedisTestServer, startRedis } from '../test-servers/redis.fixture.ts';
 import { redis } from './redis.ts';
 
-let server: RealRedis | undefined;
+let server: RedisTestServer | undefined;
 beforeAll(async () => {
   server = await startRedis();
 }, 30_000);
@@ -14,7 +14,7 @@ afterAll(async () => {
   await server?.stop();
 });
 
-const kit = conformanceChecks(() => {
+const kit = createConformanceChecks(() => {
   const { port, admin } = server ?? expect.unreachable();
   return {
     kind: redis,
@@ -24,7 +24,7 @@ const kit = conformanceChecks(() => {
     },
     creationStatements: ['["~{{name}}:*", "+@read", "+ping"]'],
     brokenStatements: ['+@nonsense'],
-    drawUsername: () => `V_${drawName(randomBytes, 12)}`,
+    generateUsername: () => `V_${generateAlphanumeric(randomBytes, 12)}`,
   };
 });
 test.for(kit)('$name', async ({ run }, context) => {
@@ -36,6 +36,6 @@ test.each([
   [{}, /host cannot be empty/],
   [{ host: 'h', port: 70_000 }, /port must be from 1 to 65535/],
   [{ host: 'h', tls: 'maybe' }, /tls must be true or false/],
-])('rejects %o', (fields, why) => {
-  expect(() => redis.open({ fields, password: undefined })).toThrow(why);
+])('rejects %o', (fields, expectedError) => {
+  expect(() => redis.open({ fields, password: undefined })).toThrow(expectedError);
 });

@@ -4,18 +4,23 @@ import type { ConnectionOptions } from 'node:tls';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type {
-  ChangedUser,
+  ChangeUserParams,
   ConnectionDetails,
   Credential,
   Database,
   DatabaseKind,
-  DroppedUser,
-  NewUser,
-  Told,
+  DropUserParams,
+  CreateUserParams,
+  StatementLogger,
 } from '@lockstep/database-plugin/database';
 import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
-import { booleanDetail, integerDetail, poolSize, textDetail } from '../connections/detail-fields.ts';
-import { Sessions } from './sessions.ts';
+import {
+  readBooleanSetting,
+  readIntegerSetting,
+  parsePoolSize,
+  readStringSetting,
+} from '../connections/detail-fields.ts';
+import { RedisSessionPool } from './sessions.ts';
 
 export const redis: DatabaseKind = {
   names: ['redis-database-plugin', 'valkey-database-plugin'],
@@ -30,16 +35,19 @@ export const redis: DatabaseKind = {
 const defaultRules: readonly string[] = ['~*', '+@read'];
 
 class RedisDatabase implements Database {
-  readonly #sessions: Sessions;
+  readonly #sessions: RedisSessionPool;
 
-  constructor({ fields, password }: ConnectionDetails, told: Told | undefined) {
-    const host = textDetail(fields, 'host');
+  constructor({ fields, password }: ConnectionDetails, told: StatementLogger | undefined) {
+    const host = readStringSetting(fields, 'host');
     if (host === '') throw fieldError('host', 'cannot be empty');
-    const port = integerDetail(fields, 'port', 6379);
+    const port = readIntegerSetting(fields, 'port', 6379);
     if (port < 1 || port > 65_535) throw fieldError('port', 'must be from 1 to 65535');
-    const login = { username: textDetail(fields, 'username') || 'default', password: password?.revealText() ?? '' };
-    const tls = booleanDetail(fields, 'tls') ? tlsOptions(host, fields) : undefined;
-    this.#sessions = new Sessions({ host, port, tls }, { login, size: poolSize(fields) }, told);
+    const login = {
+      username: readStringSetting(fields, 'username') || 'default',
+      password: password?.revealText() ?? '',
+    };
+    const tls = readBooleanSetting(fields, 'tls') ? buildTlsOptions(host, fields) : undefined;
+    this.#sessions = new RedisSessionPool({ host, port, tls }, { login, size: parsePoolSize(fields) }, told);
   }
 
   async verify(signal: AbortSignal): Promise<void> {
@@ -47,26 +55,26 @@ class RedisDatabase implements Database {
   }
 
   /** Creates the account and its rules atomically, in one command. */
-  async createUser({ username, credential, statements }: NewUser, signal: AbortSignal): Promise<void> {
+  async createUser({ username, credential, statements }: CreateUserParams, signal: AbortSignal): Promise<void> {
     const rules =
-      statements.length === 0 ? defaultRules : statements.flatMap((statement) => rulesOf(statement, username));
-    await this.#change(['SETUSER', username, 'reset', 'on', hashOf(credential), ...rules], signal);
+      statements.length === 0 ? defaultRules : statements.flatMap((statement) => parseAclRules(statement, username));
+    await this.#updateAcl(['SETUSER', username, 'reset', 'on', hashPassword(credential), ...rules], signal);
   }
 
-  async changeUser({ username, credential, statements }: ChangedUser, signal: AbortSignal): Promise<void> {
+  async changeUser({ username, credential, statements }: ChangeUserParams, signal: AbortSignal): Promise<void> {
     // Check that the user exists, because SETUSER would create an account for a mistyped name.
     if ((await this.#sessions.command(['ACL', 'GETUSER', username], signal)) === null)
       throw new LockstepError('failed-precondition', `the account "${username}" does not exist`);
-    const rules = statements.flatMap((statement) => rulesOf(statement, username));
-    await this.#change(['SETUSER', username, 'resetpass', hashOf(credential), ...rules], signal);
+    const rules = statements.flatMap((statement) => parseAclRules(statement, username));
+    await this.#updateAcl(['SETUSER', username, 'resetpass', hashPassword(credential), ...rules], signal);
   }
 
   /** Does nothing, because Redis accounts do not expire. */
   async extendUser(): Promise<void> {}
 
   /** Deletes the account. Redis also closes its connections. */
-  async dropUser({ username }: DroppedUser, signal: AbortSignal): Promise<void> {
-    await this.#change(['DELUSER', username], signal);
+  async dropUser({ username }: DropUserParams, signal: AbortSignal): Promise<void> {
+    await this.#updateAcl(['DELUSER', username], signal);
   }
 
   async listUsers(signal: AbortSignal): Promise<readonly string[]> {
@@ -86,8 +94,8 @@ class RedisDatabase implements Database {
   }
 
   /** Runs an ACL command, then saves the ACL file, if there is one, so that the change survives a restart. */
-  async #change(words: readonly string[], signal: AbortSignal): Promise<void> {
-    await this.#sessions.command(['ACL', ...words], signal);
+  async #updateAcl(args: readonly string[], signal: AbortSignal): Promise<void> {
+    await this.#sessions.command(['ACL', ...args], signal);
     try {
       await this.#sessions.command(['ACL', 'SAVE'], signal);
     } catch (error) {
@@ -102,21 +110,21 @@ class RedisDatabase implements Database {
  * Builds the TLS options. Supports `tls_certificate_key` and `tls_server_name` as for MySQL, because Redis requires
  * client certificates by default.
  */
-function tlsOptions(host: string, fields: JsonObject): ConnectionOptions {
-  const [ca, own, serverName] = ['ca_cert', 'tls_certificate_key', 'tls_server_name'].map((name) =>
-    textDetail(fields, name),
+function buildTlsOptions(host: string, fields: JsonObject): ConnectionOptions {
+  const [ca, certificateKey, serverName] = ['ca_cert', 'tls_certificate_key', 'tls_server_name'].map((name) =>
+    readStringSetting(fields, name),
   );
   const name = serverName || host;
   return {
-    rejectUnauthorized: !booleanDetail(fields, 'insecure_tls'),
+    rejectUnauthorized: !readBooleanSetting(fields, 'insecure_tls'),
     ...(isIP(name) === 0 ? { servername: name } : {}),
     ...(ca ? { ca: checkTlsCertificates(ca, 'ca_cert') } : {}),
-    ...(own ? { cert: own, key: checkTlsKey(own, 'tls_certificate_key') } : {}),
+    ...(certificateKey ? { cert: certificateKey, key: checkTlsKey(certificateKey, 'tls_certificate_key') } : {}),
   };
 }
 
 /** Returns the ACL rule that sets a password by its SHA-256, which keeps the password out of server logs. */
-function hashOf(credential: Credential): string {
+function hashPassword(credential: Credential): string {
   if (credential.type !== 'password')
     throw new LockstepError('failed-precondition', 'Redis supports only password credentials');
   return `#${createHash('sha256').update(credential.password.reveal()).digest('hex')}`;
@@ -126,9 +134,9 @@ function hashOf(credential: Credential): string {
  * Parses ACL rules from a JSON array, as in Vault, or a space-separated list. `{{name}}` expands to the username, for
  * per-user key patterns.
  */
-function rulesOf(statement: string, username: string): readonly string[] {
+function parseAclRules(statement: string, username: string): readonly string[] {
   const rules: readonly unknown[] = statement.trimStart().startsWith('[')
-    ? parsed(statement)
+    ? parseJsonRules(statement)
     : statement.trim().split(/\s+/);
   return rules.map((rule) => {
     if (typeof rule !== 'string') throw new LockstepError('failed-precondition', 'rules for Redis must be strings');
@@ -136,7 +144,7 @@ function rulesOf(statement: string, username: string): readonly string[] {
   });
 }
 
-function parsed(statement: string): readonly unknown[] {
+function parseJsonRules(statement: string): readonly unknown[] {
   try {
     return JSON.parse(statement);
   } catch (cause) {

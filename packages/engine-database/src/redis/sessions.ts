@@ -1,11 +1,11 @@
 import type { ConnectionOptions } from 'node:tls';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Told } from '@lockstep/database-plugin/database';
+import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { ConnectionPool, type PoolSize } from '../connections/connection-pool.ts';
-import { isTimeout, withinReach } from '../connections/within-reach.ts';
-import { RedisRefusal } from './answers.ts';
+import { isTimeout, withConnectTimeout } from '../connections/within-reach.ts';
+import { RedisReplyError } from './answers.ts';
 import { openSession, type RedisSession } from './open-session.ts';
 
 export interface RedisAddress {
@@ -20,22 +20,26 @@ export interface RedisLogin {
 }
 
 /** A pool of sessions for one Redis server and login. A hung connection blocks only its own caller. */
-export class Sessions {
+export class RedisSessionPool {
   readonly #address: RedisAddress;
   readonly #pool: ConnectionPool<RedisSession>;
-  readonly #told: Told | undefined;
+  readonly #told: StatementLogger | undefined;
 
-  constructor(address: RedisAddress, of: { readonly login: RedisLogin; readonly size: PoolSize }, logStatement?: Told) {
+  constructor(
+    address: RedisAddress,
+    of: { readonly login: RedisLogin; readonly size: PoolSize },
+    logStatement?: StatementLogger,
+  ) {
     this.#told = logStatement;
     this.#address = address;
-    this.#pool = new ConnectionPool((signal) => openSession(address, of.login, withinReach(signal)), of.size);
+    this.#pool = new ConnectionPool((signal) => openSession(address, of.login, withConnectTimeout(signal)), of.size);
   }
 
-  async command(words: readonly string[], signal: AbortSignal): Promise<unknown> {
+  async command(args: readonly string[], signal: AbortSignal): Promise<unknown> {
     // Passwords appear only as hashes. Mask those too.
-    this.#told?.(words.map((word) => (/^#[0-9a-f]{64}$/.test(word) ? '[secret]' : word)).join(' '));
+    this.#told?.(args.map((arg) => (/^#[0-9a-f]{64}$/.test(arg) ? '[secret]' : arg)).join(' '));
     try {
-      return await this.#pool.use(signal, (session) => session.command(words));
+      return await this.#pool.use(signal, (session) => session.command(args));
     } catch (error) {
       throw this.#refusal(error, signal);
     }
@@ -44,13 +48,13 @@ export class Sessions {
   /** Tests the given credentials on a temporary connection. */
   async canLogIn(login: RedisLogin, signal: AbortSignal): Promise<boolean> {
     try {
-      const session = await openSession(this.#address, login, withinReach(signal));
-      session.leave();
+      const session = await openSession(this.#address, login, withConnectTimeout(signal));
+      session.close();
       return true;
     } catch (error) {
-      const refusal = this.#refusal(error, signal);
-      if (refusal instanceof LoginRefused) return false;
-      throw refusal;
+      const failure = this.#refusal(error, signal);
+      if (failure instanceof LoginRefused) return false;
+      throw failure;
     }
   }
 
@@ -63,13 +67,13 @@ export class Sessions {
     const name = `Redis at ${this.#address.host}:${this.#address.port}`;
     if (signal.aborted || isTimeout(error)) return new LockstepError('unavailable', `${name} did not answer in time`);
     const message = (error instanceof Error ? error.message : String(error)).slice(0, errorLengthMax);
-    if (!(error instanceof RedisRefusal))
+    if (!(error instanceof RedisReplyError))
       return new LockstepError('unavailable', `${name} can't be reached: ${message}`);
-    const told = `${name} returned an error: ${message}`;
-    if (/^(WRONGPASS|NOAUTH)/.test(message)) return new LoginRefused(told);
-    return new LockstepError(passing.test(message) ? 'unavailable' : 'failed-precondition', told);
+    const description = `${name} returned an error: ${message}`;
+    if (/^(WRONGPASS|NOAUTH)/.test(message)) return new LoginRefused(description);
+    return new LockstepError(transientErrorPattern.test(message) ? 'unavailable' : 'failed-precondition', description);
   }
 }
 
 /** Transient Redis errors: loading, busy script, out of memory, read-only replica, or primary or cluster down. */
-const passing = /^(LOADING|BUSY|OOM|READONLY|MASTERDOWN|CLUSTERDOWN|TRYAGAIN)\b/;
+const transientErrorPattern = /^(LOADING|BUSY|OOM|READONLY|MASTERDOWN|CLUSTERDOWN|TRYAGAIN)\b/;

@@ -1,16 +1,16 @@
-import { type Call, type Decision, type Route, routesOf } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, type FieldValues, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
-import { credentialConfig, shownConfig } from '../credentials/credential-config.ts';
+import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
 import type { DatabaseFact, Role } from '../facts.generated.ts';
 import { roleKey, rolePrefix } from '../keys.ts';
 import { nameLengthMax } from '../limits.ts';
 import { listNames, nameField } from '../names.ts';
 import { statementsField } from '../statements/statement-fields.ts';
-import { findRole, findStaticRole, requireOtherName, requireThere } from './find-role.ts';
+import { findRole, findStaticRole, requireUniqueRoleName, requireRoleFound } from './find-role.ts';
 
-const route = routesOf<DatabaseFact>();
+const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
 
 export const credentialFields: {
@@ -29,12 +29,14 @@ export const credentialFields: {
 const roleFields = {
   name: nameField,
   db_name: textField({ description: 'Name of the database connection', max: nameLengthMax }),
-  creation_statements: statementsField('Statements that create an account, with {{name}}, {{password}} and {{expiration}} placeholders'),
+  creation_statements: statementsField(
+    'Statements that create an account, with {{name}}, {{password}} and {{expiration}} placeholders',
+  ),
   revocation_statements: statementsField('Custom statements that drop an account'),
   rollback_statements: statementsField('Statements that roll back a failed creation'),
-  renew_statements: statementsField('Custom statements that extend an account\'s expiry'),
-  default_ttl: durationField({ description: 'Default lease TTL; 0 uses the mount\'s default' }),
-  max_ttl: durationField({ description: 'Maximum lease TTL, including renewals; 0 uses the mount\'s maximum' }),
+  renew_statements: statementsField("Custom statements that extend an account's expiry"),
+  default_ttl: durationField({ description: "Default lease TTL; 0 uses the mount's default" }),
+  max_ttl: durationField({ description: "Maximum lease TTL, including renewals; 0 uses the mount's maximum" }),
   ...credentialFields,
 };
 
@@ -50,12 +52,12 @@ function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision
   const { name } = fields;
   const found = findRole(call.state, name);
   const before = found?.role;
-  requireOtherName(findStaticRole(call.state, name));
+  requireUniqueRoleName(findStaticRole(call.state, name));
   const connection = fields.db_name ?? before?.connection ?? '';
   if (connection === '') throw new LockstepError('invalid-input', 'database name is required');
   const type = fields.credential_type ?? before?.credentialType ?? 'password';
-  const isKept = fields.credential_config === undefined && type === before?.credentialType;
-  const checked = credentialConfig(type, fields.credential_config ?? {});
+  const keepsConfig = fields.credential_config === undefined && type === before?.credentialType;
+  const checked = parseCredentialConfig(type, fields.credential_config ?? {});
   const role: Role = {
     name,
     connection,
@@ -66,7 +68,7 @@ function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision
     defaultTtlSeconds: fields.default_ttl ?? before?.defaultTtlSeconds ?? 0,
     maxTtlSeconds: fields.max_ttl ?? before?.maxTtlSeconds ?? 0,
     credentialType: checked.type,
-    credentialConfig: isKept ? (before?.credentialConfig ?? []) : checked.settings,
+    credentialConfig: keepsConfig ? (before?.credentialConfig ?? []) : checked.settings,
   };
   return {
     facts: [{ type: 'roleWritten', ...role }],
@@ -76,7 +78,7 @@ function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision
 }
 
 function readRole(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
-  const { role } = requireThere(findRole(call.state, name));
+  const { role } = requireRoleFound(findRole(call.state, name));
   return {
     reply: {
       data: {
@@ -88,7 +90,7 @@ function readRole(call: Call, { name }: { readonly name: string }): Decision<Dat
         default_ttl: role.defaultTtlSeconds,
         max_ttl: role.maxTtlSeconds,
         credential_type: role.credentialType,
-        ...shownConfig(role.credentialConfig),
+        ...formatCredentialConfig(role.credentialConfig),
       },
     },
   };

@@ -1,8 +1,14 @@
 import { expect, test } from 'vitest';
-import { changedPlan, isInWindow, nextRotationMs, noPlan, planReply } from './rotation-plan.ts';
+import {
+  updateRotationPlan,
+  isInRotationWindow,
+  getNextRotationMs,
+  emptyRotationPlan,
+  formatRotationPlan,
+} from './rotation-plan.ts';
 
-const nothing = { rotation_period: undefined, rotation_schedule: undefined, rotation_window: undefined };
-const at = Date.UTC(2026, 0, 1, 12, 30);
+const unsetFields = { rotation_period: undefined, rotation_schedule: undefined, rotation_window: undefined };
+const nowMs = Date.UTC(2026, 0, 1, 12, 30);
 
 test.each([
   [{ rotation_period: 60, rotation_schedule: '0 0 * * *' }, /mutually exclusive/],
@@ -13,21 +19,25 @@ test.each([
   [{ rotation_schedule: 'at noon' }, /could not parse rotation_schedule/],
   [{ rotation_schedule: '0 0 0 * * *' }, /five fields/],
   [{ rotation_schedule: '0 0 31 2 *' }, /never matches/],
-])('rejects %o', (given, why) => {
-  expect(() => changedPlan(noPlan, { ...nothing, ...given })).toThrow(why);
+])('rejects %o', (fields, expectedError) => {
+  expect(() => updateRotationPlan(emptyRotationPlan, { ...unsetFields, ...fields })).toThrow(expectedError);
 });
 
 test('counts a period from the last rotation and evaluates a schedule in UTC', () => {
-  const hourly = changedPlan(noPlan, { ...nothing, rotation_period: 3600 });
-  expect(nextRotationMs(hourly, at)).toBe(at + 3_600_000);
-  const saturdays = changedPlan(hourly, { ...nothing, rotation_schedule: '0 3 * * SAT' });
-  expect(new Date(nextRotationMs(saturdays, at)).toISOString()).toBe('2026-01-03T03:00:00.000Z');
-  expect(planReply(saturdays)).toEqual({ rotation_schedule: '0 3 * * SAT' });
-  expect(changedPlan(saturdays, nothing)).toEqual(saturdays);
+  const hourly = updateRotationPlan(emptyRotationPlan, { ...unsetFields, rotation_period: 3600 });
+  expect(getNextRotationMs(hourly, nowMs)).toBe(nowMs + 3_600_000);
+  const saturdays = updateRotationPlan(hourly, { ...unsetFields, rotation_schedule: '0 3 * * SAT' });
+  expect(new Date(getNextRotationMs(saturdays, nowMs)).toISOString()).toBe('2026-01-03T03:00:00.000Z');
+  expect(formatRotationPlan(saturdays)).toEqual({ rotation_schedule: '0 3 * * SAT' });
+  expect(updateRotationPlan(saturdays, unsetFields)).toEqual(saturdays);
 });
 
 test('allows rotation only within the window', () => {
-  const plan = changedPlan(noPlan, { ...nothing, rotation_schedule: '0 3 * * *', rotation_window: 3600 });
-  expect(isInWindow(plan, at, at + 3_600_000)).toBe(true);
-  expect(isInWindow(plan, at, at + 3_600_001)).toBe(false);
+  const plan = updateRotationPlan(emptyRotationPlan, {
+    ...unsetFields,
+    rotation_schedule: '0 3 * * *',
+    rotation_window: 3600,
+  });
+  expect(isInRotationWindow(plan, nowMs, nowMs + 3_600_000)).toBe(true);
+  expect(isInRotationWindow(plan, nowMs, nowMs + 3_600_001)).toBe(false);
 });

@@ -5,7 +5,7 @@ import { Cron } from 'croner';
 import type { RotationPlan } from '../facts.ts';
 import { rotationPeriodSecondsMin, rotationWindowSecondsMin } from '../limits.ts';
 
-export const planFields: {
+export const rotationPlanFields: {
   readonly rotation_period: FieldSpec<number | undefined>;
   readonly rotation_schedule: FieldSpec<string | undefined>;
   readonly rotation_window: FieldSpec<number | undefined>;
@@ -16,18 +16,21 @@ export const planFields: {
     max: 200,
   }),
   rotation_window: durationField({
-    description:
-      'Time after the scheduled start in which a rotation may run before it is skipped; at least 1 hour',
+    description: 'Time after the scheduled start in which a rotation may run before it is skipped; at least 1 hour',
   }),
 };
 
-export const noPlan: RotationPlan = { rotationPeriodSeconds: 0, rotationSchedule: '', rotationWindowSeconds: 0 };
+export const emptyRotationPlan: RotationPlan = {
+  rotationPeriodSeconds: 0,
+  rotationSchedule: '',
+  rotationWindowSeconds: 0,
+};
 
 /**
  * Applies request fields to a rotation plan. Setting a period clears the schedule, and vice versa. Throws
  * `invalid-input` with Vault's messages.
  */
-export function changedPlan(before: RotationPlan, fields: FieldValues<typeof planFields>): RotationPlan {
+export function updateRotationPlan(before: RotationPlan, fields: FieldValues<typeof rotationPlanFields>): RotationPlan {
   const refuse = (why: string): never => {
     throw new LockstepError('invalid-input', why);
   };
@@ -40,7 +43,7 @@ export function changedPlan(before: RotationPlan, fields: FieldValues<typeof pla
     if (period < rotationPeriodSecondsMin)
       refuse(`rotation_period must be ${rotationPeriodSecondsMin} seconds or more`);
     if ((window ?? 0) > 0) refuse('rotation_window is invalid with use of rotation_period');
-    return { ...noPlan, rotationPeriodSeconds: period };
+    return { ...emptyRotationPlan, rotationPeriodSeconds: period };
   }
   const rotationSchedule = schedule || before.rotationSchedule;
   const rotationWindowSeconds = window ?? before.rotationWindowSeconds;
@@ -48,15 +51,15 @@ export function changedPlan(before: RotationPlan, fields: FieldValues<typeof pla
     refuse('rotation_window is invalid without a rotation_schedule');
   if (rotationWindowSeconds > 0 && rotationWindowSeconds < rotationWindowSecondsMin)
     refuse(`rotation_window must be ${rotationWindowSecondsMin} seconds or more`);
-  if (schedule !== '') requireSchedule(schedule);
+  if (schedule !== '') validateSchedule(schedule);
   // Build a new object, because `before` may be a full connection or role record.
   const rotationPeriodSeconds = rotationSchedule === '' ? before.rotationPeriodSeconds : 0;
   return { rotationPeriodSeconds, rotationSchedule, rotationWindowSeconds };
 }
 
-function requireSchedule(schedule: string): void {
+function validateSchedule(schedule: string): void {
   try {
-    if (cron(schedule).nextRun(new Date(0)) !== null) return;
+    if (parseCron(schedule).nextRun(new Date(0)) !== null) return;
   } catch (cause) {
     throw new LockstepError(
       'invalid-input',
@@ -67,15 +70,15 @@ function requireSchedule(schedule: string): void {
   throw new LockstepError('invalid-input', `rotation_schedule "${schedule}" never matches a date`);
 }
 
-function cron(schedule: string): Cron {
+function parseCron(schedule: string): Cron {
   return new Cron(schedule, { timezone: 'UTC', mode: '5-part', paused: true });
 }
 
-export function isPlanned(plan: RotationPlan): boolean {
+export function hasAutomaticRotation(plan: RotationPlan): boolean {
   return plan.rotationPeriodSeconds > 0 || plan.rotationSchedule !== '';
 }
 
-export function isSamePlan(one: RotationPlan, other: RotationPlan): boolean {
+export function isSameRotationPlan(one: RotationPlan, other: RotationPlan): boolean {
   return (
     one.rotationPeriodSeconds === other.rotationPeriodSeconds &&
     one.rotationSchedule === other.rotationSchedule &&
@@ -84,18 +87,18 @@ export function isSamePlan(one: RotationPlan, other: RotationPlan): boolean {
 }
 
 /** Returns the first rotation time after `afterMs`, or 0 if there is none. */
-export function nextRotationMs(plan: RotationPlan, afterMs: number): number {
-  if (plan.rotationSchedule !== '') return cron(plan.rotationSchedule).nextRun(new Date(afterMs))?.getTime() ?? 0;
+export function getNextRotationMs(plan: RotationPlan, afterMs: number): number {
+  if (plan.rotationSchedule !== '') return parseCron(plan.rotationSchedule).nextRun(new Date(afterMs))?.getTime() ?? 0;
   return plan.rotationPeriodSeconds > 0 ? afterMs + plan.rotationPeriodSeconds * 1_000 : 0;
 }
 
 /** Returns whether a rotation scheduled for `dueMs` may still run at `nowMs`. */
-export function isInWindow(plan: RotationPlan, dueMs: number, nowMs: number): boolean {
+export function isInRotationWindow(plan: RotationPlan, dueMs: number, nowMs: number): boolean {
   return plan.rotationWindowSeconds === 0 || nowMs <= dueMs + plan.rotationWindowSeconds * 1_000;
 }
 
 /** Formats a rotation plan as Vault's response fields. */
-export function planReply(plan: RotationPlan): JsonObject {
+export function formatRotationPlan(plan: RotationPlan): JsonObject {
   if (plan.rotationSchedule === '') return { rotation_period: plan.rotationPeriodSeconds };
   const window = plan.rotationWindowSeconds === 0 ? {} : { rotation_window: plan.rotationWindowSeconds };
   return { rotation_schedule: plan.rotationSchedule, ...window };

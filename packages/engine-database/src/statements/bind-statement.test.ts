@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { bindStatement, splitStatements } from './bind-statement.ts';
-import { piecesOf } from './pieces.ts';
+import { splitSqlSegments } from './pieces.ts';
 
-const evil = `a'b"c\\d\`e`;
+const hostileValue = `a'b"c\\d\`e`;
 
 test.each([
   { dialect: 'postgresql', written: `CREATE ROLE "{{name}}"`, bound: `CREATE ROLE "a'b""c\\d\`e"` },
@@ -17,13 +17,15 @@ test.each([
   { dialect: 'mysql', written: `CREATE USER {{name}}`, bound: `CREATE USER \`a'b"c\\d\`\`e\`` },
   { dialect: 'mysql', written: `SELECT 1--1, '{{name}}'`, bound: `SELECT 1--1, 'a''b"c\\\\d\`e'` },
 ] as const)('$dialect: escapes the value in $written', ({ dialect, written, bound }) => {
-  expect(bindStatement(written, { name: evil, password: evil }, dialect)).toBe(bound);
+  expect(bindStatement(written, { name: hostileValue, password: hostileValue }, dialect)).toBe(bound);
 });
 
 test('allows only safe characters in a dollar-quoted block', () => {
   const block = `DO $b$ BEGIN EXECUTE 'CREATE ROLE "{{name}}"'; END $b$`;
   expect(bindStatement(block, { name: 'v-app-1' }, 'postgresql')).toContain('"v-app-1"');
-  expect(() => bindStatement(block, { name: evil }, 'postgresql')).toThrow(/characters that are not allowed in a dollar-quoted block/);
+  expect(() => bindStatement(block, { name: hostileValue }, 'postgresql')).toThrow(
+    /characters that are not allowed in a dollar-quoted block/,
+  );
 });
 
 test('splits only at semicolons outside quotes, blocks and comments', () => {
@@ -41,8 +43,8 @@ test('the segments of any input concatenate to that input', () => {
   fc.assert(
     fc.property(sql, fc.constantFrom('postgresql' as const, 'mysql' as const), (text, dialect) => {
       expect(
-        piecesOf(text, dialect)
-          .map((piece) => piece.text)
+        splitSqlSegments(text, dialect)
+          .map((segment) => segment.text)
           .join(''),
       ).toBe(text);
     }),

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { type Dialect, type Piece, piecesOf } from './pieces.ts';
+import { type SqlDialect, type SqlSegment, splitSqlSegments } from './pieces.ts';
 
 /** Values for statement placeholders, keyed by placeholder name. */
 export interface StatementValues {
@@ -10,12 +10,12 @@ export interface StatementValues {
  * Substitutes placeholders such as `{{name}}`. To prevent SQL injection, each value is escaped for the enclosing string
  * or identifier, or quoted if the placeholder is unquoted. Unknown placeholders are left unchanged.
  */
-export function bindStatement(statement: string, values: StatementValues, dialect: Dialect): string {
-  return piecesOf(statement, dialect)
-    .map((piece) =>
-      piece.text.replace(placeholder, (written: string, name: string) => {
+export function bindStatement(statement: string, values: StatementValues, dialect: SqlDialect): string {
+  return splitSqlSegments(statement, dialect)
+    .map((segment) =>
+      segment.text.replace(placeholder, (match: string, name: string) => {
         const value = Object.hasOwn(values, name) ? values[name] : undefined;
-        return value === undefined ? written : inPlace(piece, { name, value, dialect });
+        return value === undefined ? match : escapeForSegment(segment, { name, value, dialect });
       }),
     )
     .join('');
@@ -23,22 +23,22 @@ export function bindStatement(statement: string, values: StatementValues, dialec
 
 const placeholder = /\{\{\s*(\w+)\s*\}\}/g;
 /** Placeholders that are quoted as identifiers, not strings, if they appear unquoted. */
-const namesAccounts: ReadonlySet<string> = new Set(['name', 'username']);
+const identifierPlaceholders: ReadonlySet<string> = new Set(['name', 'username']);
 
-interface Placed {
+interface Binding {
   readonly name: string;
   readonly value: string;
-  readonly dialect: Dialect;
+  readonly dialect: SqlDialect;
 }
 
-function inPlace(piece: Piece, { name, value, dialect }: Placed): string {
-  switch (piece.kind) {
+function escapeForSegment(segment: SqlSegment, { name, value, dialect }: Binding): string {
+  switch (segment.kind) {
     case 'text':
-      return doubled(piece.hasEscapes ? doubled(value, '\\') : value, piece.quote);
+      return escapeByDoubling(segment.hasEscapes ? escapeByDoubling(value, '\\') : value, segment.quote);
     case 'name':
-      return doubled(value, piece.quote);
+      return escapeByDoubling(value, segment.quote);
     case 'bare':
-      return namesAccounts.has(name) ? quoteName(value, dialect) : quoteText(value, dialect);
+      return identifierPlaceholders.has(name) ? quoteIdentifier(value, dialect) : quoteLiteral(value, dialect);
     case 'comment':
       return '';
     case 'body':
@@ -49,30 +49,30 @@ function inPlace(piece: Piece, { name, value, dialect }: Placed): string {
         `the value of {{${name}}} has characters that are not allowed in a dollar-quoted block`,
       );
     default:
-      return piece satisfies never;
+      return segment satisfies never;
   }
 }
 
 /** Escapes a quote or backslash character by doubling it. */
-function doubled(value: string, mark: string): string {
-  return value.replaceAll(mark, mark + mark);
+function escapeByDoubling(value: string, character: string): string {
+  return value.replaceAll(character, character + character);
 }
 
-export function quoteText(value: string, dialect: Dialect): string {
-  return `'${doubled(dialect === 'mysql' ? doubled(value, '\\') : value, "'")}'`;
+export function quoteLiteral(value: string, dialect: SqlDialect): string {
+  return `'${escapeByDoubling(dialect === 'mysql' ? escapeByDoubling(value, '\\') : value, "'")}'`;
 }
 
 /** Quotes an identifier or a MySQL account name. */
-export function quoteName(value: string, dialect: Dialect): string {
+export function quoteIdentifier(value: string, dialect: SqlDialect): string {
   const quote = dialect === 'mysql' ? '`' : '"';
-  return quote + doubled(value, quote) + quote;
+  return quote + escapeByDoubling(value, quote) + quote;
 }
 
 /** Splits SQL at semicolons outside quotes, dollar-quoted blocks and comments. */
-export function splitStatements(text: string, dialect: Dialect): readonly string[] {
+export function splitStatements(text: string, dialect: SqlDialect): readonly string[] {
   const statements = [''];
-  for (const piece of piecesOf(text, dialect)) {
-    const [first = '', ...others] = piece.kind === 'bare' ? piece.text.split(';') : [piece.text];
+  for (const segment of splitSqlSegments(text, dialect)) {
+    const [first = '', ...others] = segment.kind === 'bare' ? segment.text.split(';') : [segment.text];
     statements.push((statements.pop() ?? '') + first, ...others);
   }
   return statements.map((statement) => statement.trim()).filter((statement) => statement !== '');

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { bindStatement } from './bind-statement.ts';
 import { hideSecrets } from './hide-secrets.ts';
-import type { Dialect } from './pieces.ts';
+import type { SqlDialect } from './pieces.ts';
 
 const password = `a'b\\c"d\`e$f;''\\\\g`;
 
-test.each<[string, Dialect]>([
+test.each<[string, SqlDialect]>([
   ["IDENTIFIED BY '{{password}}'", 'mysql'],
   ['IDENTIFIED BY "{{password}}"', 'mysql'],
   ['IDENTIFIED BY {{password}}', 'mysql'],

@@ -12,9 +12,9 @@ export function statementsField(description: string): FieldSpec<readonly string[
     isRequired: false,
     initial: undefined,
     parse: (name, raw) => {
-      const given: readonly unknown[] = Array.isArray(raw) ? raw : [raw];
-      if (given.length > statementsMax) throw fieldError(name, `must have at most ${statementsMax} statements`);
-      return given.map((one) => statement.parse(name, one)).filter((one) => one.trim() !== '');
+      const items: readonly unknown[] = Array.isArray(raw) ? raw : [raw];
+      if (items.length > statementsMax) throw fieldError(name, `must have at most ${statementsMax} statements`);
+      return items.map((item) => statement.parse(name, item)).filter((item) => item.trim() !== '');
     },
   };
 }

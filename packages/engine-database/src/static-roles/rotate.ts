@@ -2,25 +2,25 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { Database } from '@lockstep/database-plugin/database';
-import { requireAllowed } from '../connections/find-connection.ts';
-import { useDatabase } from '../connections/open-databases.ts';
-import { drawCredential, knownCredential } from '../credentials/draw-credential.ts';
-import { requireKind } from '../databases.ts';
+import { requireAllowedConnection } from '../connections/find-connection.ts';
+import { withDatabase } from '../connections/open-databases.ts';
+import { generateCredential, buildCredentialFromSecret } from '../credentials/draw-credential.ts';
+import { requireDatabaseKind } from '../databases.ts';
 import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
-import { isInWindow, nextRotationMs } from '../rotations/rotation-plan.ts';
+import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 
 /**
  * Generates a static role's next credential. Record it before setting it on the database, so that a crash cannot lose
  * it.
  */
-export async function drawNext(call: Call, role: Omit<StaticRole, 'next'>): Promise<StaticCredential> {
-  const { connection } = requireAllowed(call, role);
+export async function generateNextCredential(call: Call, role: Omit<StaticRole, 'next'>): Promise<StaticCredential> {
+  const { connection } = requireAllowedConnection(call, role);
   const { credentialType, credentialConfig: settings } = role;
-  const kind = requireKind(call, connection);
-  const username = nextUsername(role);
-  const terms = { connection, kind, credentialType, settings, username, untilMs: 0 };
-  const { secret } = await drawCredential(call, terms);
+  const kind = requireDatabaseKind(call, connection);
+  const username = getNextUsername(role);
+  const params = { connection, kind, credentialType, settings, username, untilMs: 0 };
+  const { secret } = await generateCredential(call, params);
   return {
     rotation: (role.current?.rotation ?? 0) + 1,
     username,
@@ -30,26 +30,27 @@ export async function drawNext(call: Call, role: Omit<StaticRole, 'next'>): Prom
 }
 
 /** Returns the account to rotate. With two accounts this is the inactive one, so current clients keep working. */
-function nextUsername({ username, secondUsername, current }: Omit<StaticRole, 'next'>): string {
+function getNextUsername({ username, secondUsername, current }: Omit<StaticRole, 'next'>): string {
   return secondUsername !== '' && current?.username === username ? secondUsername : username;
 }
 
 /** Starts a static role's scheduled rotation, or resumes an unfinished one. */
-export async function rotateDue(call: Call, name: string): Promise<Decision<DatabaseFact>> {
+export async function rotateStaticRoleIfDue(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const role = findStaticRole(call.state, name)?.role;
   if (role === undefined || (role.next === undefined && role.rotateAtMs > call.now)) return { reply: {} };
-  if (role.next !== undefined || isInWindow(role, role.rotateAtMs, call.now)) return await rotate(call, name);
-  const rotateAtMs = nextRotationMs(role, call.now);
+  if (role.next !== undefined || isInRotationWindow(role, role.rotateAtMs, call.now))
+    return await rotateStaticRole(call, name);
+  const rotateAtMs = getNextRotationMs(role, call.now);
   return { facts: [{ type: 'staticRotationPostponed', role: name, rotateAtMs }], reply: {} };
 }
 
 /** Starts a rotation, or resumes the one in progress. */
-export async function rotate(call: Call, name: string): Promise<Decision<DatabaseFact>> {
+export async function rotateStaticRole(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const found = findStaticRole(call.state, name);
   if (found === undefined) return { reply: {} };
   const effect = (during: Call): Promise<Decision<DatabaseFact>> => finishRotation(during, name);
   if (found.role.next !== undefined) return { reply: {}, effect };
-  const credential = await drawNext(call, found.role);
+  const credential = await generateNextCredential(call, found.role);
   return {
     facts: [{ type: 'staticCredentialGenerated', role: name, credential }],
     expects: [found.unchanged],
@@ -63,19 +64,19 @@ export async function finishRotation(call: Call, name: string): Promise<Decision
   const role = findStaticRole(call.state, name)?.role;
   const next = role?.next;
   if (role === undefined || next === undefined) return { reply: {} };
-  const { connection } = requireAllowed(call, role);
+  const { connection } = requireAllowedConnection(call, role);
   const { username, rotation } = next;
   const password = new Secret(Buffer.from(next.secret));
-  await useDatabase(call, connection, async (database) => {
-    const { credential } = knownCredential(role.credentialType, password);
+  await withDatabase(call, connection, async (database) => {
+    const { credential } = buildCredentialFromSecret(role.credentialType, password);
     await database.changeUser({ username, credential, statements: role.rotationStatements }, call.signal);
-    if (credential.type === 'password' && (await isRefused(database, { username, password }, call.signal)))
+    if (credential.type === 'password' && (await isLoginRejected(database, { username, password }, call.signal)))
       throw new LockstepError(
         'failed-precondition',
         `the database accepted a new password for "${username}", but rejects logins with it`,
       );
   });
-  const rotateAtMs = nextRotationMs(role, call.now);
+  const rotateAtMs = getNextRotationMs(role, call.now);
   return {
     facts: [{ type: 'staticCredentialChanged', role: name, rotation, rotateAtMs }],
     events: [
@@ -89,7 +90,7 @@ export async function finishRotation(call: Call, name: string): Promise<Decision
  * Returns whether the login is definitely rejected. Returns false if it cannot be tested, as for an account restricted
  * to other hosts.
  */
-async function isRefused(
+async function isLoginRejected(
   database: Database,
   account: Parameters<Database['canLogIn']>[0],
   signal: AbortSignal,

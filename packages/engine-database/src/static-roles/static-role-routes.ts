@@ -1,24 +1,37 @@
-import { type Call, type Decision, type Route, routesOf } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
-import { textDetail } from '../connections/detail-fields.ts';
-import { requireAllowed } from '../connections/find-connection.ts';
-import { credentialConfig, shownConfig } from '../credentials/credential-config.ts';
-import { knownCredential } from '../credentials/draw-credential.ts';
+import { readStringSetting } from '../connections/detail-fields.ts';
+import { requireAllowedConnection } from '../connections/find-connection.ts';
+import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
+import { buildCredentialFromSecret } from '../credentials/draw-credential.ts';
 import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
 import { staticRoleKey, staticRolePrefix } from '../keys.ts';
 import { nameLengthMax } from '../limits.ts';
 import { listNames, nameField } from '../names.ts';
-import { findRole, findStaticRole, requireKnown, requireOtherName, requireThere } from '../roles/find-role.ts';
-import { changedPlan, isPlanned, nextRotationMs, noPlan, planFields, planReply } from '../rotations/rotation-plan.ts';
+import {
+  findRole,
+  findStaticRole,
+  requireKnownRole,
+  requireUniqueRoleName,
+  requireRoleFound,
+} from '../roles/find-role.ts';
+import {
+  updateRotationPlan,
+  hasAutomaticRotation,
+  getNextRotationMs,
+  emptyRotationPlan,
+  rotationPlanFields,
+  formatRotationPlan,
+} from '../rotations/rotation-plan.ts';
 import { credentialFields } from '../roles/role-routes.ts';
 import { statementsField } from '../statements/statement-fields.ts';
-import { drawNext, finishRotation, rotate } from './rotate.ts';
+import { generateNextCredential, finishRotation, rotateStaticRole } from './rotate.ts';
 
-const route = routesOf<DatabaseFact>();
+const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
 
 const staticRoleFields = {
@@ -28,7 +41,7 @@ const staticRoleFields = {
   second_username: textField({
     description: 'Second account; rotations alternate between the two, so each password survives one rotation',
   }),
-  ...planFields,
+  ...rotationPlanFields,
   rotation_statements: statementsField('Custom statements that rotate the password'),
   ...credentialFields,
 };
@@ -48,24 +61,24 @@ async function writeStaticRole(
   fields: FieldValues<typeof staticRoleFields>,
 ): Promise<Decision<DatabaseFact>> {
   const { name } = fields;
-  requireOtherName(findRole(call.state, name));
+  requireUniqueRoleName(findRole(call.state, name));
   const found = findStaticRole(call.state, name);
   const before = found?.role;
-  const role = { ...checkedRole(fields, before), current: before?.current };
-  const { connection } = requireAllowed(call, role);
-  if ([role.username, role.secondUsername].includes(textDetail(JSON.parse(connection.details), 'username')))
+  const role = { ...parseStaticRoleFields(fields, before), current: before?.current };
+  const { connection } = requireAllowedConnection(call, role);
+  if ([role.username, role.secondUsername].includes(readStringSetting(JSON.parse(connection.details), 'username')))
     throw new LockstepError(
       'invalid-input',
       `"${role.username}" is the administrator of "${connection.name}": use database/rotate-root to rotate its password`,
     );
   if (found !== undefined && before !== undefined) {
-    const rotateAtMs = nextRotationMs(role, before.current?.sinceMs ?? call.now);
+    const rotateAtMs = getNextRotationMs(role, before.current?.sinceMs ?? call.now);
     const changed = { ...role, next: before.next, rotateAtMs };
     return { facts: [{ type: 'staticRoleWritten', ...changed }], expects: [found.unchanged], reply: {} };
   }
   const first = { ...role, rotateAtMs: 0 };
   return {
-    facts: [{ type: 'staticRoleWritten', ...first, next: await drawNext(call, first) }],
+    facts: [{ type: 'staticRoleWritten', ...first, next: await generateNextCredential(call, first) }],
     expects: [{ kind: 'absent', key: staticRoleKey(name) }],
     reply: {},
     effect: async (during) => {
@@ -83,7 +96,7 @@ async function writeStaticRole(
 }
 
 /** Validates a static role's fields, with Vault's messages and order of checks. */
-function checkedRole(
+function parseStaticRoleFields(
   fields: FieldValues<typeof staticRoleFields>,
   before: StaticRole | undefined,
 ): Omit<StaticRole, 'current' | 'next' | 'rotateAtMs'> {
@@ -96,14 +109,14 @@ function checkedRole(
   if (before !== undefined && username !== before.username) refuse('cannot update static account username');
   const secondUsername = fields.second_username ?? before?.secondUsername ?? '';
   if (secondUsername === username) refuse('second_username must differ from username');
-  const plan = changedPlan(before ?? noPlan, fields);
-  if (!isPlanned(plan))
+  const plan = updateRotationPlan(before ?? emptyRotationPlan, fields);
+  if (!hasAutomaticRotation(plan))
     refuse('one of rotation_schedule or rotation_period must be provided to create a static account');
   const type = fields.credential_type ?? before?.credentialType ?? 'password';
   if (before !== undefined && type !== before.credentialType)
     refuse('cannot update the credential_type of a static role');
   if (type === 'client_certificate') refuse('static roles support only password and rsa_private_key credentials');
-  const given = fields.credential_config;
+  const config = fields.credential_config;
   return {
     name: fields.name,
     connection,
@@ -113,14 +126,14 @@ function checkedRole(
     rotationStatements: fields.rotation_statements ?? before?.rotationStatements ?? [],
     credentialType: type,
     credentialConfig:
-      given === undefined && before !== undefined
+      config === undefined && before !== undefined
         ? before.credentialConfig
-        : credentialConfig(type, given ?? {}).settings,
+        : parseCredentialConfig(type, config ?? {}).settings,
   };
 }
 
 function readStaticRole(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
-  const { role } = requireThere(findStaticRole(call.state, name));
+  const { role } = requireRoleFound(findStaticRole(call.state, name));
   return {
     reply: {
       data: {
@@ -129,16 +142,16 @@ function readStaticRole(call: Call, { name }: { readonly name: string }): Decisi
         ...(role.secondUsername === '' ? {} : { second_username: role.secondUsername }),
         rotation_statements: role.rotationStatements,
         credential_type: role.credentialType,
-        ...shownConfig(role.credentialConfig),
-        ...rotationReply(role),
+        ...formatCredentialConfig(role.credentialConfig),
+        ...formatRotationStatus(role),
       },
     },
   };
 }
 
-function rotationReply(role: StaticRole): JsonObject {
+function formatRotationStatus(role: StaticRole): JsonObject {
   return {
-    ...planReply(role),
+    ...formatRotationPlan(role),
     ...(role.current === undefined ? {} : { last_vault_rotation: new Date(role.current.sinceMs).toISOString() }),
   };
 }
@@ -149,16 +162,16 @@ function deleteStaticRole(call: Call, { name }: { readonly name: string }): Deci
 }
 
 function readCredential(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
-  const { role } = requireKnown(findStaticRole(call.state, name), name);
+  const { role } = requireKnownRole(findStaticRole(call.state, name), name);
   const current = requireCurrent(role);
   return {
     isSecret: true,
     reply: {
       data: {
         username: current.username,
-        ...knownCredential(role.credentialType, new Secret(Buffer.from(current.secret))).reply(),
+        ...buildCredentialFromSecret(role.credentialType, new Secret(Buffer.from(current.secret))).reply(),
         ttl: Math.max(0, Math.floor((role.rotateAtMs - call.now) / 1_000)),
-        ...rotationReply(role),
+        ...formatRotationStatus(role),
       },
     },
   };
@@ -172,7 +185,7 @@ function requireCurrent({ name, current }: StaticRole): StaticCredential {
 async function rotateNow(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {
   if (findStaticRole(call.state, name) === undefined)
     throw new LockstepError('invalid-input', 'no static role found for role name');
-  const decision = await rotate(call, name);
+  const decision = await rotateStaticRole(call, name);
   return {
     ...decision,
     effect: async (during) => {

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { drawName } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/draw-name';
 import { expect, test } from 'vitest';
 import { renderTemplate } from './render.ts';
 
 const world = {
   fields: { DisplayName: 'token-alice', RoleName: 'reporting' },
-  randomString: (length: number) => drawName(randomBytes, length),
+  randomString: (length: number) => generateAlphanumeric(randomBytes, length),
   nowMs: Date.UTC(2026, 1, 3, 16, 5, 6, 789),
 };
 
@@ -47,6 +47,6 @@ test.each([
   [`{{ "x" ${'| replace "x" "xxxxxxxxxxxxxxxx"'.repeat(25)} }}`, 'replace produced more than 1024 characters'],
   ['{{ (random 3 }}', 'unmatched'],
   [`{{ ${'('.repeat(100)}`, 'parentheses'],
-])('rejects %s', (template, why) => {
-  expect(() => renderTemplate(template, world)).toThrow(why);
+])('rejects %s', (template, expectedError) => {
+  expect(() => renderTemplate(template, world)).toThrow(expectedError);
 });

@@ -2,61 +2,61 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { templateDepthMax } from '../limits.ts';
 
 /** A parsed template, in the subset of Go's template language that Vault's username templates use. */
-export type Template = readonly (string | Pipeline)[];
+export type Template = readonly (string | TemplatePipeline)[];
 
 /** Each stage's result is the last argument of the next. */
-export type Pipeline = readonly Stage[];
+export type TemplatePipeline = readonly PipelineStage[];
 /** A function with its arguments, or one value. */
-export type Stage = readonly Term[];
-export type Term =
+export type PipelineStage = readonly TemplateTerm[];
+export type TemplateTerm =
   | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'number'; readonly number: number }
   /** A field reference, such as `.RoleName`. */
   | { readonly kind: 'field'; readonly name: string }
   | { readonly kind: 'function'; readonly name: string }
-  | { readonly kind: 'pipeline'; readonly pipeline: Pipeline };
+  | { readonly kind: 'pipeline'; readonly pipeline: TemplatePipeline };
 
 /**
  * Parses a template. Throws `invalid-input` for unsupported syntax; usernames need no conditions, loops or variables.
  */
 export function parseTemplate(text: string): Template {
-  const parts: (string | Pipeline)[] = [];
-  let at = 0;
-  while (at < text.length) {
-    const open = text.indexOf('{{', at);
+  const parts: (string | TemplatePipeline)[] = [];
+  let offset = 0;
+  while (offset < text.length) {
+    const open = text.indexOf('{{', offset);
     if (open < 0) {
-      parts.push(text.slice(at));
+      parts.push(text.slice(offset));
       break;
     }
-    const tokens = new Tokens(text, open + 2);
-    const before = text.slice(at, open);
-    parts.push(tokens.trimsBefore ? before.trimEnd() : before, pipelineOf(tokens, '}}', 0));
-    at = tokens.at;
+    const tokens = new Tokenizer(text, open + 2);
+    const before = text.slice(offset, open);
+    parts.push(tokens.trimsBefore ? before.trimEnd() : before, parsePipeline(tokens, '}}', 0));
+    offset = tokens.offset;
   }
   return parts.filter((part) => part !== '');
 }
 
 const token = /\s*(?:(\}\}|[()|])|"((?:[^"\\]|\\.)*)"|`([^`]*)`|(-?\d+)(?![\w.])|\.(\w+)|([A-Za-z_]\w*))/y;
 
-class Tokens {
+class Tokenizer {
   readonly #text: string;
   readonly trimsBefore: boolean;
-  at: number;
+  offset: number;
 
-  constructor(text: string, at: number) {
+  constructor(text: string, offset: number) {
     this.#text = text;
-    this.trimsBefore = text[at] === '-' && /\s/.test(text[at + 1] ?? '');
-    this.at = this.trimsBefore ? at + 1 : at;
+    this.trimsBefore = text[offset] === '-' && /\s/.test(text[offset + 1] ?? '');
+    this.offset = this.trimsBefore ? offset + 1 : offset;
   }
 
-  next(): { readonly mark: string } | Term {
-    token.lastIndex = this.at;
-    const found = token.exec(this.#text);
-    if (found === null) return refuse(this.#text.slice(this.at, this.at + 20).trim());
-    this.at = token.lastIndex;
-    const [, mark, quoted, raw, number, field, name] = found;
+  next(): { readonly mark: string } | TemplateTerm {
+    token.lastIndex = this.offset;
+    const match = token.exec(this.#text);
+    if (match === null) return throwTemplateError(this.#text.slice(this.offset, this.offset + 20).trim());
+    this.offset = token.lastIndex;
+    const [, mark, quoted, raw, number, field, name] = match;
     if (mark !== undefined) return { mark };
-    if (quoted !== undefined) return { kind: 'text', text: unescaped(quoted) };
+    if (quoted !== undefined) return { kind: 'text', text: unescapeString(quoted) };
     if (raw !== undefined) return { kind: 'text', text: raw };
     if (number !== undefined) return { kind: 'number', number: Number(number) };
     if (field !== undefined) return { kind: 'field', name: field };
@@ -64,25 +64,25 @@ class Tokens {
   }
 }
 
-function unescaped(quoted: string): string {
+function unescapeString(quoted: string): string {
   return quoted.replace(/\\(.)/g, (_, escaped: string) => (escaped === 'n' ? '\n' : escaped === 't' ? '\t' : escaped));
 }
 
-function pipelineOf(tokens: Tokens, end: '}}' | ')', depth: number): Pipeline {
-  if (depth > templateDepthMax) return refuse('parentheses are nested too deeply');
-  const stages: Term[][] = [[]];
+function parsePipeline(tokens: Tokenizer, end: '}}' | ')', depth: number): TemplatePipeline {
+  if (depth > templateDepthMax) return throwTemplateError('parentheses are nested too deeply');
+  const stages: TemplateTerm[][] = [[]];
   for (;;) {
     const next = tokens.next();
     const stage = stages.at(-1) ?? [];
     if (!('mark' in next)) stage.push(next);
-    else if (next.mark === '(') stage.push({ kind: 'pipeline', pipeline: pipelineOf(tokens, ')', depth + 1) });
-    else if (stage.length === 0) refuse(`expected a value before "${next.mark}"`);
+    else if (next.mark === '(') stage.push({ kind: 'pipeline', pipeline: parsePipeline(tokens, ')', depth + 1) });
+    else if (stage.length === 0) throwTemplateError(`expected a value before "${next.mark}"`);
     else if (next.mark === '|') stages.push([]);
     else if (next.mark === end) return stages;
-    else refuse(`unmatched "${next.mark}"`);
+    else throwTemplateError(`unmatched "${next.mark}"`);
   }
 }
 
-export function refuse(why: string): never {
+export function throwTemplateError(why: string): never {
   throw new LockstepError('invalid-input', `unable to parse template: ${why === '' ? 'unclosed action' : why}`);
 }

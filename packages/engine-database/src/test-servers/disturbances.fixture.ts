@@ -1,28 +1,28 @@
-import type { RealDatabase } from './real-databases.fixture.ts';
-import type { Fault } from './wire.fixture.ts';
+import type { DatabaseTestServer } from './real-databases.fixture.ts';
+import type { ProxyFault } from './wire.fixture.ts';
 
 /** Creates the fault to inject into one request. `controller` aborts that request. */
-export type Disturbance = (of: {
-  readonly server: RealDatabase;
-  readonly giveUp: AbortController;
-}) => Omit<Fault, 'at'>;
+export type FaultScenario = (of: {
+  readonly server: DatabaseTestServer;
+  readonly controller: AbortController;
+}) => Omit<ProxyFault, 'at'>;
 
-const breaks: Fault['run'] = async (_, cut) => {
-  cut();
+const dropConnection: ProxyFault['run'] = async (_, disconnect) => {
+  disconnect();
   return undefined;
 };
 
-export const disturbances: { readonly [what: string]: Disturbance } = {
-  'the connection breaks before the query arrives': () => ({ when: 'asked', run: breaks }),
-  'the connection breaks before the response arrives': () => ({ when: 'answered', run: breaks }),
-  'the request is aborted': ({ giveUp }) => ({
+export const faultScenarios: { readonly [what: string]: FaultScenario } = {
+  'the connection breaks before the query arrives': () => ({ when: 'asked', run: dropConnection }),
+  'the connection breaks before the response arrives': () => ({ when: 'answered', run: dropConnection }),
+  'the request is aborted': ({ controller: giveUp }) => ({
     when: 'asked',
     run: async (piece) => {
       giveUp.abort();
       return piece;
     },
   }),
-  'the database freezes until the request is aborted': ({ server, giveUp }) => ({
+  'the database freezes until the request is aborted': ({ server, controller: giveUp }) => ({
     when: 'asked',
     run: async (piece) => {
       server.process.pause();
@@ -32,9 +32,9 @@ export const disturbances: { readonly [what: string]: Disturbance } = {
   }),
   'the database crashes before responding': ({ server }) => ({
     when: 'answered',
-    run: async (piece, cut) => {
+    run: async (piece, disconnect) => {
       await server.crash();
-      return await breaks(piece, cut);
+      return await dropConnection(piece, disconnect);
     },
   }),
 };

@@ -1,15 +1,15 @@
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '@lockstep/contract/engine';
 import { Secret } from '@lockstep/contract/secret';
-import { type TriedEngine, type TriedLease, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, type HarnessLease, tryEngine } from '@lockstep/contract/try-engine';
 import { expect } from 'vitest';
 import { database } from '../engine.ts';
-import type { Disturbance } from './disturbances.fixture.ts';
-import type { RealDatabase } from './real-databases.fixture.ts';
-import { Wire } from './wire.fixture.ts';
+import type { FaultScenario } from './disturbances.fixture.ts';
+import type { DatabaseTestServer } from './real-databases.fixture.ts';
+import { FaultInjectingProxy } from './wire.fixture.ts';
 
 /** An engine operation that modifies the database. Returns the client's response. */
-export type Change = (engine: TriedEngine, lease: TriedLease) => Promise<Reply | undefined>;
+export type DatabaseOperation = (engine: EngineHarness, lease: HarnessLease) => Promise<Reply | undefined>;
 
 /** Generous timeout for any request in these tests. */
 const deadlineMs = 60_000;
@@ -17,69 +17,72 @@ const deadlineMs = 60_000;
 /**
  * Runs an engine against a real database through a fault-injecting proxy, and tracks the credentials issued to clients.
  */
-export class DisturbedEngine {
-  readonly #server: RealDatabase;
-  readonly #wire: Wire;
-  readonly #engine: TriedEngine;
+export class EngineFaultHarness {
+  readonly #server: DatabaseTestServer;
+  readonly #proxy: FaultInjectingProxy;
+  readonly #engine: EngineHarness;
   /** Credentials issued to clients and not yet revoked, by lease ID. */
-  readonly #given = new Map<string, Reply>();
+  readonly #issued = new Map<string, Reply>();
   /** Number of protocol steps needed to connect, which all operations share. */
   connectingSteps = 0;
   #signal: AbortSignal | undefined;
 
-  static async start(server: RealDatabase): Promise<DisturbedEngine> {
-    const one = new DisturbedEngine(server, await Wire.open(server.port));
+  static async start(server: DatabaseTestServer): Promise<EngineFaultHarness> {
+    const harness = new EngineFaultHarness(server, await FaultInjectingProxy.open(server.port));
     // With a pool of one, a leaked connection blocks every later request.
-    const connection = { ...server.connection(one.#wire.port), allowed_roles: '*', max_open_connections: 1 };
-    await one.#engine.request('write', 'config/db', connection);
-    one.#wire.arm({ at: Number.POSITIVE_INFINITY, when: 'asked', run: async (piece) => piece });
+    const connection = { ...server.connection(harness.#proxy.port), allowed_roles: '*', max_open_connections: 1 };
+    await harness.#engine.request('write', 'config/db', connection);
+    harness.#proxy.arm({ at: Number.POSITIVE_INFINITY, when: 'asked', run: async (piece) => piece });
     // Verifying the connection logs in and sends one query.
-    await one.#engine.request('write', 'config/db');
-    one.connectingSteps = one.#wire.asked - 1;
-    one.#wire.disarm();
-    await one.#engine.request('write', 'roles/app', { db_name: 'db', creation_statements: [server.creationStatement] });
-    await server.makeAccount('fixed');
+    await harness.#engine.request('write', 'config/db');
+    harness.connectingSteps = harness.#proxy.clientChunkCount - 1;
+    harness.#proxy.disarm();
+    await harness.#engine.request('write', 'roles/app', {
+      db_name: 'db',
+      creation_statements: [server.creationStatement],
+    });
+    await server.createAccount('fixed');
     const fixed = { db_name: 'db', username: 'fixed', rotation_period: '24h' };
-    await one.#engine.request('write', 'static-roles/fixed', fixed);
-    return one;
+    await harness.#engine.request('write', 'static-roles/fixed', fixed);
+    return harness;
   }
 
-  private constructor(server: RealDatabase, wire: Wire) {
+  private constructor(server: DatabaseTestServer, proxy: FaultInjectingProxy) {
     this.#server = server;
-    this.#wire = wire;
+    this.#proxy = proxy;
     const signal = (): AbortSignal => this.#signal ?? AbortSignal.timeout(deadlineMs);
     this.#engine = tryEngine(database, { random: randomBytes, startMs: Date.now(), signal });
   }
 
   async stop(): Promise<void> {
     await this.#engine.close();
-    await this.#wire.close();
+    await this.#proxy.close();
   }
 
   /** Runs an operation with a fault at step `at`, counting connection steps. Returns whether that step was reached. */
-  async disturb(change: Change, disturbance: Disturbance, at: number): Promise<boolean> {
+  async runWithFault(operation: DatabaseOperation, scenario: FaultScenario, at: number): Promise<boolean> {
     const lease = await this.#issue();
     await this.#engine.request('write', 'reset/db');
     const giveUp = new AbortController();
-    const fault = disturbance({ server: this.#server, giveUp });
-    const struck: Promise<unknown>[] = [];
-    const run: typeof fault.run = (piece, cut) => {
-      const running = fault.run(piece, cut);
-      struck.push(running);
+    const fault = scenario({ server: this.#server, controller: giveUp });
+    const injections: Promise<unknown>[] = [];
+    const run: typeof fault.run = (piece, disconnect) => {
+      const running = fault.run(piece, disconnect);
+      injections.push(running);
       return running;
     };
-    this.#wire.arm({ ...fault, at, run });
+    this.#proxy.arm({ ...fault, at, run });
     this.#signal = AbortSignal.any([giveUp.signal, AbortSignal.timeout(deadlineMs)]);
-    const outcome = await change(this.#engine, lease).then(
+    const outcome = await operation(this.#engine, lease).then(
       (reply) => ({ reply }),
       (error: unknown) => ({ error }),
     );
     this.#signal = undefined;
-    const isMet = this.#wire.disarm();
-    await Promise.all(struck);
+    const isMet = this.#proxy.disarm();
+    await Promise.all(injections);
     this.#server.process.resume();
     if ('error' in outcome) expect(isMet, String(outcome.error)).toBe(true);
-    else if (outcome.reply?.data?.['username'] !== undefined) this.#give(outcome.reply);
+    else if (outcome.reply?.data?.['username'] !== undefined) this.#trackIssued(outcome.reply);
     return isMet;
   }
 
@@ -87,8 +90,8 @@ export class DisturbedEngine {
   async settle(): Promise<void> {
     await this.#engine.close();
     // Once its sessions are closed, the server has processed everything that it received.
-    await expect.poll(() => this.#server.sessions(), { timeout: deadlineMs }).toBe(0);
-    for (const lease of this.#engine.leases()) if (!this.#given.has(lease.id)) await this.#engine.revoke(lease);
+    await expect.poll(() => this.#server.countSessions(), { timeout: deadlineMs }).toBe(0);
+    for (const lease of this.#engine.leases()) if (!this.#issued.has(lease.id)) await this.#engine.revoke(lease);
     this.#engine.advance(600_000);
     await this.#engine.runDue();
   }
@@ -96,14 +99,14 @@ export class DisturbedEngine {
   /** Asserts that exactly the issued accounts exist and that every stored password works. */
   async check(): Promise<void> {
     const fixed = await this.#engine.request('read', 'static-creds/fixed');
-    const given = [...this.#given.values()].map(loginOf);
+    const issued = [...this.#issued.values()].map(extractLogin);
     const { kind, port, connection } = this.#server;
     const { password, ...fields } = connection(port);
     const direct = kind.open({ fields: fields as never, password: Secret.fromText(String(password)) });
-    for (const login of [loginOf(fixed), ...given])
+    for (const login of [extractLogin(fixed), ...issued])
       expect(await direct.canLogIn(login, AbortSignal.timeout(deadlineMs)), login.username).toBe(true);
     await direct.close();
-    expect((await this.#server.accounts()).toSorted()).toEqual(given.map(({ username }) => username).toSorted());
+    expect((await this.#server.listAccounts()).toSorted()).toEqual(issued.map(({ username }) => username).toSorted());
     // Verify the administrator's login.
     await this.#engine.request('write', 'config/db');
   }
@@ -111,27 +114,28 @@ export class DisturbedEngine {
   /** Revokes all leases to reset the state for the next case. */
   async clear(): Promise<void> {
     for (const lease of this.#engine.leases()) await this.#engine.revoke(lease);
-    this.#given.clear();
+    this.#issued.clear();
   }
 
   /** Marks a lease as released by its client, whether or not the revocation succeeds. */
-  returned(lease: TriedLease): void {
-    this.#given.delete(lease.id);
+  markRevoked(lease: HarnessLease): void {
+    this.#issued.delete(lease.id);
   }
 
-  async #issue(): Promise<TriedLease> {
-    this.#give(await this.#engine.request('read', 'creds/app'));
+  async #issue(): Promise<HarnessLease> {
+    this.#trackIssued(await this.#engine.request('read', 'creds/app'));
     return this.#engine.leases().at(-1) ?? expect.unreachable();
   }
 
-  #give(reply: Reply): void {
+  #trackIssued(reply: Reply): void {
     const lease = this.#engine.leases().at(-1) ?? expect.unreachable();
-    this.#given.set(lease.id, reply);
+    this.#issued.set(lease.id, reply);
   }
 }
 
-function loginOf({ data }: Reply): { readonly username: string; readonly password: Secret } {
+function extractLogin({ data }: Reply): { readonly username: string; readonly password: Secret } {
   const { username, password } = data ?? {};
-  if (typeof username !== 'string' || typeof password !== 'string') throw new Error('the response contains no credentials');
+  if (typeof username !== 'string' || typeof password !== 'string')
+    throw new Error('the response contains no credentials');
   return { username, password: Secret.fromText(password) };
 }

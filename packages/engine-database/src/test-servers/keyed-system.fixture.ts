@@ -2,39 +2,40 @@ import { sign, verify } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent, createServer, request } from 'node:https';
 import { TLSSocket } from 'node:tls';
-import type { KeyWithCertificate, TrialAuthority } from './trial-authority.fixture.ts';
+import type { KeyWithCertificate, TestCa } from './trial-authority.fixture.ts';
 
 /**
  * A fake passwordless system, like Snowflake. Clients log in by signing a challenge or presenting a certificate from
  * its CA.
  */
-export interface KeyedSystem {
+export interface KeyAuthServer {
   readonly address: string;
   /** Each account's PEM public key or certificate subject, by username. */
   readonly accounts: ReadonlyMap<string, string>;
-  readonly logsInByKey: (username: string, privateKey: string) => Promise<boolean>;
-  readonly logsInByCertificate: (login: KeyWithCertificate) => Promise<boolean>;
+  readonly canLogInWithKey: (username: string, privateKey: string) => Promise<boolean>;
+  readonly canLogInWithCertificate: (login: KeyWithCertificate) => Promise<boolean>;
   readonly stop: () => Promise<void>;
 }
 
-export async function startKeyedSystem(authority: TrialAuthority): Promise<KeyedSystem> {
+export async function startKeyAuthServer(ca: TestCa): Promise<KeyAuthServer> {
   const accounts = new Map<string, string>();
-  const { certificate: cert, key } = await authority.issue('system');
-  const server = createServer({ cert, key, ca: authority.certificate, requestCert: true, rejectUnauthorized: false });
-  let greetings = 0;
-  server.on('request', (asked, answer) => {
-    const [, command = '', name = '', value = ''] = (asked.url ?? '').split('/').map(decodeURIComponent);
-    const known = accounts.get(name);
-    const { socket } = asked;
-    const isShown = socket instanceof TLSSocket && socket.authorized;
-    const subject = isShown ? String(socket.getPeerCertificate().subject.CN) : '';
-    if (command === 'greet') return void answer.end(String(greetings));
+  const { certificate: cert, key } = await ca.issue('system');
+  const server = createServer({ cert, key, ca: ca.certificate, requestCert: true, rejectUnauthorized: false });
+  let challenge = 0;
+  server.on('request', (incoming, answer) => {
+    const [, command = '', name = '', value = ''] = (incoming.url ?? '').split('/').map(decodeURIComponent);
+    const publicKey = accounts.get(name);
+    const { socket } = incoming;
+    const isAuthorized = socket instanceof TLSSocket && socket.authorized;
+    const subject = isAuthorized ? String(socket.getPeerCertificate().subject.CN) : '';
+    if (command === 'greet') return void answer.end(String(challenge));
     if (command === 'sign') {
-      const isRight =
-        known !== undefined && verify('sha256', Buffer.from(`${greetings++}`), known, Buffer.from(value, 'base64'));
-      answer.statusCode = isRight ? 200 : 403;
+      const isValid =
+        publicKey !== undefined &&
+        verify('sha256', Buffer.from(`${challenge++}`), publicKey, Buffer.from(value, 'base64'));
+      answer.statusCode = isValid ? 200 : 403;
     } else if (command === 'show') answer.statusCode = accounts.get(subject) === `CN=${subject}` ? 200 : 403;
-    else if (asked.headers.authorization !== 'admin-password') answer.statusCode = 401;
+    else if (incoming.headers.authorization !== 'admin-password') answer.statusCode = 401;
     else if (command === 'drop') accounts.delete(name);
     else accounts.set(name, value);
     answer.end();
@@ -42,24 +43,24 @@ export async function startKeyedSystem(authority: TrialAuthority): Promise<Keyed
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const address = server.address();
   const port = typeof address === 'object' ? (address?.port ?? 0) : 0;
-  const ask = async (
+  const send = async (
     path: string,
     login?: KeyWithCertificate,
   ): Promise<{ readonly status: number; readonly text: string }> => {
-    const own = login === undefined ? {} : { cert: login.certificate, key: login.key };
+    const clientTls = login === undefined ? {} : { cert: login.certificate, key: login.key };
     const agent = new Agent({ keepAlive: false });
-    const asking = request({ host: 'localhost', port, path, ca: authority.certificate, agent, ...own });
-    const [answer] = await once(asking.end(), 'response');
+    const outgoing = request({ host: 'localhost', port, path, ca: ca.certificate, agent, ...clientTls });
+    const [answer] = await once(outgoing.end(), 'response');
     return { status: answer.statusCode, text: (await answer.toArray()).join('') };
   };
   return {
     address: `localhost:${port}`,
     accounts,
-    logsInByKey: async (username, privateKey) => {
-      const proof = sign('sha256', Buffer.from((await ask('/greet')).text), privateKey).toString('base64');
-      return (await ask(`/sign/${username}/${encodeURIComponent(proof)}`)).status === 200;
+    canLogInWithKey: async (username, privateKey) => {
+      const proof = sign('sha256', Buffer.from((await send('/greet')).text), privateKey).toString('base64');
+      return (await send(`/sign/${username}/${encodeURIComponent(proof)}`)).status === 200;
     },
-    logsInByCertificate: async (login) => (await ask('/show', login)).status === 200,
+    canLogInWithCertificate: async (login) => (await send('/show', login)).status === 200,
     stop: async () => {
       server.closeAllConnections();
       server.close();
@@ -69,7 +70,7 @@ export async function startKeyedSystem(authority: TrialAuthority): Promise<Keyed
 }
 
 /** Handler source for `buildFakePluginSource`: a Vault plugin that manages accounts on a `KeyAuthServer`. */
-export const keyedPluginMethods: string = `(() => {
+export const keyAuthPluginMethods: string = `(() => {
   const messages = import(${JSON.stringify(import.meta.resolve('@lockstep/database-plugin/vault/messages'))});
   let config = '';
   const ask = (path) => new Promise((resolve, reject) => {

@@ -3,10 +3,10 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createPool, type RowDataPacket } from 'mysql2/promise';
-import { freePort, isInstalled, type ServerProcess, startServer } from './server-process.fixture.ts';
-import { type ServerTls, writeTls } from './trial-authority.fixture.ts';
+import { findFreePort, isInstalled, type ServerProcess, startServer } from './server-process.fixture.ts';
+import { type ServerTls, writeTlsFiles } from './trial-authority.fixture.ts';
 
-export interface RealMariadb {
+export interface MariadbTestServer {
   readonly port: number;
   readonly connectionUrl: string;
   readonly admin: { readonly username: string; readonly password: string };
@@ -19,16 +19,20 @@ export interface RealMariadb {
 const root = 'other_admin';
 
 /** Starts the system's MariaDB with a temporary data directory. Returns undefined if it is not installed. */
-export async function startMariadb(tls?: ServerTls): Promise<RealMariadb | undefined> {
+export async function startMariadb(tls?: ServerTls): Promise<MariadbTestServer | undefined> {
   if (!isInstalled('mariadbd')) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-mariadb-'));
   // When started by root, the server switches to the `mysql` user, which needs access to this directory.
   chmodSync(folder, 0o777);
   const asUser = process.getuid?.() === 0 ? ['--user=mysql'] : [];
-  const own = ['--no-defaults', `--datadir=${folder}/data`, ...asUser];
-  const made = spawnSync('mariadb-install-db', [...own, '--auth-root-authentication-method=normal', '--skip-test-db']);
+  const commonArgs = ['--no-defaults', `--datadir=${folder}/data`, ...asUser];
+  const made = spawnSync('mariadb-install-db', [
+    ...commonArgs,
+    '--auth-root-authentication-method=normal',
+    '--skip-test-db',
+  ]);
   if (made.status !== 0) throw new Error(`mariadb-install-db: ${made.stderr.toString()}${made.stdout.toString()}`);
-  const port = await freePort();
+  const port = await findFreePort();
   const init = join(folder, 'init.sql');
   writeFileSync(
     init,
@@ -42,11 +46,11 @@ export async function startMariadb(tls?: ServerTls): Promise<RealMariadb | undef
     ].join('\n'),
   );
   chmodSync(init, 0o644);
-  const [ca, certificate, key] = tls === undefined ? [] : writeTls(folder, tls, { isForAll: true });
+  const [ca, certificate, key] = tls === undefined ? [] : writeTlsFiles(folder, tls, { isWorldReadable: true });
   const server = await startServer({
     command: [
       'mariadbd',
-      ...own,
+      ...commonArgs,
       `--port=${port}`,
       '--bind-address=127.0.0.1',
       `--socket=${folder}/socket`,

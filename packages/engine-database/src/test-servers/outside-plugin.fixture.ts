@@ -16,8 +16,8 @@ async function call({ settings, signal }: PluginConnection, operation: string, u
   const { address } = settings;
   if (typeof address !== 'string') throw new Error('the connection has no address');
   let answer = '';
-  for (const word of ['greet', 'do']) {
-    const url = `${address}/${word}/${operation}/${username}/${process.ppid}`;
+  for (const phase of ['greet', 'do']) {
+    const url = `${address}/${phase}/${operation}/${username}/${process.ppid}`;
     answer = await (await fetch(url, { method: 'POST', signal })).text();
   }
   return answer;

@@ -2,15 +2,15 @@ import { createClient } from '@redis/client';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort, isInstalled, type ServerProcess, startServer } from './server-process.fixture.ts';
-import { type ServerTls, writeTls } from './trial-authority.fixture.ts';
+import { findFreePort, isInstalled, type ServerProcess, startServer } from './server-process.fixture.ts';
+import { type ServerTls, writeTlsFiles } from './trial-authority.fixture.ts';
 
-export interface RealRedis {
+export interface RedisTestServer {
   readonly port: number;
   readonly admin: { readonly username: string; readonly password: string };
   readonly process: ServerProcess;
   /** Runs a command as a second administrator, whose password is never rotated. */
-  readonly command: (...words: readonly string[]) => Promise<unknown>;
+  readonly command: (...args: readonly string[]) => Promise<unknown>;
   readonly stop: () => Promise<void>;
 }
 
@@ -18,7 +18,7 @@ export interface RealRedis {
  * Starts the system's Valkey or Redis with an ACL file. Returns undefined if neither is installed. With `tls`, clients
  * need certificates.
  */
-export async function startRedis(tls?: ServerTls): Promise<RealRedis | undefined> {
+export async function startRedis(tls?: ServerTls): Promise<RedisTestServer | undefined> {
   const program = ['valkey-server', 'redis-server'].find(isInstalled);
   if (program === undefined) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-redis-'));
@@ -27,8 +27,8 @@ export async function startRedis(tls?: ServerTls): Promise<RealRedis | undefined
     accounts,
     'user default off\nuser lockstep on >admin-password ~* &* +@all\nuser other_admin on >admin-password ~* &* +@all\n',
   );
-  const port = await freePort();
-  const [ca = '', certificate = '', key = ''] = tls === undefined ? [] : writeTls(folder, tls);
+  const port = await findFreePort();
+  const [ca = '', certificate = '', key = ''] = tls === undefined ? [] : writeTlsFiles(folder, tls);
   const files = ['--tls-ca-cert-file', ca, '--tls-cert-file', certificate, '--tls-key-file', key];
   const server = await startServer({
     command: [
@@ -51,7 +51,7 @@ export async function startRedis(tls?: ServerTls): Promise<RealRedis | undefined
     port,
     admin: { username: 'lockstep', password: 'admin-password' },
     process: server,
-    command: async (...words) => {
+    command: async (...args) => {
       const client = createClient({
         username: 'other_admin',
         password: 'admin-password',
@@ -59,7 +59,7 @@ export async function startRedis(tls?: ServerTls): Promise<RealRedis | undefined
       });
       await client.connect();
       try {
-        return await client.sendCommand(words);
+        return await client.sendCommand(args);
       } finally {
         client.destroy();
       }

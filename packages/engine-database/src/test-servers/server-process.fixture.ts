@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { createServer } from 'node:net';
 
-export async function freePort(): Promise<number> {
+export async function findFreePort(): Promise<number> {
   const probe = createServer();
   await new Promise<void>((resolve) => {
     probe.listen(0, '127.0.0.1', resolve);
@@ -28,20 +28,20 @@ export interface ServerProcess {
   readonly crash: (signal?: NodeJS.Signals) => Promise<void>;
 }
 
-export interface StartedServer {
+export interface ServerProcessOptions {
   readonly command: readonly [string, ...string[]];
   readonly ready: string;
   readonly as?: { readonly uid?: number; readonly gid?: number };
 }
 
 /** Starts a server and waits for the `ready` text in its output. */
-export async function startServer(of: StartedServer): Promise<ServerProcess> {
+export async function startServer(of: ServerProcessOptions): Promise<ServerProcess> {
   let child = await start(of);
   const logs = [child.log];
-  let halted: readonly number[] = [];
+  let pausedPids: readonly number[] = [];
   const resume = (): void => {
-    for (const pid of halted) signalTo(pid, 'SIGCONT');
-    halted = [];
+    for (const pid of pausedPids) sendSignal(pid, 'SIGCONT');
+    pausedPids = [];
   };
   return {
     log: () => logs.map((log) => log()).join(''),
@@ -51,11 +51,11 @@ export async function startServer(of: StartedServer): Promise<ServerProcess> {
     },
     pause: () => {
       const { pid } = child.process;
-      if (pid === undefined || halted.length > 0) return;
+      if (pid === undefined || pausedPids.length > 0) return;
       // Stop the parent first, so that it cannot fork more children.
-      signalTo(pid, 'SIGSTOP');
-      halted = [pid, ...childrenOf(pid)];
-      for (const one of halted.slice(1)) signalTo(one, 'SIGSTOP');
+      sendSignal(pid, 'SIGSTOP');
+      pausedPids = [pid, ...listChildPids(pid)];
+      for (const childPid of pausedPids.slice(1)) sendSignal(childPid, 'SIGSTOP');
     },
     resume,
     crash: async (signal = 'SIGKILL') => {
@@ -67,7 +67,7 @@ export async function startServer(of: StartedServer): Promise<ServerProcess> {
 }
 
 /** Sends a signal, ignoring a process that has already exited. */
-function signalTo(pid: number, signal: NodeJS.Signals): void {
+function sendSignal(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
   } catch (error) {
@@ -75,15 +75,17 @@ function signalTo(pid: number, signal: NodeJS.Signals): void {
   }
 }
 
-function childrenOf(pid: number): readonly number[] {
+function listChildPids(pid: number): readonly number[] {
   const { stdout } = spawnSync('ps', ['-A', '-o', 'pid=,ppid='], { encoding: 'utf8' });
   const rows = stdout.split('\n').map((line) => line.trim().split(/\s+/).map(Number));
   return rows.flatMap(([child, parent]) => (parent === pid && child !== undefined ? [child] : []));
 }
 
-async function start(of: StartedServer): Promise<{ readonly process: ChildProcess; readonly log: () => string }> {
-  const [program, ...words] = of.command;
-  const child = spawn(program, words, { ...of.as, stdio: ['ignore', 'pipe', 'pipe'] });
+async function start(
+  of: ServerProcessOptions,
+): Promise<{ readonly process: ChildProcess; readonly log: () => string }> {
+  const [program, ...args] = of.command;
+  const child = spawn(program, args, { ...of.as, stdio: ['ignore', 'pipe', 'pipe'] });
   const lines: string[] = [];
   await new Promise<void>((resolve, reject) => {
     const read = (chunk: Buffer): void => {

@@ -1,30 +1,30 @@
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 
 /** A fault that triggers once, at chunk number `at` sent by a client. */
-export interface Fault {
+export interface ProxyFault {
   readonly at: number;
   /** Injection point: before the server receives the chunk, or before the client receives the response. */
   readonly when: 'asked' | 'answered';
   /** Injects the fault. Returns the data to forward instead of the chunk, or undefined to drop it. */
-  readonly run: (piece: Buffer, cut: () => void) => Promise<Buffer | undefined>;
+  readonly run: (piece: Buffer, disconnect: () => void) => Promise<Buffer | undefined>;
 }
 
 /** A TCP proxy on loopback that injects faults between a client and a server. */
-export class Wire {
+export class FaultInjectingProxy {
   readonly port: number;
   /** Awaited before forwarding each response, to simulate a slow server. */
-  answersAfter: () => Promise<unknown> = () => Promise.resolve();
+  beforeResponse: () => Promise<unknown> = () => Promise.resolve();
   readonly #listener: Server;
   readonly #sockets = new Set<Socket>();
-  #fault: Fault | undefined;
-  #asked = 0;
+  #fault: ProxyFault | undefined;
+  #clientChunkCount = 0;
 
-  static async open(target: number): Promise<Wire> {
+  static async open(target: number): Promise<FaultInjectingProxy> {
     const listener = createServer();
     await new Promise<void>((resolve) => {
       listener.listen(0, '127.0.0.1', resolve);
     });
-    return new Wire(listener, target);
+    return new FaultInjectingProxy(listener, target);
   }
 
   private constructor(listener: Server, target: number) {
@@ -32,17 +32,17 @@ export class Wire {
     if (address === null || typeof address === 'string') throw new Error('no port was assigned');
     this.port = address.port;
     this.#listener = listener;
-    listener.on('connection', (client) => this.#join(client, createConnection(target, '127.0.0.1')));
+    listener.on('connection', (client) => this.#relay(client, createConnection(target, '127.0.0.1')));
   }
 
-  arm(fault: Fault): void {
-    this.#asked = 0;
+  arm(fault: ProxyFault): void {
+    this.#clientChunkCount = 0;
     this.#fault = fault;
   }
 
   /** Number of chunks sent to the server since the last `arm` call. */
-  get asked(): number {
-    return this.#asked;
+  get clientChunkCount(): number {
+    return this.#clientChunkCount;
   }
 
   /** Removes the fault and returns whether it was triggered. */
@@ -59,56 +59,59 @@ export class Wire {
     });
   }
 
-  #join(client: Socket, server: Socket): void {
-    const cut = (): void => {
+  #relay(client: Socket, server: Socket): void {
+    const disconnect = (): void => {
       client.destroy();
       server.destroy();
     };
-    let later: Fault | undefined;
+    let responseFault: ProxyFault | undefined;
     client.on('data', (piece) => {
-      const met = this.#met();
-      later = met?.when === 'answered' ? met : undefined;
-      handOn({ piece, from: client, to: server, cut }, met?.when === 'asked' ? met : undefined);
+      const triggered = this.#takeDueFault();
+      responseFault = triggered?.when === 'answered' ? triggered : undefined;
+      forward(
+        { chunk: piece, from: client, to: server, disconnect },
+        triggered?.when === 'asked' ? triggered : undefined,
+      );
     });
     server.on('data', (piece) => {
-      const met = later;
-      later = undefined;
-      handOn({ piece, from: server, to: client, cut }, met ?? this.#slowness());
+      const triggered = responseFault;
+      responseFault = undefined;
+      forward({ chunk: piece, from: server, to: client, disconnect }, triggered ?? this.#delayResponse());
     });
     for (const socket of [client, server]) {
       this.#sockets.add(socket);
-      socket.on('error', cut);
+      socket.on('error', disconnect);
       socket.on('close', () => {
         this.#sockets.delete(socket);
-        cut();
+        disconnect();
       });
     }
   }
 
-  #slowness(): Pick<Fault, 'run'> {
-    return { run: async (piece) => (await this.answersAfter(), piece) };
+  #delayResponse(): Pick<ProxyFault, 'run'> {
+    return { run: async (piece) => (await this.beforeResponse(), piece) };
   }
 
-  #met(): Fault | undefined {
+  #takeDueFault(): ProxyFault | undefined {
     const fault = this.#fault;
-    this.#asked++;
-    if (fault === undefined || this.#asked < fault.at) return undefined;
+    this.#clientChunkCount++;
+    if (fault === undefined || this.#clientChunkCount < fault.at) return undefined;
     this.#fault = undefined;
     return fault;
   }
 }
 
-interface Piece {
-  readonly piece: Buffer;
+interface Transfer {
+  readonly chunk: Buffer;
   readonly from: Socket;
   readonly to: Socket;
-  readonly cut: () => void;
+  readonly disconnect: () => void;
 }
 
-function handOn({ piece, from, to, cut }: Piece, fault: Pick<Fault, 'run'> | undefined): void {
+function forward({ chunk: piece, from, to, disconnect }: Transfer, fault: Pick<ProxyFault, 'run'> | undefined): void {
   if (fault === undefined) return void to.write(piece);
   from.pause();
-  void fault.run(piece, cut).then((changed) => {
+  void fault.run(piece, disconnect).then((changed) => {
     if (changed !== undefined && to.writable) to.write(changed);
     from.resume();
   });

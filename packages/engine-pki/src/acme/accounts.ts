@@ -1,36 +1,44 @@
 // ACME account management (RFC 8555 §7.3).
-import { unchanged } from '@lockstep/contract/engine';
+import { expectUnchanged } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
 import { predatesRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { idOf } from '../apply.ts';
-import { type AcmeAnswer, type AcmeAsked, type KnownAccount, requireUsableAccount } from './acme-request.ts';
+import { decodeId } from '../apply.ts';
+import { type AcmeResponse, type AcmeRequest, type AccountWithId, requireUsableAccount } from './acme-request.ts';
 import { generateAnonymousAccountId, noEviction, reserveAccount } from './capacity.ts';
-import type { Directory } from './directory.ts';
-import { type AcmeKey, checkSignature, headerOf, isBoundBy, keyOf, payloadOf, thumbprintOf } from './jws.ts';
-import { accountKey, bindingKey, ordersOfAccount, orderPrefix, thumbprintKey } from './keys.ts';
+import type { AcmeDirectory } from './directory.ts';
+import {
+  type AcmeKey,
+  verifyJwsSignature,
+  parseJwsHeader,
+  hasValidBindingMac,
+  parseJwk,
+  parseJwsPayload,
+  computeJwkThumbprint,
+} from './jws.ts';
+import { accountKey, bindingKey, ordersByAccountPrefix, orderPrefix, thumbprintKey } from './keys.ts';
 import { contactLengthMax, contactsMax, listedOrdersMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { type AcmeAccount, acmeAccountCodec, acmeBindingCodec } from '../facts.generated.ts';
 
 /** Creates an account, or returns the existing account for the request's key. */
-export async function newAccount(asked: AcmeAsked): Promise<AcmeAnswer> {
-  const { call, directory, header, payload = {} } = asked;
+export async function createAccount(request: AcmeRequest): Promise<AcmeResponse> {
+  const { call, directory, header, payload = {} } = request;
   const { jwk } = header;
   if (jwk === undefined) throw new AcmeProblem('malformed', 'a new account request must include a jwk');
-  const thumbprint = thumbprintOf(jwk.json);
-  const known = call.state.get(thumbprintKey(thumbprint));
-  if (known !== undefined) return knownAccount(asked, idOf(known));
+  const thumbprint = computeJwkThumbprint(jwk.json);
+  const existing = call.state.get(thumbprintKey(thumbprint));
+  if (existing !== undefined) return getExistingAccount(request, decodeId(existing));
   if (payload['onlyReturnExisting'] === true)
     throw new AcmeProblem('accountDoesNotExist', 'there is no account with this key');
   const account: AcmeAccount = {
     jwk: jwk.json,
     thumbprint,
-    contacts: contactsOf(payload['contact']) ?? [],
+    contacts: parseContacts(payload['contact']) ?? [],
     status: 'valid',
     createdMs: call.now,
     directory: directory.path,
-    binding: await bindingOf(asked, jwk),
+    binding: await verifyExternalAccountBinding(request, jwk),
   };
   const isAnonymous = account.binding === '';
   const id = isAnonymous ? generateAnonymousAccountId(call, directory.config) : generateUuid(call.random);
@@ -38,28 +46,28 @@ export async function newAccount(asked: AcmeAsked): Promise<AcmeAnswer> {
   return {
     status: 201,
     headers: { Location: accountUrl(directory, id) },
-    body: accountReply(directory, { id, account }),
+    body: formatAccount(directory, { id, account }),
     facts: [...eviction.facts, { type: 'acmeAccountChanged', id, account }],
     expects: [
       ...eviction.expects,
       { kind: 'absent', key: thumbprintKey(thumbprint) },
-      ...(isAnonymous ? [] : [unchanged(call.state, bindingKey(account.binding))]),
+      ...(isAnonymous ? [] : [expectUnchanged(call.state, bindingKey(account.binding))]),
     ],
   };
 }
 
-const accountUrl = ({ url }: Directory, id: string): string => `${url}/account/${id}`;
+const accountUrl = ({ url }: AcmeDirectory, id: string): string => `${url}/account/${id}`;
 
-function knownAccount({ call, directory }: AcmeAsked, id: string): AcmeAnswer {
+function getExistingAccount({ call, directory }: AcmeRequest, id: string): AcmeResponse {
   const stored = call.state.get(accountKey(id));
   const account = stored === undefined ? undefined : acmeAccountCodec.decode(stored);
   if (account === undefined || account.directory !== directory.path)
     throw new AcmeProblem('unauthorized', 'the key belongs to an account of another directory');
   requireUsableAccount(directory, account);
-  return { headers: { Location: accountUrl(directory, id) }, body: accountReply(directory, { id, account }) };
+  return { headers: { Location: accountUrl(directory, id) }, body: formatAccount(directory, { id, account }) };
 }
 
-function accountReply(directory: Directory, { id, account }: KnownAccount): object {
+function formatAccount(directory: AcmeDirectory, { id, account }: AccountWithId): object {
   return {
     status: account.status,
     contact: account.contacts,
@@ -68,7 +76,7 @@ function accountReply(directory: Directory, { id, account }: KnownAccount): obje
   };
 }
 
-function contactsOf(raw: unknown): readonly string[] | undefined {
+function parseContacts(raw: unknown): readonly string[] | undefined {
   if (raw === undefined) return undefined;
   const isRight =
     Array.isArray(raw) &&
@@ -89,46 +97,53 @@ function contactsOf(raw: unknown): readonly string[] | undefined {
  * Verifies the external account binding and returns its ID. Returns an empty string if the binding is optional and
  * absent.
  */
-async function bindingOf({ call, directory, header, payload = {} }: AcmeAsked, jwk: AcmeKey): Promise<string> {
+async function verifyExternalAccountBinding(
+  { call, directory, header, payload = {} }: AcmeRequest,
+  jwk: AcmeKey,
+): Promise<string> {
   const binding = payload['externalAccountBinding'];
   if (binding === undefined) {
     if (directory.config.eabPolicy === 'not-required') return '';
     throw new AcmeProblem('externalAccountRequired', 'a new account requires an external account binding: see new-eab');
   }
-  const refused = (detail: string): never => {
+  const reject = (detail: string): never => {
     throw new AcmeProblem('unauthorized', `the external account binding ${detail}`);
   };
-  if (!isObject(binding)) return refused('must be an object');
+  if (!isObject(binding)) return reject('must be an object');
   const { protected: head, payload: inner, signature } = binding;
   if (typeof head !== 'string' || typeof inner !== 'string' || typeof signature !== 'string')
-    return refused('must be a JWS');
+    return reject('must be a JWS');
   const jws = { protected: head, payload: inner, signature };
-  const { alg, kid = '', url } = headerOf(jws);
+  const { alg, kid = '', url } = parseJwsHeader(jws);
   const stored = call.state.get(bindingKey(kid));
-  const known = stored === undefined ? undefined : acmeBindingCodec.decode(stored);
-  if (alg !== 'HS256' || url !== header.url) return refused('must be signed with HS256 for the same URL');
-  if (known === undefined || known.directory !== directory.path || !(await isBoundBy(jws, known.key)))
-    return refused('is unknown, already used, or has an invalid signature');
-  if (predatesRollback(call, bindingKey(kid))) return refused('predates a restore or recovery: request a new one');
-  if (keyOf(payloadOf(jws)).json !== jwk.json) return refused('must contain the account key');
+  const existing = stored === undefined ? undefined : acmeBindingCodec.decode(stored);
+  if (alg !== 'HS256' || url !== header.url) return reject('must be signed with HS256 for the same URL');
+  if (existing === undefined || existing.directory !== directory.path || !(await hasValidBindingMac(jws, existing.key)))
+    return reject('is unknown, already used, or has an invalid signature');
+  if (predatesRollback(call, bindingKey(kid))) return reject('predates a restore or recovery: request a new one');
+  if (parseJwk(parseJwsPayload(jws)).json !== jwk.json) return reject('must contain the account key');
   return kid;
 }
 
 /** Reads an account, updates its contacts, or deactivates it permanently. */
-export function changeAccount({ call, directory, payload }: AcmeAsked, { id, account }: KnownAccount): AcmeAnswer {
-  const contacts = contactsOf(payload?.['contact']);
-  const ends = payload?.['status'] === 'deactivated';
-  if (contacts === undefined && !ends) return { body: accountReply(directory, { id, account }) };
-  const changed = { ...account, contacts: contacts ?? account.contacts, status: ends ? 'deactivated' : account.status };
+export function updateAccount({ call, directory, payload }: AcmeRequest, { id, account }: AccountWithId): AcmeResponse {
+  const contacts = parseContacts(payload?.['contact']);
+  const deactivates = payload?.['status'] === 'deactivated';
+  if (contacts === undefined && !deactivates) return { body: formatAccount(directory, { id, account }) };
+  const changed = {
+    ...account,
+    contacts: contacts ?? account.contacts,
+    status: deactivates ? 'deactivated' : account.status,
+  };
   return {
-    body: accountReply(directory, { id, account: changed }),
+    body: formatAccount(directory, { id, account: changed }),
     facts: [{ type: 'acmeAccountChanged', id, account: changed }],
-    expects: [unchanged(call.state, accountKey(id))],
+    expects: [expectUnchanged(call.state, accountKey(id))],
   };
 }
 
-export async function listOrders({ call, directory }: AcmeAsked, { id }: KnownAccount): Promise<AcmeAnswer> {
-  const prefix = ordersOfAccount(id);
+export async function listOrders({ call, directory }: AcmeRequest, { id }: AccountWithId): Promise<AcmeResponse> {
+  const prefix = ordersByAccountPrefix(id);
   const keys = await call.state.keys({ prefix, limit: listedOrdersMax });
   const path = orderPrefix.replace(/^acme\//, '');
   return { body: { orders: keys.map((key) => `${directory.url}/${path}${key.slice(prefix.length)}`) } };
@@ -137,10 +152,10 @@ export async function listOrders({ call, directory }: AcmeAsked, { id }: KnownAc
 /**
  * Rolls over the account key (RFC 8555 §7.3.5). The old key signs the outer JWS and the new key signs the inner JWS.
  */
-export async function changeKey(
-  { call, directory, header, payload = {} }: AcmeAsked,
-  { id, account }: KnownAccount,
-): Promise<AcmeAnswer> {
+export async function changeAccountKey(
+  { call, directory, header, payload = {} }: AcmeRequest,
+  { id, account }: AccountWithId,
+): Promise<AcmeResponse> {
   const malformed = (detail: string): never => {
     throw new AcmeProblem('malformed', `the key change request ${detail}`);
   };
@@ -148,18 +163,19 @@ export async function changeKey(
   if (typeof head !== 'string' || typeof inner !== 'string' || typeof signature !== 'string')
     return malformed('must contain a JWS signed with the new key');
   const jws = { protected: head, payload: inner, signature };
-  const { jwk, url, alg } = headerOf(jws);
+  const { jwk, url, alg } = parseJwsHeader(jws);
   if (jwk === undefined || url !== header.url) return malformed('must have the new jwk, and the same url');
-  await checkSignature(jws, { alg }, jwk);
-  const said = payloadOf(jws) ?? {};
-  if (said['account'] !== accountUrl(directory, id) || keyOf(said['oldKey']).json !== account.jwk)
+  await verifyJwsSignature(jws, { alg }, jwk);
+  const keyChange = parseJwsPayload(jws) ?? {};
+  if (keyChange['account'] !== accountUrl(directory, id) || parseJwk(keyChange['oldKey']).json !== account.jwk)
     return malformed('must name this account and its old key');
-  const thumbprint = thumbprintOf(jwk.json);
-  if (call.state.get(thumbprintKey(thumbprint)) !== undefined) return malformed('names a key that another account uses');
+  const thumbprint = computeJwkThumbprint(jwk.json);
+  if (call.state.get(thumbprintKey(thumbprint)) !== undefined)
+    return malformed('names a key that another account uses');
   const changed = { ...account, jwk: jwk.json, thumbprint };
   return {
-    body: accountReply(directory, { id, account: changed }),
+    body: formatAccount(directory, { id, account: changed }),
     facts: [{ type: 'acmeAccountChanged', id, account: changed }],
-    expects: [unchanged(call.state, accountKey(id)), { kind: 'absent', key: thumbprintKey(thumbprint) }],
+    expects: [expectUnchanged(call.state, accountKey(id)), { kind: 'absent', key: thumbprintKey(thumbprint) }],
   };
 }

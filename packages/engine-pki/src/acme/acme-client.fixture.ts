@@ -3,52 +3,52 @@ import { createHash, createHmac, generateKeyPairSync, type KeyObject, randomByte
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import type { Call, Reply } from '@lockstep/contract/engine';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { pki } from '../engine.ts';
-import { type Raw, webRole } from '../trial-pki.fixture.ts';
+import { type RawFields, webRole } from '../trial-pki.fixture.ts';
 
-export const address = 'https://pki.example.com/v1/pki';
+export const acmeMountUrl = 'https://pki.example.com/v1/pki';
 
-export async function acmeMount(config: Raw = {}, fetch?: Call['fetch']): Promise<TriedEngine> {
+export async function createAcmeMount(config: RawFields = {}, fetch?: Call['fetch']): Promise<EngineHarness> {
   const mount = tryEngine(pki, { random: randomBytes, mountPath: 'pki/', ...(fetch === undefined ? {} : { fetch }) });
   const root = { common_name: 'Trial Root', key_type: 'ec', issuer_name: 'root', ttl: '700h' };
   await mount.request('write', 'root/generate/internal', root);
   await mount.request('write', 'roles/web', webRole({ key_type: 'ec' }));
-  await mount.request('write', 'config/cluster', { path: address });
+  await mount.request('write', 'config/cluster', { path: acmeMountUrl });
   await mount.request('write', 'config/acme', { enabled: true, ...config });
   return mount;
 }
 
-export interface Answered {
+export interface ParsedAcmeResponse {
   readonly status: number;
   readonly headers: { readonly [name: string]: string };
-  readonly body: Raw;
+  readonly body: RawFields;
   readonly text: string;
 }
 
-export function answered({ raw, http }: Reply): Answered {
+export function parseAcmeResponse({ raw, http }: Reply): ParsedAcmeResponse {
   const text = Buffer.from(raw?.body ?? []).toString();
   const isJson = raw?.contentType.endsWith('json') === true;
   return { status: http?.status ?? 200, headers: http?.headers ?? {}, body: isJson ? JSON.parse(text) : {}, text };
 }
 
-const encoded = (value: object | string): string =>
+const encodeJwsPart = (value: object | string): string =>
   value === '' ? '' : Buffer.from(JSON.stringify(value)).toString('base64url');
 
 export class AcmeClient {
-  readonly #mount: TriedEngine;
+  readonly #mount: EngineHarness;
   readonly #directory: string;
   key: KeyObject;
   kid: string | undefined;
 
-  constructor(mount: TriedEngine, directory = 'acme') {
+  constructor(mount: EngineHarness, directory = 'acme') {
     this.#mount = mount;
     this.#directory = directory;
-    this.key = newKey();
+    this.key = generateAccountKey();
   }
 
   get jwk(): object {
-    return jwkOf(this.key);
+    return exportJwk(this.key);
   }
 
   get thumbprint(): string {
@@ -56,43 +56,43 @@ export class AcmeClient {
   }
 
   async nonce(): Promise<string> {
-    const { headers } = answered(await this.#mount.request('read', `${this.#directory}/new-nonce`));
+    const { headers } = parseAcmeResponse(await this.#mount.request('read', `${this.#directory}/new-nonce`));
     return headers['Replay-Nonce'] ?? '';
   }
 
   /** Signs a request for a URL or a path relative to the directory. An empty payload makes it a POST-as-GET request. */
-  async signed(to: string, payload: object | '', changes: Raw = {}): Promise<Raw> {
-    const url = to.startsWith('http') ? to : `${address}/${this.#directory}/${to}`;
-    const by = this.kid === undefined ? { jwk: this.jwk } : { kid: this.kid };
-    const header = { alg: 'ES256', nonce: await this.nonce(), url, ...by, ...changes };
-    return jws(header, payload, this.key);
+  async sign(target: string, payload: object | '', changes: RawFields = {}): Promise<RawFields> {
+    const url = target.startsWith('http') ? target : `${acmeMountUrl}/${this.#directory}/${target}`;
+    const keyHeader = this.kid === undefined ? { jwk: this.jwk } : { kid: this.kid };
+    const header = { alg: 'ES256', nonce: await this.nonce(), url, ...keyHeader, ...changes };
+    return signJws(header, payload, this.key);
   }
 
-  async post(to: string, payload: object | '' = '', changes: Raw = {}): Promise<Answered> {
-    return await this.send(to, await this.signed(to, payload, changes));
+  async post(target: string, payload: object | '' = '', changes: RawFields = {}): Promise<ParsedAcmeResponse> {
+    return await this.send(target, await this.sign(target, payload, changes));
   }
 
-  async send(to: string, body: Raw): Promise<Answered> {
-    const path = to.startsWith('http') ? to.slice(address.length + 1) : `${this.#directory}/${to}`;
-    return answered(await this.#mount.request('write', path, body));
+  async send(target: string, body: RawFields): Promise<ParsedAcmeResponse> {
+    const path = target.startsWith('http') ? target.slice(acmeMountUrl.length + 1) : `${this.#directory}/${target}`;
+    return parseAcmeResponse(await this.#mount.request('write', path, body));
   }
 
-  async register(payload: object = {}): Promise<Answered> {
+  async register(payload: object = {}): Promise<ParsedAcmeResponse> {
     const made = await this.post('new-account', payload);
     this.kid = made.headers['Location'];
     return made;
   }
 }
 
-export const newKey = (): KeyObject => generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
+export const generateAccountKey = (): KeyObject => generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
 
-export function jwkOf(key: KeyObject): object {
+export function exportJwk(key: KeyObject): object {
   const { crv, kty, x, y } = key.export({ format: 'jwk' });
   return { crv, kty, x, y };
 }
 
-export function jws(header: object, payload: object | '', key: KeyObject | Buffer): Raw {
-  const body = { protected: encoded(header), payload: encoded(payload) };
+export function signJws(header: object, payload: object | '', key: KeyObject | Buffer): RawFields {
+  const body = { protected: encodeJwsPart(header), payload: encodeJwsPart(payload) };
   const text = Buffer.from(`${body.protected}.${body.payload}`);
   const signature = Buffer.isBuffer(key)
     ? createHmac('sha256', key).update(text).digest()
@@ -101,14 +101,14 @@ export function jws(header: object, payload: object | '', key: KeyObject | Buffe
 }
 
 /** DNS server that serves the configured TXT and A records, and NXDOMAIN for all other queries. */
-export class TrialDns {
+export class TestDnsServer {
   readonly txt: Map<string, string> = new Map<string, string>();
   readonly addresses: Map<string, string> = new Map<string, string>();
   readonly #socket: Socket = createSocket('udp4');
 
   /** Starts listening and returns `host:port`. */
   async open(): Promise<string> {
-    this.#socket.on('message', (query, from) => this.#socket.send(this.#answer(query), from.port, from.address));
+    this.#socket.on('message', (query, from) => this.#socket.send(this.#buildResponse(query), from.port, from.address));
     this.#socket.bind(0, '127.0.0.1');
     await once(this.#socket, 'listening');
     return `127.0.0.1:${this.#socket.address().port}`;
@@ -118,7 +118,7 @@ export class TrialDns {
     this.#socket.close();
   }
 
-  #answer(query: Buffer): Buffer {
+  #buildResponse(query: Buffer): Buffer {
     const labels: string[] = [];
     let at = 12;
     for (let length = query[at] ?? 0; length > 0; length = query[at] ?? 0) {

@@ -1,16 +1,16 @@
 // Handlers for `config/acme` and for external account binding (EAB) keys.
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
-import { networkOf } from '@lockstep/x509/general-names';
+import { parseIpNetwork } from '@lockstep/x509/general-names';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { findIssuer } from '../issuers/load-issuer.ts';
-import { isoTime } from '../iso-time.ts';
+import { formatIsoTime } from '../iso-time.ts';
 import { roleKey } from '../keys.ts';
-import { addressOf } from '../settings/configure.ts';
-import { type DirectoryInPath, directoryPath } from './directory-path.ts';
+import { getClusterAddress } from '../settings/configure.ts';
+import { type DirectoryPathParams, directoryPath } from './directory-path.ts';
 import { acmeConfigKey, bindingKey, bindingPrefix } from './keys.ts';
 import { bindingsMax } from './limits.ts';
 import { acmeBindingCodec, type AcmeConfig, acmeConfigCodec, type PkiFact } from '../facts.generated.ts';
@@ -29,7 +29,9 @@ export const acmeConfigFields: { readonly [K in keyof AcmeConfigValues]: FieldSp
   enabled: booleanField({ description: 'enable ACME; requires path in config/cluster' }),
   allowed_issuers: listField({ description: 'issuers allowed for ACME; * for all' }),
   allowed_roles: listField({ description: 'roles allowed for ACME; * for all' }),
-  allow_role_ext_key_usage: booleanField({ description: 'use the role\'s extended key usages instead of ServerAuth only' }),
+  allow_role_ext_key_usage: booleanField({
+    description: "use the role's extended key usages instead of ServerAuth only",
+  }),
   default_directory_policy: textField({
     max: 160,
     description: 'policy for directories without a role: sign-verbatim (any validated name), forbid, or role:<name>',
@@ -37,14 +39,16 @@ export const acmeConfigFields: { readonly [K in keyof AcmeConfigValues]: FieldSp
   dns_resolver: textField({ max: 300, description: 'host:port of the DNS server used to validate challenges' }),
   eab_policy: textField({
     oneOf: ['not-required', 'new-account-required', 'always-required'],
-    description: 'whether an external account binding is optional, required for new accounts, or required for all accounts',
+    description:
+      'whether an external account binding is optional, required for new accounts, or required for all accounts',
   }),
   challenge_networks: listField({
-    description: 'networks that challenge validation may connect to; empty allows all but loopback and link-local addresses',
+    description:
+      'networks that challenge validation may connect to; empty allows all but loopback and link-local addresses',
   }),
 };
 
-const initial: AcmeConfig = {
+const defaultConfig: AcmeConfig = {
   ...acmeConfigCodec.initial,
   allowedIssuers: ['*'],
   allowedRoles: ['*'],
@@ -52,9 +56,9 @@ const initial: AcmeConfig = {
   eabPolicy: 'not-required',
 };
 
-export function acmeConfigOf(state: Pick<ReadableState, 'get'>): AcmeConfig {
+export function getAcmeConfig(state: Pick<ReadableState, 'get'>): AcmeConfig {
   const stored = state.get(acmeConfigKey);
-  return stored === undefined ? initial : acmeConfigCodec.decode(stored);
+  return stored === undefined ? defaultConfig : acmeConfigCodec.decode(stored);
 }
 
 export const allowsAll = (allowed: readonly string[]): boolean => allowed.includes('*');
@@ -62,10 +66,10 @@ export const allowsRole = ({ allowedRoles }: AcmeConfig, role: string): boolean 
   allowsAll(allowedRoles) || allowedRoles.includes(role);
 
 export function readAcmeConfig(call: Call): Decision<PkiFact> {
-  return { reply: { data: configReply(acmeConfigOf(call.state)) } };
+  return { reply: { data: formatConfig(getAcmeConfig(call.state)) } };
 }
 
-function configReply(config: AcmeConfig): JsonObject {
+function formatConfig(config: AcmeConfig): JsonObject {
   return {
     enabled: config.isEnabled,
     allowed_issuers: config.allowedIssuers,
@@ -79,7 +83,7 @@ function configReply(config: AcmeConfig): JsonObject {
 }
 
 export function writeAcmeConfig(call: Call, values: AcmeConfigValues): Decision<PkiFact> {
-  const before = acmeConfigOf(call.state);
+  const before = getAcmeConfig(call.state);
   const config: AcmeConfig = {
     isEnabled: values.enabled ?? before.isEnabled,
     allowedIssuers: values.allowed_issuers ?? before.allowedIssuers,
@@ -94,14 +98,14 @@ export function writeAcmeConfig(call: Call, values: AcmeConfigValues): Decision<
   checkConfig(call, config);
   return {
     facts: [{ type: 'acmeConfigured', config }],
-    expects: [unchanged(call.state, acmeConfigKey)],
-    reply: { data: configReply(config) },
+    expects: [expectUnchanged(call.state, acmeConfigKey)],
+    reply: { data: formatConfig(config) },
   };
 }
 
 function checkConfig(call: Call, config: AcmeConfig): void {
   const { defaultPolicy: policy } = config;
-  if (config.isEnabled && addressOf(call).path === '')
+  if (config.isEnabled && getClusterAddress(call).path === '')
     throw new LockstepError(
       'invalid-input',
       "ACME feature requires local cluster 'path' field configuration to be set: see config/cluster",
@@ -126,7 +130,7 @@ function checkConfig(call: Call, config: AcmeConfig): void {
   if (config.dnsResolver !== '' && !/^(\[[0-9a-f:]+\]|[^\s:/]+):\d{1,5}$/i.test(config.dnsResolver))
     throw fieldError('dns_resolver', 'must be an address with its port, such as 10.0.0.2:53');
   for (const network of config.challengeNetworks) {
-    if (networkOf(network) === undefined)
+    if (parseIpNetwork(network) === undefined)
       throw fieldError('challenge_networks', `contains "${network}", which is not a network such as 10.0.0.0/8`);
   }
 }
@@ -136,10 +140,13 @@ function requireRoleNamed(call: Call, field: string, role: string): void {
 }
 
 /** Creates an external account binding key, valid for one account in this directory. The key is returned only once. */
-export async function makeBinding(call: Call, values: DirectoryInPath): Promise<Decision<PkiFact>> {
-  const known = await call.state.keys({ prefix: bindingPrefix, limit: bindingsMax });
-  if (known.length >= bindingsMax)
-    throw new LockstepError('invalid-input', `a mount can have at most ${bindingsMax} unused external account bindings`);
+export async function createEabKey(call: Call, values: DirectoryPathParams): Promise<Decision<PkiFact>> {
+  const existing = await call.state.keys({ prefix: bindingPrefix, limit: bindingsMax });
+  if (existing.length >= bindingsMax)
+    throw new LockstepError(
+      'invalid-input',
+      `a mount can have at most ${bindingsMax} unused external account bindings`,
+    );
   const id = generateUuid(call.random);
   const key = call.random(32);
   const directory = directoryPath(values);
@@ -152,26 +159,26 @@ export async function makeBinding(call: Call, values: DirectoryInPath): Promise<
         key: key.toString('base64url'),
         key_type: 'hs',
         acme_directory: `${directory}/directory`,
-        created_on: isoTime(call.now),
+        created_on: formatIsoTime(call.now),
       },
     },
   };
 }
 
-export async function listBindings(call: Call): Promise<Decision<PkiFact>> {
+export async function listEabKeys(call: Call): Promise<Decision<PkiFact>> {
   const keys = await call.state.keys({ prefix: bindingPrefix, limit: bindingsMax });
   const found = keys.flatMap((key): readonly (readonly [string, JsonObject])[] => {
     const stored = call.state.get(key);
     if (stored === undefined) return [];
     const { createdMs, directory } = acmeBindingCodec.decode(stored);
-    const about = { key_type: 'hs', acme_directory: `${directory}/directory`, created_on: isoTime(createdMs) };
-    return [[key.slice(bindingPrefix.length), about]];
+    const info = { key_type: 'hs', acme_directory: `${directory}/directory`, created_on: formatIsoTime(createdMs) };
+    return [[key.slice(bindingPrefix.length), info]];
   });
   if (found.length === 0) throw new LockstepError('not-found', '');
   return { reply: { data: { keys: found.map(([id]) => id), key_info: Object.fromEntries(found) } } };
 }
 
-export function deleteBinding(call: Call, { key_id: id }: { readonly key_id: string }): Decision<PkiFact> {
+export function deleteEabKey(call: Call, { key_id: id }: { readonly key_id: string }): Decision<PkiFact> {
   const isThere = call.state.get(bindingKey(id)) !== undefined;
   return { facts: isThere ? [{ type: 'acmeBindingDeleted', id }] : [], reply: {} };
 }

@@ -1,116 +1,127 @@
 // ACME request handling: resolves the directory, verifies the nonce and signature, and formats responses and errors.
-import type { Call, Decision, Expect, Reply } from '@lockstep/contract/engine';
+import type { Call, Decision, Expectation, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import { acmeConfigOf } from './acme-config.ts';
-import { type Directory, openDirectory } from './directory.ts';
-import { type DirectoryInPath } from './directory-path.ts';
+import { getAcmeConfig } from './acme-config.ts';
+import { type AcmeDirectory, resolveAcmeDirectory } from './directory.ts';
+import { type DirectoryPathParams } from './directory-path.ts';
 import type { AcmeFact } from './facts.ts';
-import { type AcmeKey, checkSignature, headerOf, type JwsHeader, type JwsValues, payloadOf, storedKey } from './jws.ts';
+import {
+  type AcmeKey,
+  verifyJwsSignature,
+  parseJwsHeader,
+  type JwsHeader,
+  type JwsValues,
+  parseJwsPayload,
+  parseStoredJwk,
+} from './jws.ts';
 import { accountKey } from './keys.ts';
 import { jwsTextMax } from './limits.ts';
-import { newNonce, type SpentNonce, takeNonce } from './nonces.ts';
-import { AcmeProblem, problemStatus, problemType } from './problem.ts';
+import { generateNonce, type SpentNonce, consumeNonce } from './nonces.ts';
+import { AcmeProblem, problemStatus, formatProblemType } from './problem.ts';
 import { type AcmeAccount, acmeAccountCodec, type PkiFact } from '../facts.generated.ts';
 
-const part = (description: string): FieldSpec<string> => textField({ default: '', max: jwsTextMax, description });
+const jwsField = (description: string): FieldSpec<string> => textField({ default: '', max: jwsTextMax, description });
 export const jwsFields: { readonly [K in keyof JwsValues]: FieldSpec<JwsValues[K]> } = {
-  protected: part('JWS protected header'),
-  payload: part('JWS payload; empty for POST-as-GET'),
-  signature: part('JWS signature'),
+  protected: jwsField('JWS protected header'),
+  payload: jwsField('JWS payload; empty for POST-as-GET'),
+  signature: jwsField('JWS signature'),
 };
 
-export interface AcmeAnswer {
+export interface AcmeResponse {
   readonly status?: number;
   readonly body?: object;
   /** Non-JSON content to send instead of `body`. */
   readonly raw?: Reply['raw'];
   readonly headers?: { readonly [name: string]: string };
   readonly facts?: readonly (PkiFact | AcmeFact)[];
-  readonly expects?: readonly Expect[];
+  readonly expects?: readonly Expectation[];
 }
 
 /** A parsed ACME request. Handlers receive it after its signature has been verified. */
-export interface AcmeAsked {
+export interface AcmeRequest {
   readonly call: Call;
-  readonly directory: Directory;
+  readonly directory: AcmeDirectory;
   readonly jws: JwsValues;
   readonly header: JwsHeader;
   /** Decoded JWS payload; undefined for a POST-as-GET request. */
   readonly payload: { readonly [name: string]: unknown } | undefined;
 }
 
-export interface KnownAccount {
+export interface AccountWithId {
   readonly id: string;
   readonly account: AcmeAccount;
 }
 
-type Values = JwsValues & DirectoryInPath;
+type Values = JwsValues & DirectoryPathParams;
 type AcmeHandler<V> = (call: Call, values: V) => Promise<Decision<PkiFact>>;
 
 /** Creates a handler that verifies the request with the key returned by `resolveKey`. */
-export function bySomebody<V extends Values>(
+export function createSignedHandler<V extends Values>(
   path: string,
-  signerOf: (asked: AcmeAsked) => AcmeKey,
-  handle: (asked: AcmeAsked, values: V) => AcmeAnswer | Promise<AcmeAnswer>,
+  resolveKey: (request: AcmeRequest) => AcmeKey,
+  handle: (request: AcmeRequest, values: V) => AcmeResponse | Promise<AcmeResponse>,
 ): AcmeHandler<V> {
   return async (call, values) =>
-    await answered(call, values, async (directory) => {
-      const asked = openRequest(call, directory, { values, path });
-      await checkSignature(values, asked.header, signerOf(asked));
-      return await handle(asked, values);
+    await handleAcmeRequest(call, values, async (directory) => {
+      const request = parseAcmeRequest(call, directory, { values, path });
+      await verifyJwsSignature(values, request.header, resolveKey(request));
+      return await handle(request, values);
     });
 }
 
 /** Creates a handler that verifies the request with the `jwk` in its header, as `new-account` requires. */
-export function byKey<V extends Values>(
+export function createJwkHandler<V extends Values>(
   path: string,
-  handle: (asked: AcmeAsked) => Promise<AcmeAnswer>,
+  handle: (request: AcmeRequest) => Promise<AcmeResponse>,
 ): AcmeHandler<V> {
-  return bySomebody(path, keyInRequest, handle);
+  return createSignedHandler(path, requireJwk, handle);
 }
 
-function keyInRequest({ header: { jwk } }: AcmeAsked): AcmeKey {
+function requireJwk({ header: { jwk } }: AcmeRequest): AcmeKey {
   if (jwk === undefined) throw new AcmeProblem('malformed', 'the request must be signed with the jwk in its header');
   return jwk;
 }
 
 /** Creates a handler that verifies the request with the key of the account named by `kid`. */
-export function byAccount<V extends JwsValues>(
+export function createAccountHandler<V extends JwsValues>(
   path: string | ((values: V) => string),
-  handle: (asked: AcmeAsked, account: KnownAccount, values: V) => AcmeAnswer | Promise<AcmeAnswer>,
-): AcmeHandler<V & DirectoryInPath> {
+  handle: (request: AcmeRequest, account: AccountWithId, values: V) => AcmeResponse | Promise<AcmeResponse>,
+): AcmeHandler<V & DirectoryPathParams> {
   return async (call, values) =>
-    await answered(call, values, async (directory) => {
-      const asked = openRequest(call, directory, { values, path: typeof path === 'string' ? path : path(values) });
-      const account = accountOf(asked);
-      await checkSignature(values, asked.header, storedKey(account.account.jwk));
-      return await handle(asked, account, values);
+    await handleAcmeRequest(call, values, async (directory) => {
+      const request = parseAcmeRequest(call, directory, {
+        values,
+        path: typeof path === 'string' ? path : path(values),
+      });
+      const account = requireAccount(request);
+      await verifyJwsSignature(values, request.header, parseStoredJwk(account.account.jwk));
+      return await handle(request, account, values);
     });
 }
 
 /** Creates a handler for an endpoint that needs no signature: directory, nonces and renewal information. */
-export function byAnybody<V extends object>(
-  handle: (call: Call, directory: Directory, values: V) => AcmeAnswer,
-): AcmeHandler<V & DirectoryInPath> {
+export function createUnsignedHandler<V extends object>(
+  handle: (call: Call, directory: AcmeDirectory, values: V) => AcmeResponse,
+): AcmeHandler<V & DirectoryPathParams> {
   return async (call, values) =>
-    await answered(call, values, (directory) => Promise.resolve(handle(call, directory, values)));
+    await handleAcmeRequest(call, values, (directory) => Promise.resolve(handle(call, directory, values)));
 }
 
-export function openRequest(
+export function parseAcmeRequest(
   call: Call,
-  directory: Directory,
+  directory: AcmeDirectory,
   { values, path }: { readonly values: JwsValues; readonly path: string },
-): AcmeAsked {
-  const header = headerOf(values);
+): AcmeRequest {
+  const header = parseJwsHeader(values);
   const url = `${directory.url}/${path}`;
   if (header.url !== url)
     throw new AcmeProblem('unauthorized', `the request is signed for ${header.url} but was sent to ${url}`);
-  return { call, directory, jws: values, header, payload: payloadOf(values) };
+  return { call, directory, jws: values, header, payload: parseJwsPayload(values) };
 }
 
 /** Returns the account named by `kid`. Throws if it is missing, unusable or belongs to another directory. */
-export function accountOf({ call, directory, header }: AcmeAsked): KnownAccount {
+export function requireAccount({ call, directory, header }: AcmeRequest): AccountWithId {
   const prefix = `${directory.url}/account/`;
   const id = header.kid?.startsWith(prefix) === true ? header.kid.slice(prefix.length) : undefined;
   const stored = id === undefined ? undefined : call.state.get(accountKey(id));
@@ -124,7 +135,7 @@ export function accountOf({ call, directory, header }: AcmeAsked): KnownAccount 
 }
 
 /** Rejects an account that is deactivated or does not satisfy the current `eab_policy`. */
-export function requireUsableAccount(directory: Directory, account: AcmeAccount): void {
+export function requireUsableAccount(directory: AcmeDirectory, account: AcmeAccount): void {
   if (account.status !== 'valid') throw new AcmeProblem('unauthorized', 'the account is deactivated');
   if (directory.config.eabPolicy === 'always-required' && account.binding === '')
     throw new AcmeProblem(
@@ -133,53 +144,54 @@ export function requireUsableAccount(directory: Directory, account: AcmeAccount)
     );
 }
 
-async function answered(
+async function handleAcmeRequest(
   call: Call,
-  values: DirectoryInPath & Partial<JwsValues>,
-  handle: (directory: Directory) => Promise<AcmeAnswer>,
+  values: DirectoryPathParams & Partial<JwsValues>,
+  handle: (directory: AcmeDirectory) => Promise<AcmeResponse>,
 ): Promise<Decision<PkiFact>> {
-  const config = acmeConfigOf(call.state);
-  const headers: { [name: string]: string } = { 'Replay-Nonce': newNonce(call, config) };
+  const config = getAcmeConfig(call.state);
+  const headers: { [name: string]: string } = { 'Replay-Nonce': generateNonce(call, config) };
   try {
-    const directory = openDirectory(call, values);
+    const directory = resolveAcmeDirectory(call, values);
     headers['Link'] = `<${directory.url}/directory>;rel="index"`;
-    const spent = values.protected === undefined ? undefined : takeNonce(call, config, headerNonce(values.protected));
-    return decisionOf(await handle(directory), { directory, spent, headers });
+    const spent =
+      values.protected === undefined ? undefined : consumeNonce(call, config, headerNonce(values.protected));
+    return buildDecision(await handle(directory), { directory, spent, headers });
   } catch (cause) {
-    const { kind, message } = problemOf(cause);
-    const body = Buffer.from(JSON.stringify({ type: problemType(kind), detail: message }));
+    const { kind, message } = toAcmeProblem(cause);
+    const body = Buffer.from(JSON.stringify({ type: formatProblemType(kind), detail: message }));
     return {
       reply: { raw: { contentType: 'application/problem+json', body }, http: { status: problemStatus[kind], headers } },
     };
   }
 }
 
-const headerNonce = (encoded: string): string => headerOf({ protected: encoded }).nonce;
+const headerNonce = (encoded: string): string => parseJwsHeader({ protected: encoded }).nonce;
 
 /** Converts validation errors to ACME problems. Rethrows other errors, such as `not-found` when ACME is disabled. */
-function problemOf(cause: unknown): AcmeProblem {
+function toAcmeProblem(cause: unknown): AcmeProblem {
   if (cause instanceof AcmeProblem) return cause;
   if (cause instanceof LockstepError && (cause.code === 'invalid-input' || cause.code === 'failed-precondition'))
     return new AcmeProblem('malformed', cause.message);
   throw cause;
 }
 
-interface Around {
-  readonly directory: Directory;
+interface ResponseContext {
+  readonly directory: AcmeDirectory;
   readonly spent: SpentNonce | undefined;
   readonly headers: { readonly [name: string]: string };
 }
 
-function decisionOf(answer: AcmeAnswer, { directory, spent, headers }: Around): Decision<PkiFact> {
-  const facts = answer.facts ?? [];
-  const json = { contentType: 'application/json', body: Buffer.from(JSON.stringify(answer.body ?? {})) };
+function buildDecision(response: AcmeResponse, { directory, spent, headers }: ResponseContext): Decision<PkiFact> {
+  const facts = response.facts ?? [];
+  const json = { contentType: 'application/json', body: Buffer.from(JSON.stringify(response.body ?? {})) };
   const changes = facts.length > 0 && spent !== undefined;
   return {
     facts: changes ? [spent.fact, ...facts] : facts,
-    expects: [...directory.expects, ...(changes ? [spent.expect] : []), ...(answer.expects ?? [])],
+    expects: [...directory.expects, ...(changes ? [spent.expect] : []), ...(response.expects ?? [])],
     reply: {
-      raw: answer.raw ?? json,
-      http: { status: answer.status ?? 200, headers: { ...headers, ...answer.headers } },
+      raw: response.raw ?? json,
+      http: { status: response.status ?? 200, headers: { ...headers, ...response.headers } },
     },
   };
 }

@@ -2,41 +2,41 @@ import { MemoryState } from '@lockstep/contract/memory-state';
 import { createHash, X509Certificate } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { TriedEngine } from '@lockstep/contract/try-engine';
+import type { EngineHarness } from '@lockstep/contract/try-engine';
 import { identityPoint } from '@lockstep/x509/hostile-keys.fixture';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { csrDer, type TrialKey, trialKey } from '@lockstep/x509/trial-csr.fixture';
+import { buildCsrDer, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
-import { type Raw, textOf, webRole } from '../trial-pki.fixture.ts';
+import { type RawFields, getString, webRole } from '../trial-pki.fixture.ts';
 import {
   AcmeClient,
-  acmeMount,
-  address,
-  answered,
-  type Answered,
-  jwkOf,
-  jws,
-  newKey,
-  TrialDns,
+  createAcmeMount,
+  acmeMountUrl,
+  parseAcmeResponse,
+  type ParsedAcmeResponse,
+  exportJwk,
+  signJws,
+  generateAccountKey,
+  TestDnsServer,
 } from './acme-client.fixture.ts';
-import { challengeTriesMax, finishedOrderKeptMs, nonceLifeMs } from './limits.ts';
+import { challengeAttemptsMax, finalizedOrderRetentionMs, nonceLifetimeMs } from './limits.ts';
 
-let dns: TrialDns;
+let dns: TestDnsServer;
 let resolver: string;
-let key: TrialKey;
+let key: TestKeyPair;
 beforeAll(async () => {
-  dns = new TrialDns();
+  dns = new TestDnsServer();
   resolver = await dns.open();
-  key = await trialKey({ type: 'ec', bits: 256 });
+  key = await generateTestKeyPair({ type: 'ec', bits: 256 });
 });
 afterAll(() => dns.close());
 
 /** Responses that the injected `fetch` returns to HTTP-01 validation, by URL. */
 const pages = new Map<string, string>();
-const asked: string[] = [];
+const fetchedUrls: string[] = [];
 const fetch: Call['fetch'] = async (url, request) => {
-  asked.push(`${url} ${request?.headers?.['host']}`);
+  fetchedUrls.push(`${url} ${request?.headers?.['host']}`);
   const page = pages.get(url);
   // Hang forever if the caller sets no timeout.
   if (page === 'endless' && request?.timeoutMs === undefined) return await new Promise(() => undefined);
@@ -47,10 +47,10 @@ const fetch: Call['fetch'] = async (url, request) => {
     : new Response(page);
 };
 
-let mount: TriedEngine;
+let mount: EngineHarness;
 let client: AcmeClient;
 beforeEach(async () => {
-  mount = await acmeMount({ dns_resolver: resolver }, fetch);
+  mount = await createAcmeMount({ dns_resolver: resolver }, fetch);
   client = new AcmeClient(mount);
 });
 
@@ -59,30 +59,30 @@ const dnsNames = (...names: readonly string[]): object => ({
   identifiers: names.map((value) => ({ type: 'dns', value })),
 });
 const csrFor = (...names: readonly string[]): object => ({
-  csr: csrDer({ key, names: { dns: names } }).toString('base64url'),
+  csr: buildCsrDer({ key, names: { dns: names } }).toString('base64url'),
 });
 
 /** Returns the challenge of the given type from the order's first authorization. */
-async function challenge(order: Answered, kind: string, by = client): Promise<Raw> {
+async function findChallenge(order: ParsedAcmeResponse, kind: string, acmeClient = client): Promise<RawFields> {
   const [url] = order.body['authorizations'] as readonly string[];
-  const { body } = await by.post(String(url));
-  const found = (body['challenges'] as readonly Raw[]).find(({ type }) => type === kind);
+  const { body } = await acmeClient.post(String(url));
+  const found = (body['challenges'] as readonly RawFields[]).find(({ type }) => type === kind);
   if (found === undefined) throw new Error(`there is no ${kind}`);
   return found;
 }
 
-async function proven(by: AcmeClient, ...names: readonly string[]): Promise<Answered> {
-  const order = await by.post('new-order', dnsNames(...names));
+async function createValidatedOrder(acmeClient: AcmeClient, ...names: readonly string[]): Promise<ParsedAcmeResponse> {
+  const order = await acmeClient.post('new-order', dnsNames(...names));
   expect(order.status).toBe(201);
   for (const url of order.body['authorizations'] as readonly string[]) {
-    const { body } = await by.post(url);
-    const taken = (body['challenges'] as readonly Raw[]).find(({ type }) => type === 'dns-01') ?? {};
+    const { body } = await acmeClient.post(url);
+    const selected = (body['challenges'] as readonly RawFields[]).find(({ type }) => type === 'dns-01') ?? {};
     const { value } = body['identifier'] as { readonly value: string };
     const wanted = createHash('sha256')
-      .update(`${textOf(taken, 'token')}.${by.thumbprint}`)
+      .update(`${getString(selected, 'token')}.${acmeClient.thumbprint}`)
       .digest('base64url');
     dns.txt.set(`_acme-challenge.${value}`, wanted);
-    expect((await by.post(textOf(taken, 'url'), {})).body['status']).toBe('processing');
+    expect((await acmeClient.post(getString(selected, 'url'), {})).body['status']).toBe('processing');
     await mount.runDue();
   }
   return order;
@@ -91,20 +91,20 @@ async function proven(by: AcmeClient, ...names: readonly string[]): Promise<Answ
 describe('an ACME certificate', () => {
   test('is ordered, validated with DNS-01, fetched with its chain, and revoked', async () => {
     expect((await client.register({ contact: ['mailto:me@example.com'] })).status).toBe(201);
-    const order = await proven(client, 'a.example.com', '*.b.example.com');
+    const order = await createValidatedOrder(client, 'a.example.com', '*.b.example.com');
     const url = String(order.headers['Location']);
     expect((await client.post(url)).body['status']).toBe('ready');
-    const done = await client.post(textOf(order.body, 'finalize'), csrFor('a.example.com', '*.b.example.com'));
+    const done = await client.post(getString(order.body, 'finalize'), csrFor('a.example.com', '*.b.example.com'));
     expect(done.body['status']).toBe('valid');
-    const { text } = await client.post(textOf(done.body, 'certificate'));
+    const { text } = await client.post(getString(done.body, 'certificate'));
     expect(text.match(/BEGIN CERTIFICATE/g)).toHaveLength(2);
     const certificate = new X509Certificate(text);
     expect(certificate.subjectAltName).toBe('DNS:a.example.com, DNS:*.b.example.com');
     expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.1']);
-    const shown = { certificate: certificate.raw.toString('base64url'), reason: 4 };
-    expect(await new AcmeClient(mount).post('revoke-cert', shown)).toMatchObject(problem('unauthorized'));
-    expect((await client.post('revoke-cert', shown)).status).toBe(200);
-    expect(await client.post('revoke-cert', shown)).toMatchObject(problem('alreadyRevoked'));
+    const revocation = { certificate: certificate.raw.toString('base64url'), reason: 4 };
+    expect(await new AcmeClient(mount).post('revoke-cert', revocation)).toMatchObject(problem('unauthorized'));
+    expect((await client.post('revoke-cert', revocation)).status).toBe(200);
+    expect(await client.post('revoke-cert', revocation)).toMatchObject(problem('alreadyRevoked'));
     expect((await mount.request('list', 'certs/revoked')).data?.['keys']).toHaveLength(1);
   });
 
@@ -112,24 +112,24 @@ describe('an ACME certificate', () => {
     const own = new AcmeClient(mount, 'issuer/root/roles/web/acme');
     await own.register();
     expect(await own.post('new-order', dnsNames('evil.org'))).toMatchObject(problem('rejectedIdentifier'));
-    const order = await proven(own, 'a.example.com');
-    const done = await own.post(textOf(order.body, 'finalize'), csrFor('a.example.com'));
-    const certificate = new X509Certificate((await own.post(textOf(done.body, 'certificate'))).text);
+    const order = await createValidatedOrder(own, 'a.example.com');
+    const done = await own.post(getString(order.body, 'finalize'), csrFor('a.example.com'));
+    const certificate = new X509Certificate((await own.post(getString(done.body, 'certificate'))).text);
     expect(certificate.subject).toBe('CN=a.example.com');
     expect(certificate.validToDate.getTime()).toBe(mount.nowMs() + 24 * 3600_000);
   });
 
   test('has a renewal window, which moves to the past on revocation', async () => {
     await client.register();
-    const order = await proven(client, 'a.example.com');
-    const done = await client.post(textOf(order.body, 'finalize'), csrFor('a.example.com'));
-    const certificate = new X509Certificate((await client.post(textOf(done.body, 'certificate'))).text);
+    const order = await createValidatedOrder(client, 'a.example.com');
+    const done = await client.post(getString(order.body, 'finalize'), csrFor('a.example.com'));
+    const certificate = new X509Certificate((await client.post(getString(done.body, 'certificate'))).text);
     const ca = parseCertificate((await mount.request('read', 'ca')).raw?.body ?? new Uint8Array(0), 'ca');
     const id = [ca.subjectKeyId, Buffer.from(certificate.serialNumber, 'hex')]
       .map((part) => Buffer.from(part).toString('base64url'))
       .join('.');
     const info = async (): Promise<{ readonly start: string; readonly end: string }> => {
-      const { body, headers } = answered(await mount.request('read', `acme/renewal-info/${id}`));
+      const { body, headers } = parseAcmeResponse(await mount.request('read', `acme/renewal-info/${id}`));
       expect(headers['Retry-After']).toBe('21600');
       return body['suggestedWindow'] as { readonly start: string; readonly end: string };
     };
@@ -138,18 +138,18 @@ describe('an ACME certificate', () => {
     expect(Date.parse(end)).toBeLessThan(certificate.validToDate.getTime());
     await client.post('revoke-cert', { certificate: certificate.raw.toString('base64url') });
     expect(Date.parse((await info()).end)).toBeLessThanOrEqual(mount.nowMs());
-    expect(answered(await mount.request('read', 'acme/renewal-info/a.b'))).toMatchObject({ status: 400 });
+    expect(parseAcmeResponse(await mount.request('read', 'acme/renewal-info/a.b'))).toMatchObject({ status: 400 });
   });
 
   test('is not issued before validation or for names outside the order', async () => {
     await client.register();
     const order = await client.post('new-order', dnsNames('a.example.com'));
-    const finalize = textOf(order.body, 'finalize');
+    const finalize = getString(order.body, 'finalize');
     expect(await client.post(finalize, csrFor('a.example.com'))).toMatchObject({
       status: 403,
       ...problem('orderNotReady'),
     });
-    const ready = textOf((await proven(client, 'a.example.com')).body, 'finalize');
+    const ready = getString((await createValidatedOrder(client, 'a.example.com')).body, 'finalize');
     for (const names of [['b.example.com'], ['a.example.com', 'b.example.com'], []])
       expect(await client.post(ready, csrFor(...names))).toMatchObject(problem('badCSR'));
     expect(await client.post(ready, { csr: 'AA' })).toMatchObject(problem('badCSR'));
@@ -160,9 +160,9 @@ describe('an ACME certificate', () => {
 });
 
 describe('an HTTP-01 challenge', () => {
-  const show = (at: string, token: string): unknown =>
+  const serveToken = (at: string, token: string): unknown =>
     pages.set(`http://${at}/.well-known/acme-challenge/${token}`, `${token}.${client.thumbprint}\n`);
-  const statusOf = async (order: Answered): Promise<unknown> =>
+  const readStatus = async (order: ParsedAcmeResponse): Promise<unknown> =>
     (await client.post(String(order.headers['Location']))).body['status'];
 
   beforeEach(async () => {
@@ -173,46 +173,50 @@ describe('an HTTP-01 challenge', () => {
   test('is fetched from the resolved address, following redirects', async () => {
     dns.addresses.set('other.example.com', '192.0.2.2');
     const order = await client.post('new-order', dnsNames('a.example.com'));
-    const taken = await challenge(order, 'http-01');
-    const path = `.well-known/acme-challenge/${textOf(taken, 'token')}`;
+    const selected = await findChallenge(order, 'http-01');
+    const path = `.well-known/acme-challenge/${getString(selected, 'token')}`;
     pages.set(`http://192.0.2.1/${path}`, `http://other.example.com/${path}`);
-    show('192.0.2.2', textOf(taken, 'token'));
-    await client.post(textOf(taken, 'url'), {});
+    serveToken('192.0.2.2', getString(selected, 'token'));
+    await client.post(getString(selected, 'url'), {});
     await mount.runDue();
-    expect(await statusOf(order)).toBe('ready');
-    expect(asked.at(-1)).toBe(`http://192.0.2.2/${path} other.example.com`);
+    expect(await readStatus(order)).toBe('ready');
+    expect(fetchedUrls.at(-1)).toBe(`http://192.0.2.2/${path} other.example.com`);
   });
 
   test('is retried up to the attempt limit', async () => {
     const order = await client.post('new-order', dnsNames('a.example.com'));
-    const taken = await challenge(order, 'http-01');
-    await client.post(textOf(taken, 'url'), {});
-    for (let tries = 1; tries <= challengeTriesMax; tries++) {
-      expect(await statusOf(order)).toBe('pending');
+    const selected = await findChallenge(order, 'http-01');
+    await client.post(getString(selected, 'url'), {});
+    for (let tries = 1; tries <= challengeAttemptsMax; tries++) {
+      expect(await readStatus(order)).toBe('pending');
       await mount.runDue();
       mount.advance(60_000);
     }
-    expect(await statusOf(order)).toBe('invalid');
-    expect((await challenge(order, 'http-01'))['error']).toMatchObject({ detail: 'no response from a.example.com' });
+    expect(await readStatus(order)).toBe('invalid');
+    expect((await findChallenge(order, 'http-01'))['error']).toMatchObject({
+      detail: 'no response from a.example.com',
+    });
   });
 
   test('records a failed attempt if the response never completes', async () => {
     const order = await client.post('new-order', dnsNames('a.example.com'));
-    const taken = await challenge(order, 'http-01');
-    pages.set(`http://192.0.2.1/.well-known/acme-challenge/${textOf(taken, 'token')}`, 'endless');
-    await client.post(textOf(taken, 'url'), {});
+    const selected = await findChallenge(order, 'http-01');
+    pages.set(`http://192.0.2.1/.well-known/acme-challenge/${getString(selected, 'token')}`, 'endless');
+    await client.post(getString(selected, 'url'), {});
     await mount.runDue();
-    expect((await challenge(order, 'http-01'))['error']).toMatchObject({ detail: 'no response from a.example.com' });
+    expect((await findChallenge(order, 'http-01'))['error']).toMatchObject({
+      detail: 'no response from a.example.com',
+    });
   });
 
   test.each(['127.0.0.1', '169.254.169.254', '0.0.0.0'])('never connects to %s', async (target) => {
     dns.addresses.set('a.example.com', target);
     const order = await client.post('new-order', dnsNames('a.example.com'));
-    const taken = await challenge(order, 'http-01');
-    show(target, textOf(taken, 'token'));
-    await client.post(textOf(taken, 'url'), {});
+    const selected = await findChallenge(order, 'http-01');
+    serveToken(target, getString(selected, 'token'));
+    await client.post(getString(selected, 'url'), {});
     await mount.runDue();
-    expect((await challenge(order, 'http-01'))['error']).toMatchObject({
+    expect((await findChallenge(order, 'http-01'))['error']).toMatchObject({
       detail: 'a.example.com resolves to an address that is not allowed for challenges',
     });
   });
@@ -223,10 +227,10 @@ test.each(['::1', '::7f00:1', '64:ff9b::a9fe:a9fe', '2002:7f00:1::', 'fd00:ec2::
   async (value) => {
     await client.register();
     const order = await client.post('new-order', { identifiers: [{ type: 'ip', value }] });
-    const taken = await challenge(order, 'http-01');
-    await client.post(textOf(taken, 'url'), {});
+    const selected = await findChallenge(order, 'http-01');
+    await client.post(getString(selected, 'url'), {});
     await mount.runDue();
-    const { detail } = (await challenge(order, 'http-01'))['error'] as { readonly detail: string };
+    const { detail } = (await findChallenge(order, 'http-01'))['error'] as { readonly detail: string };
     expect(detail).toContain('resolves to an address that is not allowed for challenges');
   },
 );
@@ -236,20 +240,20 @@ describe('rejects a request', () => {
     await client.register();
     for (const nonce of ['', 'AAAA', Buffer.alloc(34).toString('base64url')])
       expect(await client.post('new-order', dnsNames('a.example.com'), { nonce })).toMatchObject(problem('badNonce'));
-    const order = await client.signed('new-order', dnsNames('a.example.com'));
+    const order = await client.sign('new-order', dnsNames('a.example.com'));
     expect((await client.send('new-order', order)).status).toBe(201);
     expect(await client.send('new-order', order)).toMatchObject(problem('badNonce'));
-    const old = await client.signed('new-order', dnsNames('a.example.com'));
-    mount.advance(nonceLifeMs + 1);
+    const old = await client.sign('new-order', dnsNames('a.example.com'));
+    mount.advance(nonceLifetimeMs + 1);
     expect(await client.send('new-order', old)).toMatchObject(problem('badNonce'));
-    const reading = await client.signed(String(client.kid), '');
+    const reading = await client.sign(String(client.kid), '');
     expect((await client.send(String(client.kid), reading)).status).toBe(200);
     expect((await client.send(String(client.kid), reading)).status).toBe(200);
   });
 
   test('with a nonce from before a restore or recovery', async () => {
     await client.register();
-    const order = await client.signed('new-order', dnsNames('a.example.com'));
+    const order = await client.sign('new-order', dnsNames('a.example.com'));
     mount.markRollback();
     expect(await client.send('new-order', order)).toMatchObject(problem('badNonce'));
     expect((await client.post('new-order', dnsNames('a.example.com'))).status).toBe(201);
@@ -257,7 +261,7 @@ describe('rejects a request', () => {
 
   test('that uses the same nonce as a concurrent request', async () => {
     await client.register();
-    const body = await client.signed('new-order', dnsNames('a.example.com'));
+    const body = await client.sign('new-order', dnsNames('a.example.com'));
     const decisions = [
       await mount.decide('write', 'acme/new-order', body),
       await mount.decide('write', 'acme/new-order', body),
@@ -267,10 +271,10 @@ describe('rejects a request', () => {
 
   test('with a wrong URL, key, algorithm or account', async () => {
     await client.register();
-    const elsewhere = { url: `${address}/acme/new-account` };
-    expect(await client.post('new-order', dnsNames('a.example.com'), elsewhere)).toMatchObject(problem('unauthorized'));
+    const wrongUrl = { url: `${acmeMountUrl}/acme/new-account` };
+    expect(await client.post('new-order', dnsNames('a.example.com'), wrongUrl)).toMatchObject(problem('unauthorized'));
     const { kid } = client;
-    client.key = newKey();
+    client.key = generateAccountKey();
     expect(await client.post('new-order', dnsNames('a.example.com'))).toMatchObject(problem('malformed'));
     expect(await client.post('new-order', {}, { alg: 'none' })).toMatchObject(problem('badSignatureAlgorithm'));
     expect(await client.post('new-order', {}, { kid: undefined })).toMatchObject(problem('malformed'));
@@ -281,7 +285,8 @@ describe('rejects a request', () => {
   });
 
   test('if ACME is disabled or the directory is unavailable', async () => {
-    const read = async (path: string): Promise<Answered> => answered(await mount.request('read', path));
+    const read = async (path: string): Promise<ParsedAcmeResponse> =>
+      parseAcmeResponse(await mount.request('read', path));
     expect(await read('roles/none/acme/directory')).toMatchObject(problem('malformed'));
     expect(await read('issuer/none/acme/directory')).toMatchObject(problem('malformed'));
     await mount.request('write', 'roles/gone', webRole({ no_store: true }));
@@ -303,9 +308,9 @@ describe('an account', () => {
     client.kid = undefined;
     expect((await client.register({ onlyReturnExisting: true })).status).toBe(200);
     expect(client.kid).toBe(kid);
-    const next = newKey();
-    const url = `${address}/acme/key-change`;
-    const inner = jws({ alg: 'ES256', jwk: jwkOf(next), url }, { account: kid, oldKey: client.jwk }, next);
+    const next = generateAccountKey();
+    const url = `${acmeMountUrl}/acme/key-change`;
+    const inner = signJws({ alg: 'ES256', jwk: exportJwk(next), url }, { account: kid, oldKey: client.jwk }, next);
     expect((await client.post('key-change', inner)).status).toBe(200);
     expect(await client.post(String(kid))).toMatchObject(problem('malformed'));
     client.key = next;
@@ -316,8 +321,8 @@ describe('an account', () => {
 
   test('cannot use a binding from before a restore or recovery', async () => {
     const made = (await mount.request('write', 'acme/new-eab')).data ?? {};
-    const header = { alg: 'HS256', kid: made['id'], url: `${address}/acme/new-account` };
-    const externalAccountBinding = jws(header, client.jwk, Buffer.from(textOf(made, 'key'), 'base64url'));
+    const header = { alg: 'HS256', kid: made['id'], url: `${acmeMountUrl}/acme/new-account` };
+    const externalAccountBinding = signJws(header, client.jwk, Buffer.from(getString(made, 'key'), 'base64url'));
     mount.markRollback();
     expect(await client.post('new-account', { externalAccountBinding })).toMatchObject(problem('unauthorized'));
   });
@@ -326,10 +331,10 @@ describe('an account', () => {
     await mount.request('write', 'config/acme', { eab_policy: 'always-required' });
     expect(await client.post('new-account', {})).toMatchObject(problem('externalAccountRequired'));
     const made = (await mount.request('write', 'acme/new-eab')).data ?? {};
-    const binding = (by: AcmeClient, secret = textOf(made, 'key')): object => ({
-      externalAccountBinding: jws(
-        { alg: 'HS256', kid: made['id'], url: `${address}/acme/new-account` },
-        by.jwk,
+    const binding = (acmeClient: AcmeClient, secret = getString(made, 'key')): object => ({
+      externalAccountBinding: signJws(
+        { alg: 'HS256', kid: made['id'], url: `${acmeMountUrl}/acme/new-account` },
+        acmeClient.jwk,
         Buffer.from(secret, 'base64url'),
       ),
     });
@@ -360,13 +365,13 @@ describe('config/acme', () => {
   ])('%s (%s) signs only with an allowed issuer', async (directory, default_directory_policy) => {
     await mount.request('write', 'root/generate/internal', { common_name: 'B', key_type: 'ec', issuer_name: 'other' });
     await mount.request('write', 'config/acme', { allowed_issuers: ['root'], default_directory_policy });
-    const by = new AcmeClient(mount, directory);
-    await by.register();
-    const finalize = textOf((await proven(by, 'a.example.com')).body, 'finalize');
+    const acmeClient = new AcmeClient(mount, directory);
+    await acmeClient.register();
+    const finalize = getString((await createValidatedOrder(acmeClient, 'a.example.com')).body, 'finalize');
     await mount.request('write', 'config/issuers', { default: 'other' });
-    expect((await by.post(finalize, csrFor('a.example.com'))).text).toContain('issuer is not allowed');
+    expect((await acmeClient.post(finalize, csrFor('a.example.com'))).text).toContain('issuer is not allowed');
     await mount.request('write', 'config/issuers', { default: 'root' });
-    expect((await by.post(finalize, csrFor('a.example.com'))).body['status']).toBe('valid');
+    expect((await acmeClient.post(finalize, csrFor('a.example.com'))).body['status']).toBe('valid');
   });
 
   test.each([
@@ -394,35 +399,35 @@ test.each([
 
 test('deletes an order an hour after issuance, and still lets its account revoke the certificate', async () => {
   await client.register();
-  const order = await proven(client, 'a.example.com');
-  const done = await client.post(textOf(order.body, 'finalize'), csrFor('a.example.com'));
-  const certificate = new X509Certificate((await client.post(textOf(done.body, 'certificate'))).text);
-  mount.advance(finishedOrderKeptMs);
+  const order = await createValidatedOrder(client, 'a.example.com');
+  const done = await client.post(getString(order.body, 'finalize'), csrFor('a.example.com'));
+  const certificate = new X509Certificate((await client.post(getString(done.body, 'certificate'))).text);
+  mount.advance(finalizedOrderRetentionMs);
   while ((await mount.runDue()).length > 0);
   expect(await client.post(String(order.headers['Location']))).toMatchObject(problem('malformed'));
-  const shown = { certificate: certificate.raw.toString('base64url') };
-  expect((await client.post('revoke-cert', shown)).status).toBe(200);
+  const revocation = { certificate: certificate.raw.toString('base64url') };
+  expect((await client.post('revoke-cert', revocation)).status).toBe(200);
 });
 
 test('tidy deletes accounts that no longer have a valid certificate', async () => {
   await client.register();
   const unused = new AcmeClient(mount);
   await unused.register();
-  const order = await proven(client, 'a.example.com');
-  await client.post(textOf(order.body, 'finalize'), csrFor('a.example.com'));
-  const tidied = async (): Promise<unknown> => {
+  const order = await createValidatedOrder(client, 'a.example.com');
+  await client.post(getString(order.body, 'finalize'), csrFor('a.example.com'));
+  const runTidy = async (): Promise<unknown> => {
     await mount.request('write', 'tidy', { tidy_acme: true, acme_account_safety_buffer: '720h', page_size: 1 });
     while ((await mount.runDue()).length > 0);
     return (await mount.request('read', 'tidy-status')).data?.['acme_account_deleted_count'];
   };
   mount.advance(29 * 24 * 3600_000);
-  expect(await tidied()).toBe(0);
+  expect(await runTidy()).toBe(0);
   mount.advance(2 * 24 * 3600_000);
-  expect(await tidied()).toBe(1);
+  expect(await runTidy()).toBe(1);
   expect(await unused.post(String(unused.kid))).toMatchObject(problem('accountDoesNotExist'));
   expect((await client.post(String(client.kid))).status).toBe(200);
   mount.advance(90 * 24 * 3600_000);
-  expect(await tidied()).toBe(1);
+  expect(await runTidy()).toBe(1);
   client.kid = undefined;
   expect((await client.register()).status).toBe(201);
 });

@@ -1,10 +1,10 @@
-import { counterValue } from '@lockstep/contract/counter';
+import { encodeCounter } from '@lockstep/contract/counter';
 import type { AppliedAt } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import type { AcmeFact } from './facts.ts';
 import * as key from './keys.ts';
-import { orderKeptMs } from './limits.ts';
+import { orderRetentionMs } from './limits.ts';
 import {
   type AcmeAccount,
   acmeAccountCodec,
@@ -15,7 +15,7 @@ import {
   acmeOrderCodec,
 } from '../facts.generated.ts';
 
-const idBytes = new TextEncoder();
+const textEncoder = new TextEncoder();
 
 export function applyAcme(state: WritableState, happened: AcmeFact, _at: AppliedAt): undefined {
   switch (happened.type) {
@@ -37,15 +37,15 @@ export function applyAcme(state: WritableState, happened: AcmeFact, _at: Applied
       state.wake(key.authorizationKey(happened.id), happened.nextAttemptMs === 0 ? undefined : happened.nextAttemptMs);
       return put(state, key.authorizationKey(happened.id), acmeAuthorizationCodec.encode(happened.authorization));
     case 'acmeNonceConsumed':
-      state.wake(key.spentHourKey(happened.hour), (happened.hour + 1) * 3600_000);
+      state.wake(key.nonceCleanupKey(happened.hour), (happened.hour + 1) * 3600_000);
       return put(state, key.spentNonceKey(happened.hour, happened.nonce), emptyValue);
     case 'acmeNoncesDeleted':
       for (const nonce of happened.nonces) state.delete(key.spentNonceKey(happened.hour, nonce));
       return undefined;
     case 'acmeOrderDeleted':
-      return forgetOrder(state, happened.id);
+      return deleteOrder(state, happened.id);
     case 'acmeAccountsDeleted':
-      for (const id of happened.ids) forgetAccount(state, id);
+      for (const id of happened.ids) deleteAccount(state, id);
       return undefined;
     default:
       happened satisfies never;
@@ -65,21 +65,21 @@ function putAccount(state: WritableState, id: string, account: AcmeAccount | und
   if (old !== undefined && old.thumbprint !== account.thumbprint) state.delete(key.thumbprintKey(old.thumbprint));
   // An external account binding can be used only once.
   if (account.binding !== '') state.delete(key.bindingKey(account.binding));
-  state.put(key.thumbprintKey(account.thumbprint), idBytes.encode(id));
+  state.put(key.thumbprintKey(account.thumbprint), textEncoder.encode(id));
   return put(state, key.accountKey(id), acmeAccountCodec.encode(account));
 }
 
 function putOrder(state: WritableState, id: string, order: AcmeOrder | undefined): undefined {
   assert(order !== undefined, 'the order must be present');
-  state.put(key.orderOfAccountKey(order.accountId, id), emptyValue);
-  if (order.serial !== '') state.put(key.ordererKey(order.serial), idBytes.encode(order.accountId));
+  state.put(key.accountOrderKey(order.accountId, id), emptyValue);
+  if (order.serial !== '') state.put(key.certificateOwnerKey(order.serial), textEncoder.encode(order.accountId));
   // The deletion time is 0 for unfinalized orders and for orders recorded before the field existed.
-  if (order.deleteAtMs !== 0) state.put(key.accountUsedKey(order.accountId), counterValue(order.createdMs));
-  state.wake(key.orderKey(id), order.deleteAtMs === 0 ? order.expiresMs + orderKeptMs : order.deleteAtMs);
+  if (order.deleteAtMs !== 0) state.put(key.accountUsedKey(order.accountId), encodeCounter(order.createdMs));
+  state.wake(key.orderKey(id), order.deleteAtMs === 0 ? order.expiresMs + orderRetentionMs : order.deleteAtMs);
   return put(state, key.orderKey(id), acmeOrderCodec.encode(order));
 }
 
-function forgetAccount(state: WritableState, id: string): void {
+function deleteAccount(state: WritableState, id: string): void {
   const stored = state.get(key.accountKey(id));
   if (stored !== undefined) state.delete(key.thumbprintKey(acmeAccountCodec.decode(stored).thumbprint));
   state.delete(key.accountKey(id));
@@ -90,7 +90,7 @@ function forgetAccount(state: WritableState, id: string): void {
  * Deletes an order and its authorizations. The link from the certificate to its account remains while the certificate
  * is stored.
  */
-function forgetOrder(state: WritableState, id: string): undefined {
+function deleteOrder(state: WritableState, id: string): undefined {
   const stored = state.get(key.orderKey(id));
   if (stored === undefined) return undefined;
   const { accountId, authorizationIds } = acmeOrderCodec.decode(stored);
@@ -99,7 +99,7 @@ function forgetOrder(state: WritableState, id: string): undefined {
     state.delete(key.authorizationKey(authorization));
   }
   state.wake(key.orderKey(id), undefined);
-  state.delete(key.orderOfAccountKey(accountId, id));
+  state.delete(key.accountOrderKey(accountId, id));
   state.delete(key.orderKey(id));
   return undefined;
 }

@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { beforeEach, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
-import { AcmeClient, address } from './acme-client.fixture.ts';
+import { AcmeClient, acmeMountUrl } from './acme-client.fixture.ts';
 import {
   accountKey,
   accountPrefix,
   accountUsedKey,
   orderKey,
-  orderOfAccountKey,
+  accountOrderKey,
   orderPrefix,
   thumbprintKey,
 } from './keys.ts';
@@ -17,10 +17,10 @@ import { acmeAccountCodec, acmeOrderCodec } from '../facts.generated.ts';
 
 const from = { address: '', certificate: undefined };
 const order = { identifiers: [{ type: 'dns', value: 'a.example.com' }] };
-let mount: TriedEngine;
+let mount: EngineHarness;
 beforeEach(async () => {
   mount = tryEngine(pki, { random: randomBytes, from });
-  await mount.request('write', 'config/cluster', { path: address });
+  await mount.request('write', 'config/cluster', { path: acmeMountUrl });
   await mount.request('write', 'config/acme', { enabled: true });
 });
 
@@ -31,23 +31,23 @@ async function register(source = '127.0.0.1'): Promise<AcmeClient> {
   return client;
 }
 
-const idOf = ({ kid = '' }: AcmeClient): string => kid.slice(kid.lastIndexOf('/') + 1);
+const getAccountId = ({ kid = '' }: AcmeClient): string => kid.slice(kid.lastIndexOf('/') + 1);
 const count = async (prefix: string): Promise<number> =>
   (await mount.call().state.keys({ prefix, limit: 20_000 })).length;
 
-function addOrders(number: number, ownerOf: (at: number) => string): void {
+function addOrders(number: number, getOwner: (at: number) => string): void {
   mount.state.transact(1, (state) => {
     for (let at = 0; at < number; at++) {
-      const accountId = ownerOf(at);
+      const accountId = getOwner(at);
       state.put(orderKey(`${accountId}.${at}`), acmeOrderCodec.encode({ ...acmeOrderCodec.initial, accountId }));
-      state.put(orderOfAccountKey(accountId, `${accountId}.${at}`), new Uint8Array(0));
+      state.put(accountOrderKey(accountId, `${accountId}.${at}`), new Uint8Array(0));
     }
   });
 }
 
 test('two accounts that fill the mount with orders do not block a third', async () => {
   for (const attacker of [await register(), await register()]) {
-    addOrders(accountOrdersMax, () => idOf(attacker));
+    addOrders(accountOrdersMax, () => getAccountId(attacker));
     expect((await attacker.post('new-order', order)).status).toBe(429);
   }
   expect((await (await register()).post('new-order', order)).status).toBe(201);
@@ -56,7 +56,7 @@ test('two accounts that fill the mount with orders do not block a third', async 
 
 test("many small accounts of one network cannot evict another network's orders", async () => {
   const [attacker, client] = [await register('127.0.0.2'), await register()];
-  addOrders(ordersMax, (at) => `${idOf(attacker)}${at}`);
+  addOrders(ordersMax, (at) => `${getAccountId(attacker)}${at}`);
   const orders = [await client.post('new-order', order), await client.post('new-order', order)];
   expect((await attacker.post('new-order', order)).status).toBe(201);
   expect((await attacker.post('new-order', order)).status).toBe(429);

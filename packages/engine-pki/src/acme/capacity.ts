@@ -1,8 +1,8 @@
 // Accounts cost nothing to create, so a limit per account cannot keep one client from filling a mount. A full mount therefore evicts
 // a record of its largest consumer. Consumers are grouped by the network that registered the account, and then by account.
 import { createHmac } from 'node:crypto';
-import { type Call, type Expect, unchanged } from '@lockstep/contract/engine';
-import { ipBytes, shortestIp } from '@lockstep/x509/general-names';
+import { type Call, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
+import { parseIpAddress, unmapIpv4 } from '@lockstep/x509/general-names';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { AcmeFact } from './facts.ts';
 import { accountKey, accountOrdersPrefix, accountPrefix, accountUsedKey, orderKey } from './keys.ts';
@@ -13,7 +13,7 @@ import { acmeAccountCodec, type AcmeConfig } from '../facts.generated.ts';
 /** Changes that evict a record. They are committed in the same transaction as the new order or account. */
 export interface Eviction {
   readonly facts: readonly AcmeFact[];
-  readonly expects: readonly Expect[];
+  readonly expects: readonly Expectation[];
 }
 export const noEviction: Eviction = { facts: [], expects: [] };
 
@@ -25,7 +25,7 @@ const networkTag = (id: string): string => id.slice(0, networkTagLength);
  * network's usage. An account with an external binding has a fully random id, and so forms a group of its own.
  */
 export function generateAnonymousAccountId(call: Call, { nonceKey }: AcmeConfig): string {
-  const network = shortestIp(ipBytes(call.from?.address ?? '') ?? new Uint8Array(0)).subarray(0, 8);
+  const network = unmapIpv4(parseIpAddress(call.from?.address ?? '') ?? new Uint8Array(0)).subarray(0, 8);
   const tag = networkTag(createHmac('sha256', nonceKey).update('account network').update(network).digest('hex'));
   return `${tag}${generateUuid(call.random).slice(networkTagLength)}`;
 }
@@ -34,16 +34,16 @@ export function generateAnonymousAccountId(call: Call, { nonceKey }: AcmeConfig)
 export async function reserveOrder(call: Call, accountId: string): Promise<Eviction> {
   // Each entry is `<account id>/<order id>`.
   const entries = await listIds(call, accountOrdersPrefix, ordersMax);
-  const ownerOf = (entry: string): string => entry.slice(0, entry.indexOf('/'));
+  const getOwner = (entry: string): string => entry.slice(0, entry.indexOf('/'));
   if (entries.filter((entry) => entry.startsWith(`${accountId}/`)).length >= accountOrdersMax)
     throw new AcmeProblem('rateLimited', `there are ${accountOrdersMax} orders of this account already`);
   if (entries.length < ordersMax) return noEviction;
-  const network = largestGroup(rotateRandomly(call, entries), networkTag, networkTag(accountId));
-  const [evicted] = rotateRandomly(call, largestGroup(network, ownerOf, accountId));
-  if (evicted === undefined || ownerOf(evicted) === accountId)
+  const network = findLargestGroup(rotateRandomly(call, entries), networkTag, networkTag(accountId));
+  const [evicted] = rotateRandomly(call, findLargestGroup(network, getOwner, accountId));
+  if (evicted === undefined || getOwner(evicted) === accountId)
     throw new AcmeProblem('rateLimited', `there are ${ordersMax} orders already`);
   const id = evicted.slice(evicted.indexOf('/') + 1);
-  return { facts: [{ type: 'acmeOrderDeleted', id }], expects: [unchanged(call.state, orderKey(id))] };
+  return { facts: [{ type: 'acmeOrderDeleted', id }], expects: [expectUnchanged(call.state, orderKey(id))] };
 }
 
 /** Makes room for one anonymous account. Evicts only anonymous accounts that never got a certificate, or throws `rateLimited`. */
@@ -51,7 +51,7 @@ export async function reserveAccount(call: Call, accountId: string): Promise<Evi
   const { state } = call;
   const ids = await listIds(call, accountPrefix, accountsMax);
   if (ids.length < accountsMax) return noEviction;
-  const candidates = rotateRandomly(call, largestGroup(ids, networkTag, networkTag(accountId)));
+  const candidates = rotateRandomly(call, findLargestGroup(ids, networkTag, networkTag(accountId)));
   const evicted = candidates.slice(0, evictionCandidatesMax).find((id) => {
     const stored = state.get(accountKey(id));
     return (
@@ -63,7 +63,7 @@ export async function reserveAccount(call: Call, accountId: string): Promise<Evi
   if (evicted === undefined) throw new AcmeProblem('rateLimited', `there are ${accountsMax} accounts already`);
   return {
     facts: [{ type: 'acmeAccountsDeleted', ids: [evicted] }],
-    expects: [unchanged(state, accountKey(evicted)), { kind: 'absent', key: accountUsedKey(evicted) }],
+    expects: [expectUnchanged(state, accountKey(evicted)), { kind: 'absent', key: accountUsedKey(evicted) }],
   };
 }
 
@@ -72,8 +72,8 @@ async function listIds({ state }: Call, prefix: string, limit: number): Promise<
 }
 
 /** Returns the requester's own group unless another is strictly larger. */
-function largestGroup(ids: readonly string[], groupOf: (id: string) => string, own: string): readonly string[] {
-  const groups = Map.groupBy(ids, groupOf);
+function findLargestGroup(ids: readonly string[], getGroup: (id: string) => string, own: string): readonly string[] {
+  const groups = Map.groupBy(ids, getGroup);
   return [...groups.values()].reduce(
     (largest, group) => (group.length > largest.length ? group : largest),
     groups.get(own) ?? [],

@@ -1,37 +1,37 @@
 // A mount has a default ACME directory, and one for each issuer, each role and each pair of issuer and role.
-import { type Call, type Expect, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { memoise } from '@lockstep/contract/state';
+import { memoizeParser } from '@lockstep/contract/state';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { notBeforeSecondsDefault } from '../limits.ts';
-import { type FoundRole, requireRole, roleProfile } from '../roles/role-profile.ts';
-import { addressOf } from '../settings/configure.ts';
-import { acmeConfigOf, allowsAll, allowsRole } from './acme-config.ts';
-import { type DirectoryInPath, directoryPath } from './directory-path.ts';
+import { type ResolvedRole, requireRole, buildRoleProfile } from '../roles/role-profile.ts';
+import { getClusterAddress } from '../settings/configure.ts';
+import { getAcmeConfig, allowsAll, allowsRole } from './acme-config.ts';
+import { type DirectoryPathParams, directoryPath } from './directory-path.ts';
 import { acmeConfigKey } from './keys.ts';
 import { acmeTtlSecondsMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { type AcmeConfig, type Role, roleCodec } from '../facts.generated.ts';
 
-export interface Directory {
+export interface AcmeDirectory {
   readonly config: AcmeConfig;
   readonly path: string;
   /** Absolute URL of the directory. */
   readonly url: string;
   readonly issuerRef: string | undefined;
   /** Role that governs the certificates issued through this directory. */
-  readonly role: FoundRole;
-  readonly expects: readonly Expect[];
+  readonly role: ResolvedRole;
+  readonly expects: readonly Expectation[];
 }
 
 /** Resolves the requested ACME directory. Throws if it does not exist or is not allowed. */
-export function openDirectory(call: Call, values: DirectoryInPath): Directory {
-  const config = acmeConfigOf(call.state);
-  const { path: address } = addressOf(call);
+export function resolveAcmeDirectory(call: Call, values: DirectoryPathParams): AcmeDirectory {
+  const config = getAcmeConfig(call.state);
+  const { path: address } = getClusterAddress(call);
   if (!config.isEnabled || address === '') throw new LockstepError('not-found', 'ACME is disabled: see config/acme');
   const path = directoryPath(values);
   const { issuer_ref: issuerRef, role: roleName } = values;
-  const role = roleFor(call, config, roleName);
+  const role = resolveRole(call, config, roleName);
   if (issuerRef !== undefined || !allowsAll(config.allowedIssuers))
     checkIssuer(call, config, issuerRef ?? role.profile.role.issuer_ref);
   return {
@@ -40,7 +40,7 @@ export function openDirectory(call: Call, values: DirectoryInPath): Directory {
     url: `${address}/${path}`,
     issuerRef,
     role,
-    expects: [unchanged(call.state, acmeConfigKey)],
+    expects: [expectUnchanged(call.state, acmeConfigKey)],
   };
 }
 
@@ -56,33 +56,35 @@ function checkIssuer(call: Call, { allowedIssuers }: AcmeConfig, ref: string): v
   if (!isAllowed) malformed('issuer is not allowed for ACME');
 }
 
-function roleFor(call: Call, config: AcmeConfig, asked: string | undefined): FoundRole {
+function resolveRole(call: Call, config: AcmeConfig, asked: string | undefined): ResolvedRole {
   const named = asked ?? (config.defaultPolicy.startsWith('role:') ? config.defaultPolicy.slice(5) : undefined);
   if (named === undefined) {
     if (config.defaultPolicy === 'forbid') return malformed('the default directory is not allowed for ACME');
-    return { name: '-', profile: anyProvenName(), expect: unchanged(call.state, acmeConfigKey) };
+    return { name: '-', profile: getVerbatimProfile(), expect: expectUnchanged(call.state, acmeConfigKey) };
   }
   if (!allowsRole(config, named)) return malformed('role is not allowed for ACME');
   try {
     const found = requireRole(call.state, named);
-    if (found.profile.role.no_store)
-      return malformed('role cannot be used for ACME because it sets no_store');
+    if (found.profile.role.no_store) return malformed('role cannot be used for ACME because it sets no_store');
     const { role } = found.profile;
-    return { ...found, profile: roleProfile(shortLived(config.allowsRoleExtKeyUsage ? role : forServers(role))) };
+    return {
+      ...found,
+      profile: buildRoleProfile(applyAcmeLimits(config.allowsRoleExtKeyUsage ? role : restrictToServerAuth(role))),
+    };
   } catch (cause) {
     if (cause instanceof LockstepError) return malformed('role does not exist');
     throw cause;
   }
 }
 
-const shortLived = (role: Role): Role => ({
+const applyAcmeLimits = (role: Role): Role => ({
   ...role,
   generate_lease: false,
   max_ttl: role.max_ttl === 0 ? acmeTtlSecondsMax : Math.min(role.max_ttl, acmeTtlSecondsMax),
 });
 
 /** Restricts a role to server authentication, the only usage that an ACME challenge justifies. */
-const forServers = (role: Role): Role => ({
+const restrictToServerAuth = (role: Role): Role => ({
   ...role,
   server_flag: true,
   client_flag: false,
@@ -92,7 +94,7 @@ const forServers = (role: Role): Role => ({
   ext_key_usage_oids: [],
 });
 
-const anyProvenRole: Role = forServers({
+const verbatimRole: Role = restrictToServerAuth({
   ...roleCodec.initial,
   issuer_ref: 'default',
   allow_any_name: true,
@@ -105,11 +107,11 @@ const anyProvenRole: Role = forServers({
   not_after_bound: 'ttl-limited',
   max_ttl: acmeTtlSecondsMax,
 });
-const profileOf = memoise((bytes) => roleProfile(roleCodec.decode(bytes)));
-const encodedRole = roleCodec.encode(anyProvenRole);
-const anyProvenName = (): FoundRole['profile'] => profileOf(encodedRole);
+const decodeProfile = memoizeParser((bytes) => buildRoleProfile(roleCodec.decode(bytes)));
+const encodedRole = roleCodec.encode(verbatimRole);
+const getVerbatimProfile = (): ResolvedRole['profile'] => decodeProfile(encodedRole);
 
-export function directoryReply({ url, config }: Directory): object {
+export function formatAcmeDirectory({ url, config }: AcmeDirectory): object {
   return {
     newNonce: `${url}/new-nonce`,
     newAccount: `${url}/new-account`,

@@ -1,21 +1,21 @@
 // Scheduled ACME work on the leader: validates challenges and deletes expired orders and nonces.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { PkiFact } from '../facts.generated.ts';
-import { lookAtChallenge } from './challenges.ts';
+import { validateChallenge } from './challenges.ts';
 import { authorizationPrefix, orderPrefix, spentNoncePrefix } from './keys.ts';
-import { forgottenNoncesMax } from './limits.ts';
+import { nonceCleanupBatchMax } from './limits.ts';
 
-export async function doAcmeWork(call: Call, key: string): Promise<Decision<PkiFact>> {
-  if (key.startsWith(authorizationPrefix)) return await lookAtChallenge(call, key);
+export async function runDueAcmeWork(call: Call, key: string): Promise<Decision<PkiFact>> {
+  if (key.startsWith(authorizationPrefix)) return await validateChallenge(call, key);
   if (key.startsWith(orderPrefix))
     return { facts: [{ type: 'acmeOrderDeleted', id: key.slice(orderPrefix.length) }], reply: {} };
-  return await forgetNonces(call, Number(key.slice(key.lastIndexOf('/') + 1)));
+  return await deleteExpiredNonces(call, Number(key.slice(key.lastIndexOf('/') + 1)));
 }
 
 /** Deletes one page of an hour's used nonces. The job stays due until none remain. */
-async function forgetNonces(call: Call, hour: number): Promise<Decision<PkiFact>> {
+async function deleteExpiredNonces(call: Call, hour: number): Promise<Decision<PkiFact>> {
   const prefix = spentNoncePrefix(hour);
-  const keys = await call.state.keys({ prefix, limit: forgottenNoncesMax });
+  const keys = await call.state.keys({ prefix, limit: nonceCleanupBatchMax });
   if (keys.length === 0) return { reply: {} };
   const nonces = keys.map((key) => key.slice(prefix.length));
   return { facts: [{ type: 'acmeNoncesDeleted', hour, nonces }], reply: {} };

@@ -1,54 +1,59 @@
 // Order finalization and certificate download (RFC 8555 §7.4).
-import { type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { shortestIp, ipText } from '@lockstep/x509/general-names';
+import { unmapIpv4, formatIpAddress } from '@lockstep/x509/general-names';
 import { parseName } from '@lockstep/x509/hostnames';
 import { csrBytesMax, rsaBitsMin } from '@lockstep/x509/limits';
 import { pem } from '@lockstep/x509/pem';
 import { type VerifiedCsr, verifyCsrDer } from '@lockstep/x509/verify-csr';
-import { issuerOfId } from '../issuers/load-issuer.ts';
-import { decideLeaf } from '../certificates/issue-certificate.ts';
+import { findIssuerById } from '../issuers/load-issuer.ts';
+import { decideLeafIssuance } from '../certificates/issue-certificate.ts';
 import { certificateKey } from '../keys.ts';
 import { commonNameLengthMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
-import type { AcmeAnswer, AcmeAsked, KnownAccount } from './acme-request.ts';
-import { bytesOf } from './jws.ts';
+import type { AcmeResponse, AcmeRequest, AccountWithId } from './acme-request.ts';
+import { decodeBase64Url } from './jws.ts';
 import { authorizationKey, orderKey } from './keys.ts';
-import { finishedOrderKeptMs } from './limits.ts';
-import { type KnownOrder, namesOf, orderOf, orderReply } from './orders.ts';
+import { finalizedOrderRetentionMs } from './limits.ts';
+import { type OrderWithStatus, identifiersToNames, requireOrder, formatOrder } from './orders.ts';
 import { AcmeProblem } from './problem.ts';
 
-export interface OrderInPath {
+export interface OrderPathParams {
   readonly order_id: string;
 }
 
-export function finalizeOrder(asked: AcmeAsked, account: KnownAccount, { order_id: id }: OrderInPath): AcmeAnswer {
-  const { call, directory, payload = {} } = asked;
-  const known = orderOf(asked, account, id);
-  const { order, status } = known;
+export function finalizeOrder(
+  request: AcmeRequest,
+  account: AccountWithId,
+  { order_id: id }: OrderPathParams,
+): AcmeResponse {
+  const { call, directory, payload = {} } = request;
+  const current = requireOrder(request, account, id);
+  const { order, status } = current;
   // A client that lost the first response may retry.
-  if (status === 'valid') return { body: orderReply(directory, known) };
-  if (status !== 'ready') throw new AcmeProblem('orderNotReady', `the order is ${status}: not all identifiers are validated`);
-  const csr = csrOf(payload['csr']);
-  checkNamesOf(csr, order.identifiers);
-  const decision = issued(asked, known, csr);
+  if (status === 'valid') return { body: formatOrder(directory, current) };
+  if (status !== 'ready')
+    throw new AcmeProblem('orderNotReady', `the order is ${status}: not all identifiers are validated`);
+  const csr = parseCsr(payload['csr']);
+  checkCsrNames(csr, order.identifiers);
+  const decision = issueForOrder(request, current, csr);
   const fact = decision.facts?.find((each) => each.type === 'certificateIssued');
   if (fact === undefined) throw new Error('invariant broken: an ACME certificate must be stored');
-  const done = { ...order, serial: fact.serial, deleteAtMs: call.now + finishedOrderKeptMs };
+  const done = { ...order, serial: fact.serial, deleteAtMs: call.now + finalizedOrderRetentionMs };
   return {
     headers: { Location: `${directory.url}/order/${id}` },
-    body: orderReply(directory, { id, order: done, status: 'valid' }),
+    body: formatOrder(directory, { id, order: done, status: 'valid' }),
     facts: [...(decision.facts ?? []), { type: 'acmeOrderChanged', id, order: done }],
     expects: [
       ...(decision.expects ?? []),
-      unchanged(call.state, orderKey(id)),
-      ...order.authorizationIds.map((each) => unchanged(call.state, authorizationKey(each))),
+      expectUnchanged(call.state, orderKey(id)),
+      ...order.authorizationIds.map((each) => expectUnchanged(call.state, authorizationKey(each))),
     ],
   };
 }
 
-function csrOf(encoded: unknown): VerifiedCsr {
-  const der = bytesOf('csr', encoded);
+function parseCsr(encoded: unknown): VerifiedCsr {
+  const der = decodeBase64Url('csr', encoded);
   try {
     if (der.length > csrBytesMax)
       throw new AcmeProblem('badCSR', `the csr must be at most ${csrBytesMax} bytes of DER`);
@@ -60,11 +65,11 @@ function csrOf(encoded: unknown): VerifiedCsr {
 }
 
 /** Checks that the CSR contains exactly the order's identifiers (RFC 8555 §7.4). */
-function checkNamesOf(csr: VerifiedCsr, identifiers: readonly string[]): void {
+function checkCsrNames(csr: VerifiedCsr, identifiers: readonly string[]): void {
   if (csr.uris.length > 0 || csr.others.length > 0)
     throw new AcmeProblem('badCSR', 'the csr must not contain URI or otherName SANs');
   const texts = csr.commonName === undefined || csr.commonName === '' ? csr.names : [csr.commonName, ...csr.names];
-  const found = new Set(csr.ips.map((ip) => `ip:${ipText(shortestIp(ip))}`));
+  const found = new Set(csr.ips.map((ip) => `ip:${formatIpAddress(unmapIpv4(ip))}`));
   for (const text of texts) {
     const isAddress = identifiers.includes(`ip:${text}`);
     found.add(isAddress ? `ip:${text}` : `dns:${parseName(text)?.name ?? text}`);
@@ -73,11 +78,18 @@ function checkNamesOf(csr: VerifiedCsr, identifiers: readonly string[]): void {
     throw new AcmeProblem('badCSR', 'the csr must contain exactly the identifiers of the order');
 }
 
-function issued({ call, directory }: AcmeAsked, { order }: KnownOrder, csr: VerifiedCsr): Decision<PkiFact> {
+function issueForOrder(
+  { call, directory }: AcmeRequest,
+  { order }: OrderWithStatus,
+  csr: VerifiedCsr,
+): Decision<PkiFact> {
   const { role, issuerRef } = directory;
   const { role: rules } = role.profile;
   const type = csr.publicKey.type;
-  if ((rules.key_type !== 'any' && rules.key_type !== type) || csr.publicKey.bits < leastBits(rules.key_bits, type))
+  if (
+    (rules.key_type !== 'any' && rules.key_type !== type) ||
+    csr.publicKey.bits < getMinimumBits(rules.key_bits, type)
+  )
     throw new AcmeProblem(
       'badCSR',
       `the role requires keys of type ${rules.key_type} with at least ${rules.key_bits} bits`,
@@ -86,9 +98,9 @@ function issued({ call, directory }: AcmeAsked, { order }: KnownOrder, csr: Veri
     .map((each) => each.replace(/^\w+:/, ''))
     .find((name) => name.length <= commonNameLengthMax);
   const commonName = csr.commonName === '' ? undefined : csr.commonName;
-  const values = { ...plain, role: role.name, ...(issuerRef === undefined ? {} : { issuer_ref: issuerRef }) };
-  return decideLeaf(call, role, values, {
-    names: namesOf(order.identifiers, commonName ?? (rules.require_cn ? host : undefined)),
+  const values = { ...defaultValues, role: role.name, ...(issuerRef === undefined ? {} : { issuer_ref: issuerRef }) };
+  return decideLeafIssuance(call, role, values, {
+    names: identifiersToNames(order.identifiers, commonName ?? (rules.require_cn ? host : undefined)),
     serialNumber: undefined,
     userIds: [],
     publicKey: csr.publicKey,
@@ -97,10 +109,10 @@ function issued({ call, directory }: AcmeAsked, { order }: KnownOrder, csr: Veri
   });
 }
 
-const leastBits = (bits: number, type: string): number =>
+const getMinimumBits = (bits: number, type: string): number =>
   type === 'rsa' ? Math.max(bits, rsaBitsMin) : type === 'ec' ? bits : 0;
 
-const plain = {
+const defaultValues = {
   common_name: undefined,
   alt_names: [],
   ip_sans: [],
@@ -121,14 +133,18 @@ const plain = {
  * Returns the order's certificate and chain. The root is included only if there is no intermediate, because clients
  * expect at least two certificates.
  */
-export function readCertificate(asked: AcmeAsked, account: KnownAccount, { order_id }: OrderInPath): AcmeAnswer {
-  const { order } = orderOf(asked, account, order_id);
-  const stored = asked.call.state.get(certificateKey(order.serial));
+export function readOrderCertificate(
+  request: AcmeRequest,
+  account: AccountWithId,
+  { order_id }: OrderPathParams,
+): AcmeResponse {
+  const { order } = requireOrder(request, account, order_id);
+  const stored = request.call.state.get(certificateKey(order.serial));
   if (order.serial === '' || stored === undefined) throw new AcmeProblem('malformed', 'the order has no certificate');
   const { certificate, issuerId } = certificateCodec.decode(stored);
-  const chain = issuerOfId(asked.call.state, issuerId)?.chain ?? [];
-  const below = chain.filter(({ isRoot }) => !isRoot);
-  const links = (below.length === 0 ? chain : below).map((link) => link.pem);
+  const chain = findIssuerById(request.call.state, issuerId)?.chain ?? [];
+  const intermediates = chain.filter(({ isRoot }) => !isRoot);
+  const links = (intermediates.length === 0 ? chain : intermediates).map((link) => link.pem);
   const body = Buffer.from(`${[pem('CERTIFICATE', certificate), ...links].join('\n')}\n`);
   return { raw: { contentType: 'application/pem-certificate-chain', body } };
 }

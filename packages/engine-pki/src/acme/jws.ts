@@ -37,19 +37,19 @@ const malformed = (detail: string): never => {
   throw new AcmeProblem('malformed', `the request message was malformed: ${detail}`);
 };
 
-export function headerOf({ protected: encoded }: Pick<JwsValues, 'protected'>): JwsHeader {
-  const header = jsonOf('protected', encoded);
+export function parseJwsHeader({ protected: encoded }: Pick<JwsValues, 'protected'>): JwsHeader {
+  const header = decodeJsonPart('protected', encoded);
   const { alg, url, nonce = '', kid, jwk } = header;
   if (typeof alg !== 'string' || typeof url !== 'string' || typeof nonce !== 'string')
     return malformed('the protected header must have the strings alg, url and nonce');
   if ((kid === undefined) === (jwk === undefined)) return malformed('the protected header must have either kid or jwk');
   if (kid !== undefined && typeof kid !== 'string') return malformed('kid must be a string');
   if (header['crit'] !== undefined) return malformed('crit is not supported');
-  return { alg, url, nonce, kid, jwk: jwk === undefined ? undefined : keyOf(jwk) };
+  return { alg, url, nonce, kid, jwk: jwk === undefined ? undefined : parseJwk(jwk) };
 }
 
 /** Throws an `AcmeProblem` if the algorithm does not suit the key or the signature is invalid. */
-export async function checkSignature(
+export async function verifyJwsSignature(
   values: JwsValues,
   { alg }: Pick<JwsHeader, 'alg'>,
   { key, algorithms }: AcmeKey,
@@ -62,7 +62,7 @@ export async function checkSignature(
 
 async function verifyJws(values: JwsValues, key: KeyObject | Uint8Array, algorithm: string): Promise<boolean> {
   // RFC 8555 forbids base64 padding (section 6.1) and an unprotected header (section 6.2), which jose accepts.
-  bytesOf('signature', values.signature);
+  decodeBase64Url('signature', values.signature);
   const jws = { protected: values.protected, payload: values.payload, signature: values.signature };
   try {
     await flattenedVerify(jws, key, { algorithms: [algorithm] });
@@ -74,30 +74,30 @@ async function verifyJws(values: JwsValues, key: KeyObject | Uint8Array, algorit
 }
 
 /** Decodes the payload. Returns undefined for POST-as-GET, whose payload is empty (RFC 8555 §6.3). */
-export function payloadOf({ payload }: Pick<JwsValues, 'payload'>): Json | undefined {
-  return payload === '' ? undefined : jsonOf('payload', payload);
+export function parseJwsPayload({ payload }: Pick<JwsValues, 'payload'>): Json | undefined {
+  return payload === '' ? undefined : decodeJsonPart('payload', payload);
 }
 
-export function jsonOf(what: string, encoded: string): Json {
-  const text = bytesOf(what, encoded).toString('utf8');
+export function decodeJsonPart(field: string, encoded: string): Json {
+  const text = decodeBase64Url(field, encoded).toString('utf8');
   try {
     const value: unknown = JSON.parse(text);
-    return isObject(value) ? value : malformed(`${what} must be an object`);
+    return isObject(value) ? value : malformed(`${field} must be an object`);
   } catch (cause) {
     if (cause instanceof AcmeProblem) throw cause;
-    return malformed(`${what} is not JSON`);
+    return malformed(`${field} is not JSON`);
   }
 }
 
-export function bytesOf(what: string, encoded: unknown): Buffer {
-  if (typeof encoded !== 'string' || !/^[A-Za-z0-9_-]*$/.test(encoded)) return malformed(`${what} is not base64url`);
+export function decodeBase64Url(field: string, encoded: unknown): Buffer {
+  if (typeof encoded !== 'string' || !/^[A-Za-z0-9_-]*$/.test(encoded)) return malformed(`${field} is not base64url`);
   return Buffer.from(encoded, 'base64url');
 }
 
 const curves: { readonly [name: string]: string } = { 'P-256': 'ES256', 'P-384': 'ES384', 'P-521': 'ES512' };
 
 /** Parses a public JWK. Rejects private keys, weak keys and unsupported key types. */
-export function keyOf(jwk: unknown): AcmeKey {
+export function parseJwk(jwk: unknown): AcmeKey {
   if (!isObject(jwk)) return malformed('jwk must be an object');
   const text = (name: string): string => {
     const value = jwk[name];
@@ -105,16 +105,16 @@ export function keyOf(jwk: unknown): AcmeKey {
   };
   if (jwk['d'] !== undefined || jwk['k'] !== undefined) return malformed('jwk must not contain a private key');
   const { kty, crv } = jwk;
-  if (kty === 'RSA') return imported({ e: text('e'), kty, n: text('n') }, ['RS256']);
-  if (kty === 'OKP' && crv === 'Ed25519') return imported({ crv, kty, x: text('x') }, ['EdDSA']);
+  if (kty === 'RSA') return importJwk({ e: text('e'), kty, n: text('n') }, ['RS256']);
+  if (kty === 'OKP' && crv === 'Ed25519') return importJwk({ crv, kty, x: text('x') }, ['EdDSA']);
   const algorithm = typeof crv === 'string' && Object.hasOwn(curves, crv) ? curves[crv] : undefined;
   if (kty !== 'EC' || typeof crv !== 'string' || algorithm === undefined)
     throw new AcmeProblem('badPublicKey', 'the key must be RSA, Ed25519, or EC on P-256, P-384 or P-521');
-  return imported({ crv, kty, x: text('x'), y: text('y') }, [algorithm]);
+  return importJwk({ crv, kty, x: text('x'), y: text('y') }, [algorithm]);
 }
 
 /** Imports a JWK. `members` must be sorted by name, as the thumbprint requires. */
-function imported(members: { readonly [name: string]: string }, algorithms: readonly string[]): AcmeKey {
+function importJwk(members: { readonly [name: string]: string }, algorithms: readonly string[]): AcmeKey {
   let key: KeyObject;
   try {
     key = parseUntrustedPublicKey({ jwk: members }, 'jwk');
@@ -127,12 +127,12 @@ function imported(members: { readonly [name: string]: string }, algorithms: read
   return { json: JSON.stringify(members), key, algorithms };
 }
 
-export const storedKey = (json: string): AcmeKey => keyOf(JSON.parse(json));
+export const parseStoredJwk = (json: string): AcmeKey => parseJwk(JSON.parse(json));
 
 /** Returns the base64url SHA-256 thumbprint of a canonical JWK (RFC 7638). */
-export const thumbprintOf = (json: string): string => createHash('sha256').update(json).digest('base64url');
+export const computeJwkThumbprint = (json: string): string => createHash('sha256').update(json).digest('base64url');
 
 /** Checks the HMAC of an external account binding (RFC 8555 §7.3.4) in constant time. */
-export async function isBoundBy(values: JwsValues, key: Uint8Array): Promise<boolean> {
+export async function hasValidBindingMac(values: JwsValues, key: Uint8Array): Promise<boolean> {
   return await verifyJws(values, key, 'HS256');
 }

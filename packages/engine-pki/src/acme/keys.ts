@@ -12,15 +12,15 @@ export const thumbprintPrefix = 'acme/thumbprint/';
 /** Stores an order. Also identifies the scheduled job that deletes it. */
 export const orderKey = (id: string): string => `${orderPrefix}${id}`;
 export const orderPrefix = 'acme/order/';
-export const orderOfAccountKey = (accountId: string, id: string): string => `${ordersOfAccount(accountId)}${id}`;
-export const ordersOfAccount = (accountId: string): string => `${accountOrdersPrefix}${accountId}/`;
+export const accountOrderKey = (accountId: string, id: string): string => `${ordersByAccountPrefix(accountId)}${id}`;
+export const ordersByAccountPrefix = (accountId: string): string => `${accountOrdersPrefix}${accountId}/`;
 export const accountOrdersPrefix = 'acme/orders-of/';
 /** Stores an authorization. Also identifies the scheduled job that validates its challenge. */
 export const authorizationKey = (id: string): string => `${authorizationPrefix}${id}`;
 export const authorizationPrefix = 'acme/authorization/';
 /** Maps a certificate's serial number to the ID of the account that ordered it. */
-export const ordererKey = (serial: string): string => `acme/orderer/${serial}`;
+export const certificateOwnerKey = (serial: string): string => `acme/orderer/${serial}`;
 /** Identifies the scheduled job that deletes the used nonces that expire in the given hour. */
-export const spentHourKey = (hour: number): string => `acme/nonces/${hour}`;
+export const nonceCleanupKey = (hour: number): string => `acme/nonces/${hour}`;
 export const spentNoncePrefix = (hour: number): string => `acme/nonce/${hour}/`;
 export const spentNonceKey = (hour: number, nonce: string): string => `${spentNoncePrefix(hour)}${nonce}`;

@@ -1,9 +1,9 @@
 // ACME limits and the reasons for them.
 
 /** Lifetime of a nonce. Clients normally use one within seconds. */
-export const nonceLifeMs: number = 3600_000;
+export const nonceLifetimeMs: number = 3600_000;
 /** Maximum expired nonces deleted in one transaction. */
-export const forgottenNoncesMax = 2_000;
+export const nonceCleanupBatchMax = 2_000;
 
 /** Maximum identifiers per order, the same as Let's Encrypt. */
 export const identifiersMax = 100;
@@ -20,24 +20,24 @@ export const accountOrdersMax = 5_000;
 export const evictionCandidatesMax = 64;
 
 /** Time allowed to finalize an order: one day, as in Vault. */
-export const orderLifeMs: number = 24 * 3600_000;
-export const orderKeptMs: number = 48 * 3600_000;
+export const orderLifetimeMs: number = 24 * 3600_000;
+export const orderRetentionMs: number = 48 * 3600_000;
 /**
  * Retention of a finalized order. It is short because clients fetch the certificate at once, and a large fleet that
  * renews often would otherwise fill the mount.
  */
-export const finishedOrderKeptMs = 3600_000;
+export const finalizedOrderRetentionMs = 3600_000;
 
 /** Maximum validation attempts per challenge. A few suffice, because clients check DNS propagation first. */
-export const challengeTriesMax = 5;
+export const challengeAttemptsMax = 5;
 /** Delay before the first validation retry. It doubles after each attempt. */
-export const challengePauseMs = 1_000;
+export const challengeRetryDelayMs = 1_000;
 /** Timeout for one network request during validation, longer than the default timeouts of DNS clients. */
 export const challengeTimeoutMs = 10_000;
 /** Timeout for one validation attempt including redirects, well below the one-minute limit on scheduled jobs. */
-export const challengeLookMs = 20_000;
+export const challengeAttemptTimeoutMs = 20_000;
 /** Maximum size of an HTTP-01 response, which contains only a token, a dot and a thumbprint. */
-export const challengeAnswerMax = 1_024;
+export const challengeResponseBytesMax = 1_024;
 export const redirectsMax = 5;
 
 /** Maximum lifetime of an ACME certificate: 90 days, as in Vault. */
@@ -49,4 +49,4 @@ export const jwsTextMax = 65_536;
 /** Maximum unused external account bindings per mount. */
 export const bindingsMax = 10_000;
 /** Interval at which clients should poll for renewal information (RFC 9773 §4.3). */
-export const renewalAskedSeconds: number = 6 * 3600;
+export const renewalPollIntervalSeconds: number = 6 * 3600;

@@ -5,19 +5,19 @@ import { connect } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from '@lockstep/x509/der-reader';
-import { ipBytes, isWithin, type Network, networkOf } from '@lockstep/x509/general-names';
+import { parseIpAddress, isIpInNetwork, type IpNetwork, parseIpNetwork } from '@lockstep/x509/general-names';
 import { acmeIdentifier } from '@lockstep/x509/oids';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { challengeAnswerMax, challengeTimeoutMs, redirectsMax } from './limits.ts';
+import { challengeResponseBytesMax, challengeTimeoutMs, redirectsMax } from './limits.ts';
 import type { AcmeConfig } from '../facts.generated.ts';
 
-export interface Proof {
+export interface ChallengeParams {
   /** Hostname or IP address to validate. */
   readonly name: string;
   readonly isAddress: boolean;
   readonly token: string;
   /** Expected key authorization (RFC 8555 §8.1). `digest` is its SHA-256 hash. */
-  readonly wanted: string;
+  readonly keyAuthorization: string;
   readonly digest: Buffer;
   readonly config: AcmeConfig;
   /** Aborts when the validation attempt times out. */
@@ -25,94 +25,98 @@ export interface Proof {
 }
 
 /** ACME error type and detail of a failed validation. */
-export interface NoProof {
+export interface ChallengeError {
   readonly type: string;
   readonly detail: string;
 }
-const no = (type: string, detail: string): NoProof => ({ type, detail });
+const createError = (type: string, detail: string): ChallengeError => ({ type, detail });
 
-export async function lookAtDns({ name, digest, config }: Proof): Promise<NoProof | undefined> {
+export async function validateDns01({ name, digest, config }: ChallengeParams): Promise<ChallengeError | undefined> {
   const record = `_acme-challenge.${name}`;
   try {
-    const found = await resolverOf(config).resolveTxt(record);
+    const found = await createResolver(config).resolveTxt(record);
     const wanted = digest.toString('base64url');
     if (found.some((parts) => parts.join('') === wanted)) return undefined;
-    return no('incorrectResponse', `the TXT records of ${record} do not have the expected value`);
+    return createError('incorrectResponse', `the TXT records of ${record} do not have the expected value`);
   } catch (cause) {
-    return no('dns', `${record} has no TXT record${codeOf(cause)}`);
+    return createError('dns', `${record} has no TXT record${formatErrorCode(cause)}`);
   }
 }
 
-function resolverOf({ dnsResolver }: AcmeConfig): Resolver {
+function createResolver({ dnsResolver }: AcmeConfig): Resolver {
   const resolver = new Resolver({ timeout: challengeTimeoutMs / 4, tries: 2 });
   if (dnsResolver !== '') resolver.setServers([dnsResolver]);
   return resolver;
 }
 
 /** Formats the system error code. Omits the error message, which could reveal details of the internal network. */
-function codeOf(cause: unknown): string {
+function formatErrorCode(cause: unknown): string {
   const isCoded = cause instanceof Error && 'code' in cause && typeof cause.code === 'string';
   return isCoded ? ` (${String(cause.code)})` : '';
 }
 
-export async function lookAtHttp(call: Call, proof: Proof): Promise<NoProof | undefined> {
-  let url = new URL(`http://${hostOf(proof.name)}/.well-known/acme-challenge/${proof.token}`);
-  for (let hop = 0; hop <= redirectsMax && !proof.signal.aborted; hop++) {
+export async function validateHttp01(call: Call, challenge: ChallengeParams): Promise<ChallengeError | undefined> {
+  let url = new URL(`http://${formatHost(challenge.name)}/.well-known/acme-challenge/${challenge.token}`);
+  for (let hop = 0; hop <= redirectsMax && !challenge.signal.aborted; hop++) {
     // A redirect could target the node's internal network or another service's port.
     if (url.protocol !== 'http:' || url.port !== '')
-      return no('connection', `${url.origin} does not use http on port 80`);
-    const address = await addressOf(url.hostname.replaceAll(/[[\]]/g, ''), proof.config);
+      return createError('connection', `${url.origin} does not use http on port 80`);
+    const address = await resolveAllowedAddress(url.hostname.replaceAll(/[[\]]/g, ''), challenge.config);
     if (typeof address !== 'string') return address;
-    const pinned = `http://${hostOf(address)}${url.pathname}${url.search}`;
+    const pinned = `http://${formatHost(address)}${url.pathname}${url.search}`;
     try {
       const headers = { host: url.host, accept: '*/*' };
-      const bounds = { answerBytesMax: challengeAnswerMax, timeoutMs: challengeTimeoutMs };
-      const answer = await call.fetch(pinned, { headers, ...bounds });
-      const location = answer.status >= 300 && answer.status < 400 ? answer.headers.get('location') : null;
+      const bounds = { responseBytesMax: challengeResponseBytesMax, timeoutMs: challengeTimeoutMs };
+      const response = await call.fetch(pinned, { headers, ...bounds });
+      const location = response.status >= 300 && response.status < 400 ? response.headers.get('location') : null;
       const next = location === null ? null : URL.parse(location, url.href);
-      if (next === null) return await checkAnswer(answer, url, proof);
+      if (next === null) return await checkResponse(response, url, challenge);
       url = next;
     } catch (cause) {
       if (!(cause instanceof LockstepError)) throw cause;
-      return no('connection', `no response from ${url.host}`);
+      return createError('connection', `no response from ${url.host}`);
     }
   }
-  return no('connection', `${proof.name} redirects more than ${redirectsMax} times`);
+  return createError('connection', `${challenge.name} redirects more than ${redirectsMax} times`);
 }
 
-const hostOf = (address: string): string => (address.includes(':') ? `[${address}]` : address);
+const formatHost = (address: string): string => (address.includes(':') ? `[${address}]` : address);
 
-async function checkAnswer(answer: Response, url: URL, { wanted }: Proof): Promise<NoProof | undefined> {
-  if (answer.status !== 200) return no('unauthorized', `${url.href} returned status ${answer.status}`);
-  const isRight = (await answer.text()).trimEnd() === wanted;
-  return isRight ? undefined : no('incorrectResponse', `${url.href} does not have the expected content`);
+async function checkResponse(
+  response: Response,
+  url: URL,
+  { keyAuthorization: wanted }: ChallengeParams,
+): Promise<ChallengeError | undefined> {
+  if (response.status !== 200) return createError('unauthorized', `${url.href} returned status ${response.status}`);
+  const isRight = (await response.text()).trimEnd() === wanted;
+  return isRight ? undefined : createError('incorrectResponse', `${url.href} does not have the expected content`);
 }
 
 /** Resolves a name to an allowed IP address. Callers connect to that address, which prevents DNS rebinding. */
-async function addressOf(name: string, config: AcmeConfig): Promise<string | NoProof> {
+async function resolveAllowedAddress(name: string, config: AcmeConfig): Promise<string | ChallengeError> {
   let found: readonly string[];
   try {
-    found = isIP(name) === 0 ? await resolved(name, config) : [name];
+    found = isIP(name) === 0 ? await resolveAddresses(name, config) : [name];
   } catch (cause) {
-    return no('dns', `${name} has no address${codeOf(cause)}`);
+    return createError('dns', `${name} has no address${formatErrorCode(cause)}`);
   }
-  const allowed = found.find((address) => mayLeadTo(address, config));
-  return allowed ?? no('connection', `${name} resolves to an address that is not allowed for challenges`);
+  const allowed = found.find((address) => isAllowedAddress(address, config));
+  return allowed ?? createError('connection', `${name} resolves to an address that is not allowed for challenges`);
 }
 
-async function resolved(name: string, config: AcmeConfig): Promise<readonly string[]> {
+async function resolveAddresses(name: string, config: AcmeConfig): Promise<readonly string[]> {
   if (config.dnsResolver === '') return (await lookup(name, { all: true })).map(({ address }) => address);
-  const resolver = resolverOf(config);
-  const [four, six] = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
-  const found = [four, six].flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
-  if (found.length === 0 && four.status === 'rejected') throw four.reason;
+  const resolver = createResolver(config);
+  const [ipv4, ipv6] = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
+  const found = [ipv4, ipv6].flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
+  if (found.length === 0 && ipv4.status === 'rejected') throw ipv4.reason;
   return found;
 }
 
 /**
  * Networks blocked by default to prevent SSRF: loopback, link-local, cloud metadata, multicast and reserved addresses.
  */
-const forbidden: readonly Network[] = [
+const blockedNetworks: readonly IpNetwork[] = [
   '0.0.0.0/8',
   '127.0.0.0/8',
   '169.254.0.0/16',
@@ -131,38 +135,41 @@ const forbidden: readonly Network[] = [
   '64:ff9b:1::/48',
   '2002::/16',
 ]
-  .map(networkOf)
+  .map(parseIpNetwork)
   .filter((network) => network !== undefined);
 
-function mayLeadTo(address: string, { challengeNetworks }: AcmeConfig): boolean {
-  const bytes = ipBytes(address);
+function isAllowedAddress(address: string, { challengeNetworks }: AcmeConfig): boolean {
+  const bytes = parseIpAddress(address);
   if (bytes === undefined) return false;
-  if (challengeNetworks.length === 0) return !forbidden.some((network) => isWithin(bytes, network));
+  if (challengeNetworks.length === 0) return !blockedNetworks.some((network) => isIpInNetwork(bytes, network));
   return challengeNetworks.some((text) => {
-    const network = networkOf(text);
-    return network !== undefined && isWithin(bytes, network);
+    const network = parseIpNetwork(text);
+    return network !== undefined && isIpInNetwork(bytes, network);
   });
 }
 
 /**
  * Checks that the certificate served for the `acme-tls/1` protocol contains the key authorization digest (RFC 8737).
  */
-export async function lookAtTls(proof: Proof): Promise<NoProof | undefined> {
-  const address = await addressOf(proof.name, proof.config);
+export async function validateTlsAlpn01(challenge: ChallengeParams): Promise<ChallengeError | undefined> {
+  const address = await resolveAllowedAddress(challenge.name, challenge.config);
   if (typeof address !== 'string') return address;
-  const servername = proof.isAddress ? arpaName(address) : proof.name;
-  const shown = await shownCertificate({ host: address, servername }, proof.signal);
-  if (shown === undefined) return no('tls', `${proof.name} presented no certificate for acme-tls/1 on port 443`);
-  return hasDigest(shown, proof) ? undefined : no('incorrectResponse', `${proof.name} presented an incorrect challenge certificate`);
+  const servername = challenge.isAddress ? toReverseDnsName(address) : challenge.name;
+  const shown = await fetchPeerCertificate({ host: address, servername }, challenge.signal);
+  if (shown === undefined)
+    return createError('tls', `${challenge.name} presented no certificate for acme-tls/1 on port 443`);
+  return hasDigest(shown, challenge)
+    ? undefined
+    : createError('incorrectResponse', `${challenge.name} presented an incorrect challenge certificate`);
 }
 
-function shownCertificate(
-  to: { readonly host: string; readonly servername: string },
+function fetchPeerCertificate(
+  target: { readonly host: string; readonly servername: string },
   signal: AbortSignal,
 ): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     // The challenge certificate is self-signed, so only its content is checked.
-    const socket = connect({ ...to, port: 443, ALPNProtocols: ['acme-tls/1'], rejectUnauthorized: false });
+    const socket = connect({ ...target, port: 443, ALPNProtocols: ['acme-tls/1'], rejectUnauthorized: false });
     const end = (certificate?: Buffer): void => {
       resolve(certificate);
       socket.destroy();
@@ -178,7 +185,7 @@ function shownCertificate(
   });
 }
 
-function hasDigest(der: Buffer, { name, isAddress, digest }: Proof): boolean {
+function hasDigest(der: Buffer, { name, isAddress, digest }: ChallengeParams): boolean {
   try {
     const { extensions, names } = parseCertificate(der, 'certificate');
     const extension = extensions.find(({ id }) => acmeIdentifier.equals(id));
@@ -194,8 +201,8 @@ function hasDigest(der: Buffer, { name, isAddress, digest }: Proof): boolean {
 }
 
 /** Converts an IP address to its reverse DNS name, for use in SNI (RFC 8738 §6). */
-function arpaName(address: string): string {
-  const bytes = ipBytes(address) ?? new Uint8Array(0);
+function toReverseDnsName(address: string): string {
+  const bytes = parseIpAddress(address) ?? new Uint8Array(0);
   if (bytes.length === 4) return `${[...bytes].toReversed().join('.')}.in-addr.arpa`;
   return `${Buffer.from(bytes).toString('hex').split('').toReversed().join('.')}.ip6.arpa`;
 }

@@ -1,37 +1,37 @@
 // A nonce carries its expiry time and a MAC, so any node can issue and verify it. A nonce used for a write is stored
 // until it expires. Reads may be replayed and need no log entry.
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { Call, Expect } from '@lockstep/contract/engine';
+import type { Call, Expectation } from '@lockstep/contract/engine';
 import type { AcmeFact } from './facts.ts';
 import { spentNonceKey } from './keys.ts';
-import { nonceLifeMs } from './limits.ts';
+import { nonceLifetimeMs } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import type { AcmeConfig } from '../facts.generated.ts';
 
 const randomBytes = 12;
 const macBytes = 16;
 
-export function newNonce(call: Pick<Call, 'now' | 'random'>, { nonceKey }: AcmeConfig): string {
+export function generateNonce(call: Pick<Call, 'now' | 'random'>, { nonceKey }: AcmeConfig): string {
   const head = Buffer.alloc(6 + randomBytes);
-  head.writeUIntBE(call.now + nonceLifeMs, 0, 6);
+  head.writeUIntBE(call.now + nonceLifetimeMs, 0, 6);
   call.random(randomBytes).copy(head, 6);
-  return Buffer.concat([head, macOf(nonceKey, head)]).toString('base64url');
+  return Buffer.concat([head, computeMac(nonceKey, head)]).toString('base64url');
 }
 
-const macOf = (key: Uint8Array, head: Uint8Array): Buffer =>
+const computeMac = (key: Uint8Array, head: Uint8Array): Buffer =>
   createHmac('sha256', key).update('acme nonce').update(head).digest().subarray(0, macBytes);
 
 /** The fact that marks a nonce as used, and the expectation that it was unused before. */
 export interface SpentNonce {
   readonly fact: AcmeFact;
-  readonly expect: Expect;
+  readonly expect: Expectation;
 }
 
 /**
  * Returns the changes that mark a nonce as used. Throws `badNonce` if it is forged, expired or already used, so the
  * client retries.
  */
-export function takeNonce(
+export function consumeNonce(
   call: Pick<Call, 'now' | 'state' | 'cluster'>,
   { nonceKey }: AcmeConfig,
   nonce: string,
@@ -39,11 +39,11 @@ export function takeNonce(
   const bytes = Buffer.from(nonce, 'base64url');
   const head = bytes.subarray(0, 6 + randomBytes);
   const mac = bytes.subarray(6 + randomBytes);
-  const isOurs = mac.length === macBytes && timingSafeEqual(mac, macOf(nonceKey, head));
-  const endsMs = isOurs ? head.readUIntBE(0, 6) : 0;
-  const hour = Math.floor(endsMs / 3600_000);
+  const isAuthentic = mac.length === macBytes && timingSafeEqual(mac, computeMac(nonceKey, head));
+  const expiresMs = isAuthentic ? head.readUIntBE(0, 6) : 0;
+  const hour = Math.floor(expiresMs / 3600_000);
   const key = spentNonceKey(hour, nonce);
-  const isExpired = endsMs < call.now || endsMs - nonceLifeMs < call.cluster.rollback().timeMs;
+  const isExpired = expiresMs < call.now || expiresMs - nonceLifetimeMs < call.cluster.rollback().timeMs;
   if (isExpired || call.state.get(key) !== undefined || bytes.toString('base64url') !== nonce)
     throw new AcmeProblem('badNonce', 'the nonce is invalid, expired or already used');
   return { fact: { type: 'acmeNonceConsumed', nonce, hour }, expect: { kind: 'absent', key } };

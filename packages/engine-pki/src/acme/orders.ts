@@ -1,35 +1,37 @@
 // Orders and authorizations (RFC 8555 §7.4, §7.5).
-import { type Call, unchanged } from '@lockstep/contract/engine';
+import { type Call, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
-import { ipBytes, ipText } from '@lockstep/x509/general-names';
+import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
 import { parseName } from '@lockstep/x509/hostnames';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { isoTime } from '../iso-time.ts';
-import { type AskedNames, checkNames } from '../roles/name-rules.ts';
-import type { FoundRole } from '../roles/role-profile.ts';
-import type { AcmeAnswer, AcmeAsked, KnownAccount } from './acme-request.ts';
+import { formatIsoTime } from '../iso-time.ts';
+import { type RequestedNames, checkNames } from '../roles/name-rules.ts';
+import type { ResolvedRole } from '../roles/role-profile.ts';
+import type { AcmeResponse, AcmeRequest, AccountWithId } from './acme-request.ts';
 import { reserveOrder } from './capacity.ts';
-import type { Directory } from './directory.ts';
+import type { AcmeDirectory } from './directory.ts';
 import type { AcmeFact } from './facts.ts';
 import { authorizationKey, orderKey } from './keys.ts';
-import { identifiersMax, orderLifeMs } from './limits.ts';
-import { AcmeProblem, problemType } from './problem.ts';
+import { identifiersMax, orderLifetimeMs } from './limits.ts';
+import { AcmeProblem, formatProblemType } from './problem.ts';
 import { type AcmeAuthorization, acmeAuthorizationCodec, type AcmeOrder, acmeOrderCodec } from '../facts.generated.ts';
 
-export async function newOrder(asked: AcmeAsked, { id: accountId }: KnownAccount): Promise<AcmeAnswer> {
-  const { call, directory, payload = {} } = asked;
+export async function createOrder(request: AcmeRequest, { id: accountId }: AccountWithId): Promise<AcmeResponse> {
+  const { call, directory, payload = {} } = request;
   if (payload['notBefore'] !== undefined || payload['notAfter'] !== undefined)
     throw new AcmeProblem(
       'malformed',
       'notBefore and notAfter are not supported: the role determines the validity period',
     );
-  const identifiers = identifiersOf(payload['identifiers']);
-  refuseForbidden(identifiers, directory.role);
+  const identifiers = parseIdentifiers(payload['identifiers']);
+  checkIdentifiersAllowed(identifiers, directory.role);
   const eviction = await reserveOrder(call, accountId);
-  const expiresMs = call.now + orderLifeMs;
-  const authorizations = identifiers.map((identifier) => newAuthorization(call, identifier, { accountId, expiresMs }));
+  const expiresMs = call.now + orderLifetimeMs;
+  const authorizations = identifiers.map((identifier) =>
+    createAuthorization(call, identifier, { accountId, expiresMs }),
+  );
   const id = generateUuid(call.random);
   const order: AcmeOrder = {
     accountId,
@@ -44,26 +46,26 @@ export async function newOrder(asked: AcmeAsked, { id: accountId }: KnownAccount
   return {
     status: 201,
     headers: { Location: `${directory.url}/order/${id}` },
-    body: orderReply(directory, { id, order, status: 'pending' }),
+    body: formatOrder(directory, { id, order, status: 'pending' }),
     facts: [...eviction.facts, ...authorizations.map((each) => each.fact), { type: 'acmeOrderChanged', id, order }],
     expects: eviction.expects,
   };
 }
 
 /** Parses and deduplicates identifiers into canonical strings such as `dns:*.example.com` or `ip:10.0.0.1`. */
-function identifiersOf(raw: unknown): readonly string[] {
+function parseIdentifiers(raw: unknown): readonly string[] {
   if (!Array.isArray(raw) || raw.length === 0 || raw.length > identifiersMax)
     throw new AcmeProblem('malformed', `identifiers must be a list of 1 to ${identifiersMax} entries`);
-  return [...new Set(raw.map(identifierOf))];
+  return [...new Set(raw.map(parseIdentifier))];
 }
 
-function identifierOf(raw: unknown): string {
+function parseIdentifier(raw: unknown): string {
   const { type, value } = isObject(raw) ? raw : {};
   if (typeof value !== 'string') throw new AcmeProblem('malformed', 'an identifier must have a type and a value');
   if (type === 'ip') {
-    const bytes = ipBytes(value);
+    const bytes = parseIpAddress(value);
     if (bytes === undefined) throw new AcmeProblem('malformed', `${value} is not an IP address`);
-    return `ip:${ipText(bytes)}`;
+    return `ip:${formatIpAddress(bytes)}`;
   }
   if (type !== 'dns') throw new AcmeProblem('unsupportedIdentifier', 'identifiers must be of the type dns or ip');
   const name = parseName(value);
@@ -72,13 +74,13 @@ function identifierOf(raw: unknown): string {
 }
 
 /** Converts order identifiers to the names to request in the certificate. */
-export function namesOf(identifiers: readonly string[], commonName: string | undefined): AskedNames {
+export function identifiersToNames(identifiers: readonly string[], commonName: string | undefined): RequestedNames {
   const values = (type: string): readonly string[] =>
     identifiers.filter((each) => each.startsWith(type)).map((each) => each.slice(type.length));
   return {
     commonName,
     names: values('dns:'),
-    ips: values('ip:').flatMap((text) => ipBytes(text) ?? []),
+    ips: values('ip:').flatMap((text) => parseIpAddress(text) ?? []),
     uris: [],
     others: [],
     excludesCommonName: false,
@@ -86,16 +88,19 @@ export function namesOf(identifiers: readonly string[], commonName: string | und
 }
 
 /** Rejects identifiers that the role forbids, before the client attempts a challenge. */
-function refuseForbidden(identifiers: readonly string[], { profile }: FoundRole): void {
+function checkIdentifiersAllowed(identifiers: readonly string[], { profile }: ResolvedRole): void {
   try {
-    checkNames(namesOf(identifiers, undefined), { ...profile.names, role: { ...profile.role, require_cn: false } });
+    checkNames(identifiersToNames(identifiers, undefined), {
+      ...profile.names,
+      role: { ...profile.role, require_cn: false },
+    });
   } catch (cause) {
     if (cause instanceof LockstepError) throw new AcmeProblem('rejectedIdentifier', cause.message);
     throw cause;
   }
 }
 
-function newAuthorization(
+function createAuthorization(
   call: Call,
   identifier: string,
   { accountId, expiresMs }: Pick<AcmeAuthorization, 'accountId' | 'expiresMs'>,
@@ -114,44 +119,44 @@ function newAuthorization(
   return { id, fact: { type: 'acmeAuthorizationChanged', id, authorization, nextAttemptMs: 0 } };
 }
 
-export interface KnownOrder {
+export interface OrderWithStatus {
   readonly id: string;
   readonly order: AcmeOrder;
   readonly status: string;
 }
 
 /** Loads an order of the account. Another account's order is reported as missing. */
-export function orderOf({ call }: AcmeAsked, account: KnownAccount, id: string): KnownOrder {
+export function requireOrder({ call }: AcmeRequest, account: AccountWithId, id: string): OrderWithStatus {
   const stored = call.state.get(orderKey(id));
   const order = stored === undefined ? undefined : acmeOrderCodec.decode(stored);
   if (order?.accountId !== account.id) throw new AcmeProblem('malformed', 'there is no such order');
-  return { id, order, status: orderStatus(call, order) };
+  return { id, order, status: getOrderStatus(call, order) };
 }
 
 /** Derives the order's status from its authorizations (RFC 8555 §7.1.6), so the status is never stored. */
-function orderStatus(call: Pick<Call, 'state' | 'now'>, order: AcmeOrder): string {
+function getOrderStatus(call: Pick<Call, 'state' | 'now'>, order: AcmeOrder): string {
   if (order.serial !== '') return 'valid';
-  const statuses = order.authorizationIds.map((id) => authorizationWith(call.state, id)?.status);
+  const statuses = order.authorizationIds.map((id) => findAuthorization(call.state, id)?.status);
   if (order.expiresMs <= call.now || statuses.some((status) => status !== 'pending' && status !== 'valid'))
     return 'invalid';
   return statuses.every((status) => status === 'valid') ? 'ready' : 'pending';
 }
 
-export function authorizationWith(state: Pick<ReadableState, 'get'>, id: string): AcmeAuthorization | undefined {
+export function findAuthorization(state: Pick<ReadableState, 'get'>, id: string): AcmeAuthorization | undefined {
   const stored = state.get(authorizationKey(id));
   return stored === undefined ? undefined : acmeAuthorizationCodec.decode(stored);
 }
 
-const identifierReply = (identifier: string): object => ({
+const formatIdentifier = (identifier: string): object => ({
   type: identifier.slice(0, identifier.indexOf(':')),
   value: identifier.slice(identifier.indexOf(':') + 1),
 });
 
-export function orderReply({ url }: Directory, { id, order, status }: KnownOrder): object {
+export function formatOrder({ url }: AcmeDirectory, { id, order, status }: OrderWithStatus): object {
   return {
     status,
-    expires: isoTime(order.expiresMs),
-    identifiers: order.identifiers.map(identifierReply),
+    expires: formatIsoTime(order.expiresMs),
+    identifiers: order.identifiers.map(formatIdentifier),
     authorizations: order.authorizationIds.map((each) => `${url}/authorization/${each}`),
     finalize: `${url}/order/${id}/finalize`,
     ...(order.serial === '' ? {} : { certificate: `${url}/order/${id}/cert` }),
@@ -159,37 +164,37 @@ export function orderReply({ url }: Directory, { id, order, status }: KnownOrder
 }
 
 export function readOrder(
-  asked: AcmeAsked,
-  account: KnownAccount,
+  request: AcmeRequest,
+  account: AccountWithId,
   { order_id }: { readonly order_id: string },
-): AcmeAnswer {
-  return { body: orderReply(asked.directory, orderOf(asked, account, order_id)) };
+): AcmeResponse {
+  return { body: formatOrder(request.directory, requireOrder(request, account, order_id)) };
 }
 
-export interface AuthorizationInPath {
+export interface AuthorizationPathParams {
   readonly auth_id: string;
 }
 
-export function authorizationOf({ call }: AcmeAsked, account: KnownAccount, id: string): AcmeAuthorization {
-  const authorization = authorizationWith(call.state, id);
+export function requireAuthorization({ call }: AcmeRequest, account: AccountWithId, id: string): AcmeAuthorization {
+  const authorization = findAuthorization(call.state, id);
   if (authorization?.accountId !== account.id) throw new AcmeProblem('malformed', 'there is no such authorization');
   return authorization;
 }
 
 /** Reads or deactivates an authorization. */
-export function changeAuthorization(
-  asked: AcmeAsked,
-  account: KnownAccount,
-  { auth_id: id }: AuthorizationInPath,
-): AcmeAnswer {
-  const { call, directory, payload } = asked;
-  const authorization = authorizationOf(asked, account, id);
-  if (payload?.['status'] !== 'deactivated') return { body: authorizationReply(directory, id, authorization) };
+export function updateAuthorization(
+  request: AcmeRequest,
+  account: AccountWithId,
+  { auth_id: id }: AuthorizationPathParams,
+): AcmeResponse {
+  const { call, directory, payload } = request;
+  const authorization = requireAuthorization(request, account, id);
+  if (payload?.['status'] !== 'deactivated') return { body: formatAuthorization(directory, id, authorization) };
   const changed = { ...authorization, status: 'deactivated' };
   return {
-    body: authorizationReply(directory, id, changed),
+    body: formatAuthorization(directory, id, changed),
     facts: [{ type: 'acmeAuthorizationChanged', id, authorization: changed, nextAttemptMs: 0 }],
-    expects: [unchanged(call.state, authorizationKey(id))],
+    expects: [expectUnchanged(call.state, authorizationKey(id))],
   };
 }
 
@@ -197,37 +202,37 @@ export function changeAuthorization(
  * Returns the allowed challenge types. Wildcards require DNS-01 (RFC 8555 §7.1.3), and IP addresses cannot use it (RFC
  * 8738).
  */
-export function challengeKinds({ identifier, isWildcard }: AcmeAuthorization): readonly string[] {
+export function listChallengeTypes({ identifier, isWildcard }: AcmeAuthorization): readonly string[] {
   if (isWildcard) return ['dns-01'];
   return identifier.startsWith('ip:') ? ['http-01', 'tls-alpn-01'] : ['http-01', 'dns-01', 'tls-alpn-01'];
 }
 
-export function authorizationReply(directory: Directory, id: string, authorization: AcmeAuthorization): object {
+export function formatAuthorization(directory: AcmeDirectory, id: string, authorization: AcmeAuthorization): object {
   const { status, identifier, isWildcard, expiresMs, challenge } = authorization;
   // Once the authorization is no longer pending, list only the attempted challenge.
-  const kinds = challengeKinds(authorization).filter((kind) => status === 'pending' || kind === challenge);
+  const kinds = listChallengeTypes(authorization).filter((kind) => status === 'pending' || kind === challenge);
   return {
     status,
-    expires: isoTime(expiresMs),
-    identifier: identifierReply(identifier),
+    expires: formatIsoTime(expiresMs),
+    identifier: formatIdentifier(identifier),
     ...(isWildcard ? { wildcard: true } : {}),
-    challenges: kinds.map((kind) => challengeReply(directory, { id, kind }, authorization)),
+    challenges: kinds.map((kind) => formatChallenge(directory, { id, kind }, authorization)),
   };
 }
 
-export function challengeReply(
-  { url }: Directory,
+export function formatChallenge(
+  { url }: AcmeDirectory,
   { id, kind }: { readonly id: string; readonly kind: string },
   { status, challenge, token, validatedMs, errorType, errorDetail }: AcmeAuthorization,
 ): object {
-  const isTaken = kind === challenge;
-  const isOver = status === 'valid' || status === 'invalid';
+  const isSelected = kind === challenge;
+  const isFinal = status === 'valid' || status === 'invalid';
   return {
     type: kind,
     url: `${url}/challenge/${id}/${kind}`,
-    status: isTaken ? (isOver ? status : 'processing') : 'pending',
+    status: isSelected ? (isFinal ? status : 'processing') : 'pending',
     token,
-    ...(isTaken && validatedMs !== undefined ? { validated: isoTime(validatedMs) } : {}),
-    ...(isTaken && errorType !== '' ? { error: { type: problemType(errorType), detail: errorDetail } } : {}),
+    ...(isSelected && validatedMs !== undefined ? { validated: formatIsoTime(validatedMs) } : {}),
+    ...(isSelected && errorType !== '' ? { error: { type: formatProblemType(errorType), detail: errorDetail } } : {}),
   };
 }

@@ -30,4 +30,4 @@ export const problemStatus = {
   serverInternal: 500,
 } as const;
 
-export const problemType = (kind: string): string => `urn:ietf:params:acme:error:${kind}`;
+export const formatProblemType = (kind: string): string => `urn:ietf:params:acme:error:${kind}`;

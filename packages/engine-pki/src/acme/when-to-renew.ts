@@ -3,43 +3,48 @@
 import type { Call } from '@lockstep/contract/engine';
 import { DerReader } from '@lockstep/x509/der-reader';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { isoTime } from '../iso-time.ts';
+import { formatIsoTime } from '../iso-time.ts';
 import { certificateKey } from '../keys.ts';
 import { certificateCodec } from '../facts.generated.ts';
-import { issuerOfId } from '../issuers/load-issuer.ts';
-import type { AcmeAnswer } from './acme-request.ts';
-import type { Directory } from './directory.ts';
-import { renewalAskedSeconds } from './limits.ts';
+import { findIssuerById } from '../issuers/load-issuer.ts';
+import type { AcmeResponse } from './acme-request.ts';
+import type { AcmeDirectory } from './directory.ts';
+import { renewalPollIntervalSeconds } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 
-export interface RenewalInPath {
+export interface RenewalPathParams {
   readonly certificate_id: string;
 }
 
-export function readRenewalInfo(call: Call, _directory: Directory, { certificate_id: id }: RenewalInPath): AcmeAnswer {
-  const serial = serialOf(id);
+export function readRenewalInfo(
+  call: Call,
+  _directory: AcmeDirectory,
+  { certificate_id: id }: RenewalPathParams,
+): AcmeResponse {
+  const serial = parseSerialFromId(id);
   const stored = serial === undefined ? undefined : call.state.get(certificateKey(serial));
-  const known = stored === undefined ? undefined : certificateCodec.decode(stored);
-  const keyId = known === undefined ? undefined : issuerOfId(call.state, known.issuerId)?.certificate.subjectKeyId;
-  const isNamed = keyId !== undefined && id.startsWith(`${Buffer.from(keyId).toString('base64url')}.`);
-  if (known === undefined || !isNamed) throw new AcmeProblem('malformed', 'there is no such certificate');
-  const { notBeforeMs, notAfterMs } = parseCertificate(known.certificate, 'certificate');
-  const lifeMs = notAfterMs - notBeforeMs;
+  const record = stored === undefined ? undefined : certificateCodec.decode(stored);
+  const keyId =
+    record === undefined ? undefined : findIssuerById(call.state, record.issuerId)?.certificate.subjectKeyId;
+  const matchesIssuer = keyId !== undefined && id.startsWith(`${Buffer.from(keyId).toString('base64url')}.`);
+  if (record === undefined || !matchesIssuer) throw new AcmeProblem('malformed', 'there is no such certificate');
+  const { notBeforeMs, notAfterMs } = parseCertificate(record.certificate, 'certificate');
+  const lifetimeMs = notAfterMs - notBeforeMs;
   // Suggest renewal between two thirds and three quarters of the certificate's lifetime.
   const window =
-    known.revokedAtMs === undefined
-      ? { start: notAfterMs - lifeMs / 3, end: notAfterMs - lifeMs / 4 }
-      : { start: known.revokedAtMs - 1000, end: known.revokedAtMs };
+    record.revokedAtMs === undefined
+      ? { start: notAfterMs - lifetimeMs / 3, end: notAfterMs - lifetimeMs / 4 }
+      : { start: record.revokedAtMs - 1000, end: record.revokedAtMs };
   return {
-    headers: { 'Retry-After': String(renewalAskedSeconds) },
-    body: { suggestedWindow: { start: isoTime(window.start), end: isoTime(window.end) } },
+    headers: { 'Retry-After': String(renewalPollIntervalSeconds) },
+    body: { suggestedWindow: { start: formatIsoTime(window.start), end: formatIsoTime(window.end) } },
   };
 }
 
 /**
  * Extracts the hex serial number from `<authority key identifier>.<serial>`. Both parts are DER content in base64url.
  */
-function serialOf(id: string): string | undefined {
+function parseSerialFromId(id: string): string | undefined {
   const found = /^[A-Za-z0-9_-]+\.([A-Za-z0-9_-]+)$/.exec(id)?.[1];
   if (found === undefined) return undefined;
   const content = Buffer.from(found, 'base64url');

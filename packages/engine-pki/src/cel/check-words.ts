@@ -6,7 +6,7 @@ import { celNamespace } from './messages.ts';
 type Expression = ReturnType<typeof parse>['expr'];
 
 interface Scope {
-  readonly words: ReadonlySet<string>;
+  readonly identifiers: ReadonlySet<string>;
   readonly messages: Registry;
 }
 
@@ -17,31 +17,32 @@ const types =
   );
 
 /** Throws on the first unknown identifier, message type or field. */
-export function checkWords(what: string, expression: Expression | undefined, scope: Scope): true {
-  const within = (inner: Expression | undefined, wider: Scope = scope): true => checkWords(what, inner, wider);
+export function checkCelReferences(label: string, expression: Expression | undefined, scope: Scope): true {
+  const visit = (inner: Expression | undefined, innerScope: Scope = scope): true =>
+    checkCelReferences(label, inner, innerScope);
   const kind = expression?.exprKind;
   switch (kind?.case) {
     case 'identExpr': {
-      const word = kind.value.name.replace(/^\./, '');
-      if (scope.words.has(word) || types.includes(word) || word.startsWith('@')) return true;
-      throw new Error(`${what}: undeclared reference to '${word}'`);
+      const identifier = kind.value.name.replace(/^\./, '');
+      if (scope.identifiers.has(identifier) || types.includes(identifier) || identifier.startsWith('@')) return true;
+      throw new Error(`${label}: undeclared reference to '${identifier}'`);
     }
     case 'selectExpr':
-      return within(kind.value.operand);
+      return visit(kind.value.operand);
     case 'callExpr':
-      for (const argument of kind.value.args) within(argument);
-      return within(kind.value.target);
+      for (const argument of kind.value.args) visit(argument);
+      return visit(kind.value.target);
     case 'listExpr':
-      for (const element of kind.value.elements) within(element);
+      for (const element of kind.value.elements) visit(element);
       return true;
     case 'structExpr':
-      return checkMessage(what, kind.value, scope);
+      return checkMessage(label, kind.value, scope);
     case 'comprehensionExpr': {
       const { iterRange, accuInit, loopCondition, loopStep, result, iterVar, accuVar } = kind.value;
-      const inner = { ...scope, words: new Set([...scope.words, iterVar, accuVar]) };
-      within(iterRange);
-      within(accuInit);
-      for (const part of [loopCondition, loopStep, result]) within(part, inner);
+      const inner = { ...scope, words: new Set([...scope.identifiers, iterVar, accuVar]) };
+      visit(iterRange);
+      visit(accuInit);
+      for (const part of [loopCondition, loopStep, result]) visit(part, inner);
       return true;
     }
     default:
@@ -51,17 +52,15 @@ export function checkWords(what: string, expression: Expression | undefined, sco
 
 type Struct = Extract<Expression['exprKind'], { readonly case: 'structExpr' }>['value'];
 
-function checkMessage(what: string, { messageName, entries }: Struct, scope: Scope): true {
+function checkMessage(label: string, { messageName, entries }: Struct, scope: Scope): true {
   const name = messageName.replace(/^\./, '');
   const message = scope.messages.getMessage(`${celNamespace}.${name}`) ?? scope.messages.getMessage(name);
-  if (name !== '' && message === undefined) throw new Error(`${what}: unknown message type ${name}`);
+  if (name !== '' && message === undefined) throw new Error(`${label}: unknown message type ${name}`);
   for (const { keyKind, value } of entries) {
-    if (keyKind.case === 'mapKey') checkWords(what, keyKind.value, scope);
+    if (keyKind.case === 'mapKey') checkCelReferences(label, keyKind.value, scope);
     else if (message !== undefined && !message.fields.some((field) => field.name === keyKind.value))
-      throw new Error(
-        `${what}: ${name} has no field ${keyKind.value} for leaf certificates`,
-      );
-    checkWords(what, value, scope);
+      throw new Error(`${label}: ${name} has no field ${keyKind.value} for leaf certificates`);
+    checkCelReferences(label, value, scope);
   }
   return true;
 }

@@ -59,7 +59,7 @@ const output: readonly FieldRow[] = [
 ];
 
 /** Key usage names indexed by bit position in Go's `x509.KeyUsage`, as OpenBao uses it. */
-export const usageBits: readonly string[] = [
+export const keyUsagesByBit: readonly string[] = [
   'DigitalSignature',
   'ContentCommitment',
   'KeyEncipherment',
@@ -72,7 +72,7 @@ export const usageBits: readonly string[] = [
 ];
 
 /** Extended key usage names indexed by Go's `x509.ExtKeyUsage` value. */
-export const purposeNumbers: readonly string[] = [
+export const extKeyUsagesByNumber: readonly string[] = [
   'Any',
   'ServerAuth',
   'ClientAuth',
@@ -102,7 +102,7 @@ function message(name: string, fields: readonly FieldRow[], nestedType: MessageR
 }
 
 /** Builds the message registry. Call it only in the CEL process, because it loads the protobuf package. */
-export async function celMessages(): Promise<FileRegistry> {
+export async function loadCelMessageRegistry(): Promise<FileRegistry> {
   const { create, createFileRegistry } = await import('@bufbuild/protobuf');
   const { FileDescriptorSetSchema, file_google_protobuf_timestamp: timestamp } = await import('@bufbuild/protobuf/wkt');
   const file = {
@@ -123,10 +123,13 @@ export async function celMessages(): Promise<FileRegistry> {
         name: 'KeyUsage',
         value: [
           { name: 'KeyUsageUnspecified', number: 0 },
-          ...usageBits.map((name, bit) => ({ name: `KeyUsage${name}`, number: 2 ** bit })),
+          ...keyUsagesByBit.map((name, bit) => ({ name: `KeyUsage${name}`, number: 2 ** bit })),
         ],
       },
-      { name: 'ExtKeyUsage', value: purposeNumbers.map((name, number) => ({ name: `ExtKeyUsage${name}`, number })) },
+      {
+        name: 'ExtKeyUsage',
+        value: extKeyUsagesByNumber.map((name, number) => ({ name: `ExtKeyUsage${name}`, number })),
+      },
     ],
   };
   return createFileRegistry(create(FileDescriptorSetSchema, { file: [timestamp.proto, file] }));

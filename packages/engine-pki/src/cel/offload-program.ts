@@ -1,18 +1,18 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { celMillisecondsMax } from '../limits.ts';
-import type { CelProgram, CelResult, CelWork } from './run-program.ts';
+import type { CelProgram, CelResult, CelTask } from './run-program.ts';
 
 /**
  * Runs a CEL program, or only validates it if `input` is omitted. Throws `invalid-input` if it is invalid, times out or
  * denies the request.
  */
-export async function runProgram(
+export async function evaluateCelProgram(
   call: Pick<Call, 'offload'>,
   program: CelProgram,
-  input?: CelWork['input'],
+  input?: CelTask['input'],
 ): Promise<unknown> {
-  const result = await offloaded(call, {
+  const result = await runIsolated(call, {
     program,
     millisecondsMax: celMillisecondsMax,
     ...(input === undefined ? {} : { input }),
@@ -31,7 +31,7 @@ export async function runProgram(
   }
 }
 
-async function offloaded(call: Pick<Call, 'offload'>, work: CelWork): Promise<CelResult> {
+async function runIsolated(call: Pick<Call, 'offload'>, work: CelTask): Promise<CelResult> {
   try {
     return await call.offload<CelResult>({
       // Keep this file's extension, so that the path works for both source and compiled code.

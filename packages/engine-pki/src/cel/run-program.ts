@@ -1,8 +1,8 @@
 // Runs in a separate process with memory and time limits (see `isIsolated` in Call.offload).
 import { runInNewContext } from 'node:vm';
 import type { CelFunc, CelInput, CelType } from '@bufbuild/cel';
-import { checkWords } from './check-words.ts';
-import { celMessages, celNamespace } from './messages.ts';
+import { checkCelReferences } from './check-words.ts';
+import { loadCelMessageRegistry, celNamespace } from './messages.ts';
 
 // Loaded on first use, because these packages are optional dependencies.
 const cel = await import('@bufbuild/cel');
@@ -11,14 +11,14 @@ const { toJson } = await import('@bufbuild/protobuf');
 const { isReflectMessage } = await import('@bufbuild/protobuf/reflect');
 const { timestampFromMs, TimestampSchema } = await import('@bufbuild/protobuf/wkt');
 const { CelScalar } = cel;
-const messages = await celMessages();
+const messages = await loadCelMessageRegistry();
 
 export interface CelProgram {
   readonly variables: readonly { readonly name: string; readonly expression: string }[];
   readonly expression: string;
 }
 
-export interface CelWork {
+export interface CelTask {
   readonly program: CelProgram;
   readonly millisecondsMax: number;
   /** Program input; omitted to validate the program without running it. */
@@ -33,24 +33,24 @@ export type CelResult =
   | { readonly kind: 'refused'; readonly why: string }
   | { readonly kind: 'wrong'; readonly why: string };
 
-export function runCelProgram(work: CelWork): CelResult {
+export function runCelProgram(work: CelTask): CelResult {
   try {
     // The `node:vm` timeout interrupts all synchronous code, including the CEL evaluator.
     return runInNewContext('run()', { run: () => evaluate(work) }, { timeout: work.millisecondsMax });
   } catch (error) {
-    return { kind: 'wrong', why: short(error instanceof Error ? error.message : String(error)) };
+    return { kind: 'wrong', why: truncate(error instanceof Error ? error.message : String(error)) };
   }
 }
 
 /** Truncates a message, because a program can build strings of any length. */
-const short = (text: string): string => (text.length > textMax ? `${text.slice(0, textMax)}…` : text);
+const truncate = (text: string): string => (text.length > textMax ? `${text.slice(0, textMax)}…` : text);
 const textMax = 1_024;
 const outputMax = 65_536;
 
 type VariableTypes = { [name: string]: CelType };
 
-function evaluate({ program, input }: CelWork): CelResult {
-  const known: { [name: string]: CelInput } = {};
+function evaluate({ program, input }: CelTask): CelResult {
+  const bindings: { [name: string]: CelInput } = {};
   const declared = ['request', 'now', 'use_csr', 'parsed_csr'];
   const types: VariableTypes = {
     request: cel.mapType(CelScalar.STRING, CelScalar.DYN),
@@ -63,39 +63,40 @@ function evaluate({ program, input }: CelWork): CelResult {
     namespace: celNamespace,
     registry: messages,
     variables: types,
-    funcs: [...strings, ...own],
+    funcs: [...strings, ...openBaoFunctions],
   });
   if (input !== undefined) {
-    known['request'] = inputOf(input.request);
-    known['now'] = timestampFromMs(input.nowMs);
-    known['use_csr'] = input.parsedCsr !== undefined;
-    if (input.parsedCsr !== undefined) known['parsed_csr'] = inputOf(input.parsedCsr);
+    bindings['request'] = toCelValue(input.request);
+    bindings['now'] = timestampFromMs(input.nowMs);
+    bindings['use_csr'] = input.parsedCsr !== undefined;
+    if (input.parsedCsr !== undefined) bindings['parsed_csr'] = toCelValue(input.parsedCsr);
   }
-  const run = (what: string, expression: string): CelInput => {
-    const parsed = read(what, expression);
-    if (input === undefined) return checkWords(what, parsed.expr, { words: new Set(declared), messages });
-    const result = cel.plan(env, parsed)(known);
-    if (cel.isCelError(result)) throw new Error(`${what}: ${result.message}`);
+  const run = (label: string, expression: string): CelInput => {
+    const parsed = parseExpression(label, expression);
+    if (input === undefined)
+      return checkCelReferences(label, parsed.expr, { identifiers: new Set(declared), messages });
+    const result = cel.plan(env, parsed)(bindings);
+    if (cel.isCelError(result)) throw new Error(`${label}: ${result.message}`);
     return result;
   };
   for (const { name, expression } of program.variables) {
-    known[name] = run(`variable ${name}`, expression);
+    bindings[name] = run(`variable ${name}`, expression);
     declared.push(name);
   }
   const result = run('expression', program.expression);
-  return input === undefined ? { kind: 'read' } : resultOf(result);
+  return input === undefined ? { kind: 'read' } : toResult(result);
 }
 
-function read(what: string, expression: string): ReturnType<typeof cel.parse> {
+function parseExpression(label: string, expression: string): ReturnType<typeof cel.parse> {
   try {
     return cel.parse(expression);
   } catch (cause) {
-    throw new Error(`${what}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    throw new Error(`${label}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
   }
 }
 
-function resultOf(result: unknown): CelResult {
-  if (typeof result === 'string') return { kind: 'refused', why: short(result) };
+function toResult(result: unknown): CelResult {
+  if (typeof result === 'string') return { kind: 'refused', why: truncate(result) };
   if (typeof result === 'boolean') return { kind: 'refused', why: 'request denied' };
   if (!isReflectMessage(result) || result.desc.typeName !== `${celNamespace}.ValidationOutput`)
     return { kind: 'wrong', why: 'expression: must evaluate to a ValidationOutput, a string or a bool' };
@@ -106,33 +107,33 @@ function resultOf(result: unknown): CelResult {
 }
 
 /** Converts a JSON value to a CEL value. Whole numbers become CEL integers. */
-function inputOf(value: unknown): CelInput {
+function toCelValue(value: unknown): CelInput {
   if (typeof value === 'number') return Number.isSafeInteger(value) ? BigInt(value) : value;
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
-  if (Array.isArray(value)) return value.map(inputOf);
-  return new Map(Object.entries(value ?? {}).map(([name, member]) => [name, inputOf(member)]));
+  if (Array.isArray(value)) return value.map(toCelValue);
+  return new Map(Object.entries(value ?? {}).map(([name, member]) => [name, toCelValue(member)]));
 }
 
 /** Converts a CEL value to a JSON-serializable value. */
-function jsonOf(value: unknown): unknown {
+function toJsonValue(value: unknown): unknown {
   if (typeof value === 'bigint') return Number(value);
   if (cel.isCelUint(value)) return Number(value.value);
-  if (cel.isCelList(value)) return [...value].map(jsonOf);
+  if (cel.isCelList(value)) return [...value].map(toJsonValue);
   if (cel.isCelMap(value))
-    return Object.fromEntries([...value].map(([name, member]) => [String(jsonOf(name)), jsonOf(member)]));
+    return Object.fromEntries([...value].map(([name, member]) => [String(toJsonValue(name)), toJsonValue(member)]));
   if (isReflectMessage(value)) return toJson(value.desc, value.message);
   return value;
 }
 
 /** Custom CEL functions defined by OpenBao. */
-const own: readonly CelFunc[] = [
+const openBaoFunctions: readonly CelFunc[] = [
   cel.celFunc('check_valid_email', [CelScalar.DYN], CelScalar.BOOL, (value) => {
     return typeof value === 'string' && /^[^\s@<>,;:"()[\]\\]+@[^\s@<>,;:"()[\]\\]+$/.test(value);
   }),
-  cel.celFunc('encode_json', [CelScalar.DYN], CelScalar.STRING, (value) => JSON.stringify(jsonOf(value))),
+  cel.celFunc('encode_json', [CelScalar.DYN], CelScalar.STRING, (value) => JSON.stringify(toJsonValue(value))),
   cel.celFunc('decode_json', [CelScalar.DYN], CelScalar.DYN, (value) => {
     try {
-      return typeof value === 'string' ? inputOf(JSON.parse(value)) : false;
+      return typeof value === 'string' ? toCelValue(JSON.parse(value)) : false;
     } catch {
       return false;
     }

@@ -1,12 +1,12 @@
 // Converts a CEL program's output to a role and a certificate request.
 import { LockstepError } from '@lockstep/contract/errors';
-import type { AskedLeaf } from '../certificates/issue-certificate.ts';
-import type { TimeValues } from '../certificates/issue-fields.ts';
+import type { LeafRequest } from '../certificates/issue-certificate.ts';
+import type { ValidityValues } from '../certificates/issue-fields.ts';
 import { notBeforeSecondsDefault } from '../limits.ts';
 import { type Role, roleCodec } from '../facts.generated.ts';
-import { purposeNumbers, usageBits } from './messages.ts';
+import { extKeyUsagesByNumber, keyUsagesByBit } from './messages.ts';
 
-type Texts = readonly string[];
+type Strings = readonly string[];
 
 /**
  * JSON form of the `ValidationOutput` message. Default values are omitted, and 64-bit integers and bytes are strings.
@@ -25,18 +25,18 @@ export interface ValidationOutput {
 
 interface Template {
   readonly Subject?: {
-    readonly [list in 'Country' | 'Organization' | 'OrganizationUnit' | 'Locality' | 'Province']?: Texts;
-  } & { readonly [list in 'StreetAddress' | 'PostalCode']?: Texts } & {
+    readonly [list in 'Country' | 'Organization' | 'OrganizationUnit' | 'Locality' | 'Province']?: Strings;
+  } & { readonly [list in 'StreetAddress' | 'PostalCode']?: Strings } & {
     readonly [text in 'SerialNumber' | 'CommonName']?: string;
   };
   readonly NotBefore?: string;
   readonly NotAfter?: string;
   readonly KeyUsage?: string;
-  readonly ExtKeyUsage?: Texts;
+  readonly ExtKeyUsage?: Strings;
   readonly UnknownExtKeyUsage?: readonly ObjectIdentifier[];
   readonly BasicConstraintsValid?: boolean;
-  readonly DNSNames?: Texts;
-  readonly EmailAddresses?: Texts;
+  readonly DNSNames?: Strings;
+  readonly EmailAddresses?: Strings;
   readonly IPAddresses?: readonly { readonly IP?: string }[];
   readonly URIs?: readonly { readonly [part in UrlPart]?: string }[];
   readonly PolicyIdentifiers?: readonly ObjectIdentifier[];
@@ -46,20 +46,23 @@ interface ObjectIdentifier {
 }
 type UrlPart = 'Scheme' | 'Opaque' | 'Host' | 'Path' | 'RawQuery' | 'Fragment';
 
-export type CelLeaf = Omit<AskedLeaf, 'publicKey' | 'key'> & { readonly role: Role; readonly times: TimeValues };
+export type CelLeafRequest = Omit<LeafRequest, 'publicKey' | 'key'> & {
+  readonly role: Role;
+  readonly times: ValidityValues;
+};
 
 /** Converts program output to a leaf certificate request. Throws if the template is missing or invalid. */
-export function leafOf(output: ValidationOutput): CelLeaf {
+export function toLeafRequest(output: ValidationOutput): CelLeafRequest {
   const { template } = output;
   if (template === undefined) throw new LockstepError('invalid-input', 'cel_program: template is nil');
   return {
-    role: roleOf(output, template),
+    role: toRole(output, template),
     times: { ttl: undefined, not_after: template.NotAfter, not_before: template.NotBefore },
     names: {
       commonName: template.Subject?.CommonName,
       names: [...(template.DNSNames ?? []), ...(template.EmailAddresses ?? [])],
-      ips: (template.IPAddresses ?? []).map(({ IP }) => addressOf(IP ?? '')),
-      uris: (template.URIs ?? []).map(urlOf),
+      ips: (template.IPAddresses ?? []).map(({ IP }) => decodeIp(IP ?? '')),
+      uris: (template.URIs ?? []).map(formatUrl),
       others: [],
       // The template lists all SANs explicitly.
       excludesCommonName: true,
@@ -70,7 +73,7 @@ export function leafOf(output: ValidationOutput): CelLeaf {
   };
 }
 
-function roleOf(output: ValidationOutput, template: Template): Role {
+function toRole(output: ValidationOutput, template: Template): Role {
   const { Subject: subject = {} } = template;
   return {
     ...roleCodec.initial,
@@ -84,10 +87,10 @@ function roleOf(output: ValidationOutput, template: Template): Role {
     key_type: 'any',
     signature_bits: output.signature_bits ?? 0,
     use_pss: output.use_pss ?? false,
-    key_usage: usagesOf(Number(template.KeyUsage ?? 0)),
-    ext_key_usage: (template.ExtKeyUsage ?? []).map((number) => purposeNumbers[Number(number)] ?? number),
-    ext_key_usage_oids: (template.UnknownExtKeyUsage ?? []).map(dotted),
-    policy_identifiers: (template.PolicyIdentifiers ?? []).map(dotted),
+    key_usage: decodeKeyUsages(Number(template.KeyUsage ?? 0)),
+    ext_key_usage: (template.ExtKeyUsage ?? []).map((number) => extKeyUsagesByNumber[Number(number)] ?? number),
+    ext_key_usage_oids: (template.UnknownExtKeyUsage ?? []).map(formatOid),
+    policy_identifiers: (template.PolicyIdentifiers ?? []).map(formatOid),
     basic_constraints_valid_for_non_ca: template.BasicConstraintsValid ?? false,
     country: subject.Country ?? [],
     organization: subject.Organization ?? [],
@@ -104,21 +107,21 @@ function roleOf(output: ValidationOutput, template: Template): Role {
   };
 }
 
-function usagesOf(mask: number): Texts {
-  if (mask >= 2 ** usageBits.length || mask < 0)
+function decodeKeyUsages(mask: number): Strings {
+  if (mask >= 2 ** keyUsagesByBit.length || mask < 0)
     throw new LockstepError('invalid-input', `cel_program: KeyUsage ${mask} is not known`);
-  return usageBits.filter((_, bit) => (mask & (1 << bit)) !== 0);
+  return keyUsagesByBit.filter((_, bit) => (mask & (1 << bit)) !== 0);
 }
 
-const dotted = ({ arc = [] }: ObjectIdentifier): string => arc.join('.');
+const formatOid = ({ arc = [] }: ObjectIdentifier): string => arc.join('.');
 
-function addressOf(base64: string): Uint8Array {
+function decodeIp(base64: string): Uint8Array {
   const bytes = Buffer.from(base64, 'base64');
   if (bytes.length === 4 || bytes.length === 16) return bytes;
   throw new LockstepError('invalid-input', `cel_program: an IP must have 4 or 16 bytes, not ${bytes.length}`);
 }
 
-function urlOf(url: { readonly [part in UrlPart]?: string }): string {
+function formatUrl(url: { readonly [part in UrlPart]?: string }): string {
   const { Scheme = '', Opaque = '', Host = '', Path = '', RawQuery = '', Fragment = '' } = url;
   const rest = Opaque === '' ? `//${Host}${Path}` : Opaque;
   return `${Scheme}:${rest}${RawQuery === '' ? '' : `?${RawQuery}`}${Fragment === '' ? '' : `#${Fragment}`}`;

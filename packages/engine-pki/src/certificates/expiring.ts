@@ -1,7 +1,7 @@
 import type { EngineGauge } from '@lockstep/contract/engine-gauge';
 import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
-import { expiringKey, expiringPrefix } from '../keys.ts';
+import { expiryCounterKey, expiryCounterPrefix } from '../keys.ts';
 import { expiringHoursMax } from '../limits.ts';
 
 const windows: readonly (readonly [name: string, hours: number])[] = [
@@ -15,19 +15,19 @@ const windows: readonly (readonly [name: string, hours: number])[] = [
  * Counts the stored certificates that expire within each window. Uses hourly counters, so the result is accurate to the
  * hour and needs no certificate scan.
  */
-export async function expiringWithin(
+export async function countExpiringCertificates(
   state: ReadableState,
   nowMs: number,
 ): Promise<{ readonly [within: string]: number }> {
   const now = Math.floor(nowMs / 3600_000);
   const keys = await state.keys({
-    prefix: expiringPrefix,
-    from: expiringKey(nowMs / 1000),
+    prefix: expiryCounterPrefix,
+    from: expiryCounterKey(nowMs / 1000),
     limit: expiringHoursMax,
   });
   const counts = Object.fromEntries(windows.map(([name]) => [name, 0]));
   for (const key of keys) {
-    const ahead = Number(key.slice(expiringPrefix.length)) - now;
+    const ahead = Number(key.slice(expiryCounterPrefix.length)) - now;
     const count = readCounter(state.get(key));
     for (const [name, hours] of windows) if (ahead < hours) counts[name] = (counts[name] ?? 0) + count;
   }
@@ -39,6 +39,6 @@ export const certificateGauges: readonly EngineGauge[] = [
     name: 'lockstep_pki_certificates_expiring',
     help: 'Stored certificates, including revoked ones, that expire within the given window',
     label: 'within',
-    read: expiringWithin,
+    read: countExpiringCertificates,
   },
 ];

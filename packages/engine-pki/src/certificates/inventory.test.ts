@@ -1,11 +1,21 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { issue, type Raw, type TrialPki, textOf, trialPki, webRole } from '../trial-pki.fixture.ts';
+import {
+  issue,
+  type RawFields,
+  type TestPkiMount,
+  getString,
+  createTestPkiMount,
+  webRole,
+} from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
+let mount: TestPkiMount;
 const serials = new Map<string, string>();
 
 beforeAll(async () => {
-  mount = await trialPki({ root: { issuer_name: 'first' }, role: { allow_any_name: true, allowed_uri_sans: '*' } });
+  mount = await createTestPkiMount({
+    root: { issuer_name: 'first' },
+    role: { allow_any_name: true, allowed_uri_sans: '*' },
+  });
   const second = { common_name: 'Second', issuer_name: 'second', key_type: 'ec', ttl: '720h' };
   await mount.request('write', 'root/generate/internal', second);
   await mount.request(
@@ -13,19 +23,19 @@ beforeAll(async () => {
     'roles/web-2',
     webRole({ allow_any_name: true, allowed_uri_sans: '*', issuer_ref: 'second' }),
   );
-  const made: readonly (readonly [string, string, Raw])[] = [
+  const made: readonly (readonly [string, string, RawFields])[] = [
     ['a', 'web', { common_name: 'a.example.com', ttl: '1h' }],
     ['b', 'web', { common_name: 'b.example.com', ttl: '2h', alt_names: 'a.b.example.com,example.com' }],
     ['c', 'web-2', { common_name: 'A.Example.com', ttl: '3h', ip_sans: '::1' }],
     ['d', 'web-2', { common_name: 'notexample.com', ttl: '4h', uri_sans: 'spiffe://example.com/ns/x' }],
   ];
   for (const [name, role, fields] of made)
-    serials.set(textOf(await issue(mount, fields, `issue/${role}`), 'serial_number'), name);
+    serials.set(getString(await issue(mount, fields, `issue/${role}`), 'serial_number'), name);
 });
 
 const sorted = (letters: string): readonly string[] => letters.split('').toSorted();
 
-async function found(query: Raw): Promise<string> {
+async function runSearch(query: RawFields): Promise<string> {
   try {
     const { data } = await mount.request('list', 'certs/detailed', query);
     const keys = data?.['keys'];
@@ -37,7 +47,7 @@ async function found(query: Raw): Promise<string> {
 }
 
 describe('certificate search', () => {
-  test.each<readonly [string, Raw, string]>([
+  test.each<readonly [string, RawFields, string]>([
     ['a name case-insensitively', { name: 'A.example.com' }, 'ac'],
     ['nothing for a name prefix', { name: 'example' }, 'none'],
     ['a domain and its subdomains without duplicates', { name: '.example.com' }, 'abc'],
@@ -51,25 +61,25 @@ describe('certificate search', () => {
     ['certificates that expire before a timestamp', { expires_before: '2026-01-01T02:00:00Z' }, 'a'],
     ['certificates by name and role', { name: '.example.com', role: 'web-2' }, 'c'],
   ])('finds %s', async (_, query, expected) => {
-    expect(sorted(await found(query))).toEqual(sorted(expected));
+    expect(sorted(await runSearch(query))).toEqual(sorted(expected));
   });
 
-  test.each<Raw>([{ name: '.example.com' }, { role: 'web' }, { expires_before: '5h' }, {}])(
+  test.each<RawFields>([{ name: '.example.com' }, { role: 'web' }, { expires_before: '5h' }, {}])(
     'paginates the results of %o',
     async (query) => {
-      const whole = await found(query);
+      const allResults = await runSearch(query);
       let pages = '';
-      for (let after = ''; pages.length < whole.length; ) {
+      for (let after = ''; pages.length < allResults.length; ) {
         const { data, warnings } = await mount.request('list', 'certs/detailed', { ...query, limit: 1, after });
         after = String(Array.isArray(data?.['keys']) ? data['keys'][0] : undefined);
         pages += serials.get(after) ?? 'root';
-        expect(warnings !== undefined).toBe(pages.length < whole.length);
+        expect(warnings !== undefined).toBe(pages.length < allResults.length);
       }
-      expect(pages).toBe(whole);
+      expect(pages).toBe(allResults);
     },
   );
 
-  test.each<readonly [Raw, string]>([
+  test.each<readonly [RawFields, string]>([
     [{ issuer: 'nobody' }, 'issuer nobody is not known'],
     [{ expires_before: 'soon' }, 'expires_before must be a duration'],
     [{ role: 'web', after: '01:02' }, 'after must be the serial of a certificate that is still stored'],

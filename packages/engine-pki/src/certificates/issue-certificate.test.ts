@@ -4,10 +4,10 @@ import { isIP } from 'node:net';
 import type { Call } from '@lockstep/contract/engine';
 import { parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { TriedEngine } from '@lockstep/contract/try-engine';
-import { hostnameOf } from '@lockstep/x509/hostnames';
+import type { EngineHarness } from '@lockstep/contract/try-engine';
+import { normalizeHostname } from '@lockstep/x509/hostnames';
 import { namesMax } from '@lockstep/x509/limits';
-import { drawSerial } from '@lockstep/x509/serials';
+import { generateSerial } from '@lockstep/x509/serials';
 import { hasOpenssl, openssl } from '@lockstep/x509/trial-csr.fixture';
 import * as x509 from '@peculiar/x509';
 import * as asn1js from 'asn1js';
@@ -20,15 +20,23 @@ import { issueCertificate } from './issue-certificate.ts';
 import { issueFields } from './issue-fields.ts';
 import { certificateKey } from '../keys.ts';
 import { commonNameLengthMax } from '../limits.ts';
-import { issue, parsed, type Raw, type TrialPki, textOf, trialPki, webRole } from '../trial-pki.fixture.ts';
+import {
+  issue,
+  parseIssuedCertificate,
+  type RawFields,
+  type TestPkiMount,
+  getString,
+  createTestPkiMount,
+  webRole,
+} from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
+let mount: TestPkiMount;
 beforeAll(async () => {
-  mount = await trialPki();
+  mount = await createTestPkiMount();
 });
 
 /** Requests a certificate with the given role overrides, and returns the error message or `allowed`. */
-async function refusal(role: Raw, fields: Raw): Promise<string> {
+async function getRejection(role: RawFields, fields: RawFields): Promise<string> {
   await mount.request('write', 'roles/changed', webRole(role));
   return await mount.request('write', 'issue/changed', fields).then(
     () => 'allowed',
@@ -45,7 +53,7 @@ describe('rejects a certificate request', () => {
   });
 
   test('with Vault’s error if the issuer does not exist', async () => {
-    const empty = await trialPki();
+    const empty = await createTestPkiMount();
     await empty.request('write', 'roles/lost', webRole({ issuer_ref: 'nobody' }));
     await expect(empty.request('write', 'issue/lost', { common_name: 'a.example.com' })).rejects.toMatchObject({
       code: 'failed-precondition',
@@ -54,10 +62,20 @@ describe('rejects a certificate request', () => {
   });
 
   const long = `${'a'.repeat(commonNameLengthMax - '.example.com'.length + 1)}.example.com`;
-  const refused: readonly (readonly [string, Raw, Raw, string])[] = [
+  const cases: readonly (readonly [string, RawFields, RawFields, string])[] = [
     ['without a common name', {}, {}, 'the common_name field is required, or must be provided in a CSR'],
-    ['for a name outside the allowed domains', {}, { common_name: 'a.evil.com' }, 'common name a.evil.com not allowed by this role'],
-    ['for a name that only shares a suffix with an allowed domain', {}, { common_name: 'aexample.com' }, 'common name aexample.com not allowed'],
+    [
+      'for a name outside the allowed domains',
+      {},
+      { common_name: 'a.evil.com' },
+      'common name a.evil.com not allowed by this role',
+    ],
+    [
+      'for a name that only shares a suffix with an allowed domain',
+      {},
+      { common_name: 'aexample.com' },
+      'common name aexample.com not allowed',
+    ],
     ['for the bare domain', {}, { common_name: 'example.com' }, 'common name example.com not allowed by this role'],
     [
       'for a subdomain if only bare domains are allowed',
@@ -266,21 +284,21 @@ describe('rejects a certificate request', () => {
       'format must be one of pem, der, pem_bundle',
     ],
   ];
-  test.each(refused)('%s', async (_, role, fields, message) => {
-    expect(await refusal(role, fields)).toContain(message);
+  test.each(cases)('%s', async (_, role, fields, message) => {
+    expect(await getRejection(role, fields)).toContain(message);
   });
 
   test('only if it exceeds the limit on names', async () => {
     const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `h${i}.example.com`);
     const { certificate } = await issue(mount, { common_name: 'h0.example.com', alt_names: names(namesMax) });
     expect(new X509Certificate(String(certificate)).subjectAltName?.split(', ')).toHaveLength(namesMax);
-    expect(await refusal({}, { common_name: 'h0.example.com', alt_names: names(namesMax + 1) })).toContain(
+    expect(await getRejection({}, { common_name: 'h0.example.com', alt_names: names(namesMax + 1) })).toContain(
       'at most 256 names',
     );
   });
 
   test('if the issuer has expired or may not issue', async () => {
-    const aged = await trialPki({ root: { ttl: '1h' } });
+    const aged = await createTestPkiMount({ root: { ttl: '1h' } });
     await aged.request('write', 'issuer/default', { usage: 'read-only,crl-signing' });
     await expect(issue(aged, { common_name: 'a.example.com', ttl: '1m' })).rejects.toThrow(
       'may not issue certificates',
@@ -293,20 +311,20 @@ describe('rejects a certificate request', () => {
   });
 
   test('to override the issuer in the body, but honors the path', async () => {
-    const two = await trialPki();
+    const two = await createTestPkiMount();
     await two.request('write', 'root/generate/internal', {
       common_name: 'Other',
       key_type: 'ec',
       issuer_name: 'other',
       ttl: '720h',
     });
-    const byBody = parsed(await issue(two, { common_name: 'a.example.com', issuer_ref: 'other' }));
-    const byPath = parsed(await issue(two, { common_name: 'a.example.com' }, 'issuer/other/issue/web'));
+    const byBody = parseIssuedCertificate(await issue(two, { common_name: 'a.example.com', issuer_ref: 'other' }));
+    const byPath = parseIssuedCertificate(await issue(two, { common_name: 'a.example.com' }, 'issuer/other/issue/web'));
     expect([byBody.issuer, byPath.issuer]).toEqual(['CN=Trial Root', 'CN=Other']);
   });
 
   test('with the role’s name in the error', async () => {
-    expect(await refusal({}, { common_name: 'evil.com' })).toContain('(role "changed")');
+    expect(await getRejection({}, { common_name: 'evil.com' })).toContain('(role "changed")');
   });
 });
 
@@ -350,7 +368,7 @@ describe('name validation', () => {
   }
 
   test('follows Vault’s rules for all 64 flag combinations', async () => {
-    const wrong: string[] = [];
+    const mismatches: string[] = [];
     for (let set = 0; set < 2 ** flags.length; set++) {
       const on = (flag: (typeof flags)[number]): boolean => (set & (1 << flags.indexOf(flag))) !== 0;
       const role = Object.fromEntries(flags.map((flag) => [flag, on(flag)]));
@@ -361,22 +379,22 @@ describe('name validation', () => {
         ttl: '1h',
       });
       for (const name of names) {
-        const wanted = expected(name, on);
+        const shouldAllow = expected(name, on);
         const isAllowed = await mount.decide('write', 'issue/matrix', { common_name: name }).then(
           () => true,
           () => false,
         );
-        if (isAllowed !== wanted) wrong.push(`${name} with ${JSON.stringify(role)}: ${isAllowed}`);
+        if (isAllowed !== shouldAllow) mismatches.push(`${name} with ${JSON.stringify(role)}: ${isAllowed}`);
       }
     }
-    expect(wrong).toEqual([]);
+    expect(mismatches).toEqual([]);
   });
 
   test('rejects wildcard email addresses and ignores globs unless enabled', async () => {
     expect(
-      await refusal({ allow_any_name: true }, { common_name: 'a.example.com', alt_names: 'me@*.example.com' }),
+      await getRejection({ allow_any_name: true }, { common_name: 'a.example.com', alt_names: 'me@*.example.com' }),
     ).toContain('not a mailbox');
-    expect(await refusal({ allowed_domains: '*', allow_glob_domains: false }, { common_name: 'a.b' })).toContain(
+    expect(await getRejection({ allowed_domains: '*', allow_glob_domains: false }, { common_name: 'a.b' })).toContain(
       'not allowed',
     );
   });
@@ -414,8 +432,8 @@ describe('an issued certificate', () => {
       },
       'issue/full',
     );
-    const der = parsed(made).raw;
-    const native = parsed(made);
+    const der = parseIssuedCertificate(made).raw;
+    const native = parseIssuedCertificate(made);
     expect(native.subject.split('\n')).toEqual([
       'C=DE',
       'O=Acme (Berlin)',
@@ -426,8 +444,8 @@ describe('an issued certificate', () => {
       'UID=me',
     ]);
     expect(native.ca).toBe(false);
-    const theirs = new x509.X509Certificate(der);
-    expect(theirs.extensions.map(({ type, critical }) => `${type}${critical ? ' critical' : ''}`)).toEqual([
+    const decoded = new x509.X509Certificate(der);
+    expect(decoded.extensions.map(({ type, critical }) => `${type}${critical ? ' critical' : ''}`)).toEqual([
       '2.5.29.15 critical',
       '2.5.29.37',
       '2.5.29.19 critical',
@@ -436,7 +454,7 @@ describe('an issued certificate', () => {
       '2.5.29.35',
       '2.5.29.17',
     ]);
-    const names = theirs.getExtension(x509.SubjectAlternativeNameExtension)?.names.items ?? [];
+    const names = decoded.getExtension(x509.SubjectAlternativeNameExtension)?.names.items ?? [];
     const plain = new Set(['dns', 'email', 'url', 'ip']);
     expect(names.filter(({ type }) => plain.has(type)).map(({ type, value }) => `${type}:${value}`)).toEqual([
       'email:me@example.com',
@@ -448,10 +466,10 @@ describe('an issued certificate', () => {
       'ip:2001:db8::1',
     ]);
     expect(names).toHaveLength(8);
-    expect(theirs.getExtension(x509.KeyUsagesExtension)?.usages).toBe(
+    expect(decoded.getExtension(x509.KeyUsagesExtension)?.usages).toBe(
       x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyAgreement,
     );
-    expect(theirs.getExtension(x509.ExtendedKeyUsageExtension)?.usages).toEqual([
+    expect(decoded.getExtension(x509.ExtendedKeyUsageExtension)?.usages).toEqual([
       '1.3.6.1.5.5.7.3.1',
       '1.3.6.1.5.5.7.3.2',
       '1.3.6.1.4.1.2.2',
@@ -465,8 +483,8 @@ describe('an issued certificate', () => {
   test.for(['ec', 'ed25519', 'rsa'])(
     'verifies against a root of type %s for every leaf key type',
     async (type, { skip }) => {
-      const own = await trialPki({ root: { key_type: type } });
-      const root = new X509Certificate(textOf(own.root, 'certificate'));
+      const freshMount = await createTestPkiMount({ root: { key_type: type } });
+      const root = new X509Certificate(getString(freshMount.root, 'certificate'));
       const made: string[] = [];
       for (const [key_type, key_bits] of [
         ['ec', 0],
@@ -475,20 +493,28 @@ describe('an issued certificate', () => {
         ['ed25519', 0],
         ['rsa', 2048],
       ]) {
-        const leaf = await issue(own, { common_name: 'a.example.com', key_type, key_bits });
-        const certificate = parsed(leaf);
+        const leaf = await issue(freshMount, { common_name: 'a.example.com', key_type, key_bits });
+        const certificate = parseIssuedCertificate(leaf);
         expect(certificate.verify(root.publicKey)).toBe(true);
-        expect(certificate.checkPrivateKey(createPrivateKey(textOf(leaf, 'private_key')))).toBe(true);
+        expect(certificate.checkPrivateKey(createPrivateKey(getString(leaf, 'private_key')))).toBe(true);
         expect(leaf['private_key_type']).toBe(key_type);
-        made.push(textOf(leaf, 'certificate'));
+        made.push(getString(leaf, 'certificate'));
       }
       if (!hasOpenssl) skip('openssl is not installed');
       const files = Object.fromEntries(made.map((text, at) => [`${at}.pem`, text]));
       const checked = openssl(
-        ['verify', '-x509_strict', '-attime', String(own.nowMs() / 1000), '-CAfile', 'root.pem', ...Object.keys(files)],
+        [
+          'verify',
+          '-x509_strict',
+          '-attime',
+          String(freshMount.nowMs() / 1000),
+          '-CAfile',
+          'root.pem',
+          ...Object.keys(files),
+        ],
         {
           ...files,
-          'root.pem': textOf(own.root, 'certificate'),
+          'root.pem': getString(freshMount.root, 'certificate'),
         },
       );
       expect(checked.status, checked.output).toBe(0);
@@ -496,15 +522,18 @@ describe('an issued certificate', () => {
   );
 
   test('with RSA keys is accepted by node-forge and uses the role’s signature_bits', async () => {
-    const own = await trialPki({ root: { key_type: 'rsa' }, role: { signature_bits: 512, key_type: 'rsa' } });
-    const leaf = await issue(own, { common_name: 'a.example.com', ip_sans: '10.0.0.1' });
-    const theirs = forge.pki.certificateFromPem(textOf(leaf, 'certificate'));
-    expect(forge.pki.certificateFromPem(textOf(own.root, 'certificate')).verify(theirs)).toBe(true);
-    expect(theirs.siginfo.algorithmOid).toBe(forge.pki.oids['sha512WithRSAEncryption']);
-    expect(textOf(leaf, 'private_key')).toContain('BEGIN RSA PRIVATE KEY');
-    expect(new x509.X509Certificate(parsed(leaf).raw).getExtension(x509.KeyUsagesExtension)?.usages).toBe(
-      x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyEncipherment,
-    );
+    const freshMount = await createTestPkiMount({
+      root: { key_type: 'rsa' },
+      role: { signature_bits: 512, key_type: 'rsa' },
+    });
+    const leaf = await issue(freshMount, { common_name: 'a.example.com', ip_sans: '10.0.0.1' });
+    const decoded = forge.pki.certificateFromPem(getString(leaf, 'certificate'));
+    expect(forge.pki.certificateFromPem(getString(freshMount.root, 'certificate')).verify(decoded)).toBe(true);
+    expect(decoded.siginfo.algorithmOid).toBe(forge.pki.oids['sha512WithRSAEncryption']);
+    expect(getString(leaf, 'private_key')).toContain('BEGIN RSA PRIVATE KEY');
+    expect(
+      new x509.X509Certificate(parseIssuedCertificate(leaf).raw).getExtension(x509.KeyUsagesExtension)?.usages,
+    ).toBe(x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyEncipherment);
   });
 
   test('contains every requested name, as verified by OpenSSL', async () => {
@@ -517,7 +546,7 @@ describe('an issued certificate', () => {
     });
     const asked = fc.record({
       dns: fc.uniqueArray(
-        fc.domain().filter((name) => hostnameOf(name) !== undefined),
+        fc.domain().filter((name) => normalizeHostname(name) !== undefined),
         { minLength: 1, maxLength: 5, selector: (name) => name.toLowerCase() },
       ),
       ips: fc.uniqueArray(
@@ -528,7 +557,9 @@ describe('an issued certificate', () => {
     });
     await fc.assert(
       fc.asyncProperty(asked, async ({ dns, ips, uris }) => {
-        const made = parsed(await issue(mount, { alt_names: dns, ip_sans: ips, uri_sans: uris }, 'issue/any'));
+        const made = parseIssuedCertificate(
+          await issue(mount, { alt_names: dns, ip_sans: ips, uri_sans: uris }, 'issue/any'),
+        );
         for (const name of dns) expect(made.checkHost(name)).toBe(name);
         for (const ip of ips) expect(made.checkIP(ip)).toBe(ip);
         expect(made.checkHost('elsewhere.invalid')).toBeUndefined();
@@ -544,35 +575,37 @@ describe('an issued certificate', () => {
   });
 
   test('includes the common name as a SAN unless it is excluded or not a valid SAN', async () => {
-    const sanOf = async (fields: Raw, path?: string): Promise<string | undefined> =>
-      parsed(await issue(mount, fields, path)).subjectAltName;
-    expect(await sanOf({ common_name: 'A.Example.com' })).toBe('DNS:a.example.com');
-    expect(await sanOf({ common_name: 'a.example.com', exclude_cn_from_sans: 'true' })).toBeUndefined();
+    const getSans = async (fields: RawFields, path?: string): Promise<string | undefined> =>
+      parseIssuedCertificate(await issue(mount, fields, path)).subjectAltName;
+    expect(await getSans({ common_name: 'A.Example.com' })).toBe('DNS:a.example.com');
+    expect(await getSans({ common_name: 'a.example.com', exclude_cn_from_sans: 'true' })).toBeUndefined();
     await mount.request('write', 'roles/loose', {
       key_type: 'ec',
       allow_any_name: true,
       enforce_hostnames: false,
       ttl: '1h',
     });
-    expect(await sanOf({ common_name: 'My Service' }, 'issue/loose')).toBeUndefined();
-    expect(await sanOf({ common_name: 'me@example.com' }, 'issue/loose')).toBe('email:me@example.com');
-    expect(await sanOf({ common_name: 'ä.example.com' }, 'issue/loose')).toBe('DNS:xn--4ca.example.com');
+    expect(await getSans({ common_name: 'My Service' }, 'issue/loose')).toBeUndefined();
+    expect(await getSans({ common_name: 'me@example.com' }, 'issue/loose')).toBe('email:me@example.com');
+    expect(await getSans({ common_name: 'ä.example.com' }, 'issue/loose')).toBe('DNS:xn--4ca.example.com');
   });
 
   test('never gets a forbidden SAN from its common name, even if cn_validations is disabled', async () => {
     await mount.request('write', 'roles/unchecked', webRole({ cn_validations: 'disabled' }));
-    expect(parsed(await issue(mount, { common_name: 'evil.com' }, 'issue/unchecked')).subjectAltName).toBeUndefined();
-    expect(parsed(await issue(mount, { common_name: 'a.example.com' }, 'issue/unchecked')).subjectAltName).toBe(
-      'DNS:a.example.com',
-    );
+    expect(
+      parseIssuedCertificate(await issue(mount, { common_name: 'evil.com' }, 'issue/unchecked')).subjectAltName,
+    ).toBeUndefined();
+    expect(
+      parseIssuedCertificate(await issue(mount, { common_name: 'a.example.com' }, 'issue/unchecked')).subjectAltName,
+    ).toBe('DNS:a.example.com');
   });
 
   test('is valid from 30 s before the request until the TTL elapses', async () => {
     const start = Math.floor(mount.nowMs() / 1000);
     const made = await issue(mount, { common_name: 'a.example.com', ttl: '1h' });
     expect(made).toMatchObject({ not_before: start - 30, expiration: start + 3600 });
-    expect(Date.parse(parsed(made).validFrom) / 1000).toBe(start - 30);
-    expect(Date.parse(parsed(made).validTo) / 1000).toBe(start + 3600);
+    expect(Date.parse(parseIssuedCertificate(made).validFrom) / 1000).toBe(start - 30);
+    expect(Date.parse(parseIssuedCertificate(made).validTo) / 1000).toBe(start + 3600);
   });
 
   test('is capped at the maximum TTL, with a warning', async () => {
@@ -585,43 +618,45 @@ describe('an issued certificate', () => {
   });
 
   test('has a warning if the role’s TTL is capped, but not if the mount’s default TTL is', async () => {
-    const own = await trialPki({ role: { ttl: '1000h' } });
-    await own.request('patch', 'issuer/default', { leaf_not_after_behavior: 'permit' });
-    const reply = await own.request('write', 'issue/web', { common_name: 'a.example.com' });
+    const freshMount = await createTestPkiMount({ role: { ttl: '1000h' } });
+    await freshMount.request('patch', 'issuer/default', { leaf_not_after_behavior: 'permit' });
+    const reply = await freshMount.request('write', 'issue/web', { common_name: 'a.example.com' });
     expect(reply.warnings?.[0]).toBe(
       'TTL "1000h0m0s" is longer than permitted maxTTL "768h0m0s", so maxTTL is being used',
     );
-    await own.request('write', 'roles/default', webRole({ ttl: 0, max_ttl: '2h' }));
-    expect((await own.request('write', 'issue/default', { common_name: 'a.example.com' })).warnings).toBeUndefined();
+    await freshMount.request('write', 'roles/default', webRole({ ttl: 0, max_ttl: '2h' }));
+    expect(
+      (await freshMount.request('write', 'issue/default', { common_name: 'a.example.com' })).warnings,
+    ).toBeUndefined();
   });
 
   test('is truncated to its issuer’s expiry if so configured or if no TTL is set', async () => {
-    const own = await trialPki({ role: { ttl: 0 } });
-    const end = Math.floor(own.nowMs() / 1000) + 720 * 3600;
-    const unasked = await own.request('write', 'issue/web', { common_name: 'a.example.com' });
-    expect(unasked.data?.['expiration']).toBe(end);
-    expect(unasked.warnings).toEqual(['the validity was truncated to the CA\'s expiry at 2026-01-31T00:00:00Z']);
-    await own.request('patch', 'issuer/default', { leaf_not_after_behavior: 'truncate' });
-    expect((await issue(own, { common_name: 'a.example.com', ttl: '721h' }))['expiration']).toBe(end);
-    await own.request('patch', 'issuer/default', { leaf_not_after_behavior: 'permit' });
-    expect((await issue(own, { common_name: 'a.example.com', ttl: '721h' }))['expiration']).toBe(end + 3600);
+    const freshMount = await createTestPkiMount({ role: { ttl: 0 } });
+    const end = Math.floor(freshMount.nowMs() / 1000) + 720 * 3600;
+    const withoutTtl = await freshMount.request('write', 'issue/web', { common_name: 'a.example.com' });
+    expect(withoutTtl.data?.['expiration']).toBe(end);
+    expect(withoutTtl.warnings).toEqual(["the validity was truncated to the CA's expiry at 2026-01-31T00:00:00Z"]);
+    await freshMount.request('patch', 'issuer/default', { leaf_not_after_behavior: 'truncate' });
+    expect((await issue(freshMount, { common_name: 'a.example.com', ttl: '721h' }))['expiration']).toBe(end);
+    await freshMount.request('patch', 'issuer/default', { leaf_not_after_behavior: 'permit' });
+    expect((await issue(freshMount, { common_name: 'a.example.com', ttl: '721h' }))['expiration']).toBe(end + 3600);
   });
 
   test('contains the mount’s AIA and CRL URLs unless the issuer overrides them', async () => {
-    const own = await trialPki();
-    await own.request('write', 'config/urls', {
+    const freshMount = await createTestPkiMount();
+    await freshMount.request('write', 'config/urls', {
       issuing_certificates: 'http://a/ca',
       crl_distribution_points: 'http://a/crl,http://b/crl',
       ocsp_servers: 'http://a/ocsp',
     });
-    const first = parsed(await issue(own, { common_name: 'a.example.com' }));
+    const first = parseIssuedCertificate(await issue(freshMount, { common_name: 'a.example.com' }));
     expect(first.infoAccess?.trim().split('\n')).toEqual(['OCSP - URI:http://a/ocsp', 'CA Issuers - URI:http://a/ca']);
     const points = new x509.X509Certificate(first.raw).getExtension(x509.CRLDistributionPointsExtension);
     expect(
       points?.distributionPoints.map((point) => point.distributionPoint?.fullName?.[0]?.uniformResourceIdentifier),
     ).toEqual(['http://a/crl', 'http://b/crl']);
-    await own.request('write', 'issuer/default', { issuing_certificates: 'http://own/ca' });
-    const second = parsed(await issue(own, { common_name: 'a.example.com' }));
+    await freshMount.request('write', 'issuer/default', { issuing_certificates: 'http://own/ca' });
+    const second = parseIssuedCertificate(await issue(freshMount, { common_name: 'a.example.com' }));
     expect(second.infoAccess?.trim()).toBe('CA Issuers - URI:http://own/ca');
     expect(new x509.X509Certificate(second.raw).getExtension('2.5.29.31')).toBeNull();
   });
@@ -632,11 +667,11 @@ describe('the reply', () => {
     for (const format of ['pem', 'der', 'pem_bundle']) {
       for (const private_key_format of ['der', 'pkcs8']) {
         const made = await issue(mount, { common_name: 'a.example.com', format, private_key_format });
-        const text = textOf(made, 'certificate');
+        const text = getString(made, 'certificate');
         const certificate = new X509Certificate(
           format === 'der' ? Buffer.from(text, 'base64') : text.slice(text.indexOf('-----BEGIN CERTIFICATE')),
         );
-        const keyText = textOf(made, 'private_key');
+        const keyText = getString(made, 'private_key');
         const type = private_key_format === 'pkcs8' ? 'pkcs8' : 'sec1';
         const key =
           format === 'der'
@@ -646,7 +681,7 @@ describe('the reply', () => {
         if (format !== 'der')
           expect(keyText).toContain(type === 'pkcs8' ? 'BEGIN PRIVATE KEY' : 'BEGIN EC PRIVATE KEY');
         if (format === 'pem_bundle') expect(text.match(/-----BEGIN [A-Z ]+-----/g)).toHaveLength(3);
-        expect(certificate.serialNumber.toLowerCase()).toBe(textOf(made, 'serial_number').replaceAll(':', ''));
+        expect(certificate.serialNumber.toLowerCase()).toBe(getString(made, 'serial_number').replaceAll(':', ''));
       }
     }
   });
@@ -660,15 +695,15 @@ describe('the reply', () => {
   });
 
   test('contains the only copy of the private key', async () => {
-    const own = await trialPki();
-    const made = await own.decide('write', 'issue/web', {
+    const freshMount = await createTestPkiMount();
+    const made = await freshMount.decide('write', 'issue/web', {
       common_name: 'a.example.com',
       format: 'der',
       private_key_format: 'pkcs8',
     });
     const reply = typeof made.reply === 'function' ? {} : made.reply;
     const key = createPrivateKey({
-      key: Buffer.from(textOf(reply.data ?? {}, 'private_key'), 'base64'),
+      key: Buffer.from(getString(reply.data ?? {}, 'private_key'), 'base64'),
       format: 'der',
       type: 'pkcs8',
     });
@@ -681,7 +716,9 @@ describe('the reply', () => {
     await mount.request('write', 'roles/fixed', webRole({ key_type: 'ec', key_bits: 384 }));
     const reply = await mount.request('write', 'issue/fixed', { common_name: 'a.example.com', key_type: 'rsa' });
     expect(reply.warnings).toEqual(['parameters key_type and key_bits ignored as role had specific values']);
-    expect(createPublicKey(textOf(reply.data ?? {}, 'certificate')).asymmetricKeyDetails?.namedCurve).toBe('secp384r1');
+    expect(createPublicKey(getString(reply.data ?? {}, 'certificate')).asymmetricKeyDetails?.namedCurve).toBe(
+      'secp384r1',
+    );
     expect(
       (await mount.request('write', 'issue/fixed', { common_name: 'a.example.com', key_type: 'ec', key_bits: 384 }))
         .warnings,
@@ -691,28 +728,28 @@ describe('the reply', () => {
 
 describe('certificate storage', () => {
   test('writes a record, two index entries and a counter, or nothing with no_store', async () => {
-    const own = await trialPki();
-    const before = own.state.size;
-    await issue(own, { common_name: 'a.example.com' });
-    expect(own.state.size).toBe(before + 4);
-    await own.request('write', 'roles/gone', webRole({ no_store: true }));
-    const size = own.state.size;
-    await issue(own, { common_name: 'a.example.com' }, 'issue/gone');
-    expect(own.state.size).toBe(size);
+    const freshMount = await createTestPkiMount();
+    const before = freshMount.state.size;
+    await issue(freshMount, { common_name: 'a.example.com' });
+    expect(freshMount.state.size).toBe(before + 4);
+    await freshMount.request('write', 'roles/gone', webRole({ no_store: true }));
+    const size = freshMount.state.size;
+    await issue(freshMount, { common_name: 'a.example.com' }, 'issue/gone');
+    expect(freshMount.state.size).toBe(size);
   });
 
   test('conflicts with a concurrent change to the role, issuer or default issuer', async () => {
-    const changes: readonly (readonly ['write' | 'patch', string, Raw])[] = [
+    const changes: readonly (readonly ['write' | 'patch', string, RawFields])[] = [
       ['write', 'roles/web', webRole({ ttl: '2h' })],
       ['patch', 'issuer/default', { issuer_name: 'renamed' }],
     ];
     for (const change of changes) {
-      const own = await trialPki();
-      const decision = await own.decide('write', 'issue/web', { common_name: 'a.example.com' });
-      await own.request(...change);
-      expect(own.record(decision).kind).toBe('conflict');
+      const freshMount = await createTestPkiMount();
+      const decision = await freshMount.decide('write', 'issue/web', { common_name: 'a.example.com' });
+      await freshMount.request(...change);
+      expect(freshMount.record(decision).kind).toBe('conflict');
     }
-    const two = await trialPki();
+    const two = await createTestPkiMount();
     const decision = await two.decide('write', 'issue/web', { common_name: 'a.example.com' });
     await two.request('write', 'root/generate/internal', {
       common_name: 'Other',
@@ -725,33 +762,34 @@ describe('certificate storage', () => {
   });
 
   test('conflicts with a certificate of the same serial', async () => {
-    const own = await trialPki();
-    const decision = await own.decide('write', 'issue/web', { common_name: 'a.example.com' });
-    expect(own.record(decision).kind).toBe('applied');
-    expect(own.record(decision).kind).toBe('conflict');
+    const freshMount = await createTestPkiMount();
+    const decision = await freshMount.decide('write', 'issue/web', { common_name: 'a.example.com' });
+    expect(freshMount.record(decision).kind).toBe('applied');
+    expect(freshMount.record(decision).kind).toBe('conflict');
   });
 });
 
 describe('serials', () => {
   test('are positive and 20 bytes long for any random input', () => {
     for (const byte of [0x00, 0x7f, 0x80, 0xff]) {
-      const serial = drawSerial((size) => Buffer.alloc(size, byte));
+      const serial = generateSerial((size) => Buffer.alloc(size, byte));
       expect(serial).toHaveLength(20);
       expect(serial[0]).toBeGreaterThanOrEqual(0x40);
       expect(serial[0]).toBeLessThan(0x80);
     }
   });
   test('are unique', async () => {
-    const own = await trialPki();
+    const freshMount = await createTestPkiMount();
     const seen = new Set<unknown>();
-    for (let i = 0; i < 500; i++) seen.add((await issue(own, { common_name: 'a.example.com' }))['serial_number']);
+    for (let i = 0; i < 500; i++)
+      seen.add((await issue(freshMount, { common_name: 'a.example.com' }))['serial_number']);
     expect(seen.size).toBe(500);
   });
 });
 
 describe('a retry with the same idempotency key', () => {
   async function issueAgain(
-    engine: TriedEngine,
+    engine: EngineHarness,
     supersedes: Call['supersedes'],
   ): Promise<{ serial: string; results: readonly (JsonObject | undefined)[] }> {
     const { values } = parseFields(issueFields, { role: 'web', common_name: 'a.example.com' });
@@ -766,27 +804,31 @@ describe('a retry with the same idempotency key', () => {
       },
     });
     if (recorded.kind === 'conflict') throw new Error('conflict');
-    return { serial: textOf(recorded.reply.data ?? {}, 'serial_number'), results };
+    return { serial: getString(recorded.reply.data ?? {}, 'serial_number'), results };
   }
 
   test('revokes the previous certificate in the transaction that issues the next', async () => {
-    const own = await trialPki();
-    const first = await issueAgain(own, undefined);
-    const second = await issueAgain(own, first.results);
-    const third = await issueAgain(own, second.results);
-    const isGood = async ({ serial }: { serial: string }): Promise<boolean> =>
-      (await own.request('read', `cert/${serial}`)).data?.['revocation_time'] === 0;
-    expect([await isGood(first), await isGood(second), await isGood(third)]).toEqual([false, false, true]);
-    expect((await own.request('list', 'certs/revoked')).data?.['keys']).toEqual([first.serial, second.serial]);
+    const freshMount = await createTestPkiMount();
+    const first = await issueAgain(freshMount, undefined);
+    const second = await issueAgain(freshMount, first.results);
+    const third = await issueAgain(freshMount, second.results);
+    const isUnrevoked = async ({ serial }: { serial: string }): Promise<boolean> =>
+      (await freshMount.request('read', `cert/${serial}`)).data?.['revocation_time'] === 0;
+    expect([await isUnrevoked(first), await isUnrevoked(second), await isUnrevoked(third)]).toEqual([
+      false,
+      false,
+      true,
+    ]);
+    expect((await freshMount.request('list', 'certs/revoked')).data?.['keys']).toEqual([first.serial, second.serial]);
   });
 
   test('tolerates a missing or revoked previous certificate and unrelated results', async () => {
-    const own = await trialPki();
-    const first = await issueAgain(own, undefined);
-    await own.request('write', 'revoke', { serial_number: first.serial });
-    const second = await issueAgain(own, first.results);
-    await issueAgain(own, [undefined, { issued: 'ab' }, { other: 1 }]);
-    expect(own.state.readable.get(certificateKey(second.serial.replaceAll(':', '')))).toBeDefined();
-    expect((await own.request('list', 'certs/revoked')).data?.['keys']).toEqual([first.serial]);
+    const freshMount = await createTestPkiMount();
+    const first = await issueAgain(freshMount, undefined);
+    await freshMount.request('write', 'revoke', { serial_number: first.serial });
+    const second = await issueAgain(freshMount, first.results);
+    await issueAgain(freshMount, [undefined, { issued: 'ab' }, { other: 1 }]);
+    expect(freshMount.state.readable.get(certificateKey(second.serial.replaceAll(':', '')))).toBeDefined();
+    expect((await freshMount.request('list', 'certs/revoked')).data?.['keys']).toEqual([first.serial]);
   });
 });

@@ -1,21 +1,32 @@
-import type { Call, Decision, Expect, Held, LeaseGrant } from '@lockstep/contract/engine';
+import type { Call, Decision, Expectation, IssuedCredential, LeaseGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { matchesGlob, requireMatchable } from '@lockstep/contract/glob';
-import { ipText } from '@lockstep/x509/general-names';
-import { generateKey, type KeyPair, type KeySpec, keySpec } from '@lockstep/x509/generate-key';
+import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
+import { formatIpAddress } from '@lockstep/x509/general-names';
+import { generateKey, type KeyPair, type KeySpec, resolveKeySpec } from '@lockstep/x509/generate-key';
 import type { KeyType, PublicKey } from '@lockstep/x509/public-key';
-import { drawSerial } from '@lockstep/x509/serials';
-import { askedNames, type FormatValues, type IssuerInPath, type IssueValues, type TimeValues } from './issue-fields.ts';
+import { generateSerial } from '@lockstep/x509/serials';
+import {
+  parseRequestedNames,
+  type FormatValues,
+  type IssuerPathParams,
+  type IssueValues,
+  type ValidityValues,
+} from './issue-fields.ts';
 import { certificateKey } from '../keys.ts';
-import { issueLeaf } from './leaf.ts';
-import { type FoundIssuer, locationsFor, requireSigner, signingKeyOf } from '../issuers/load-issuer.ts';
-import { type AskedNames, type CheckedNames, checkNames } from '../roles/name-rules.ts';
+import { signLeafCertificate } from './leaf.ts';
+import {
+  type ResolvedIssuer,
+  getIssuerUrlExtensions,
+  requireSigningIssuer,
+  getIssuerSigningKey,
+} from '../issuers/load-issuer.ts';
+import { type RequestedNames, type ValidatedNames, checkNames } from '../roles/name-rules.ts';
 import type { PkiFact, Role } from '../facts.generated.ts';
-import { issuanceReply, type KeyStoreLock } from './reply-format.ts';
-import { revocationFact } from '../revocation/revoke-certificate.ts';
-import { type FoundRole, requireRole } from '../roles/role-profile.ts';
-import { rulesFor } from '../roles/templates.ts';
-import { leafValidity, type Validity } from './validity.ts';
+import { formatIssuance, type Pkcs12Options } from './reply-format.ts';
+import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
+import { type ResolvedRole, requireRole } from '../roles/role-profile.ts';
+import { resolveNameRules } from '../roles/templates.ts';
+import { computeLeafValidity, type Validity } from './validity.ts';
 
 /**
  * Generates a key and issues a certificate for it. The private key appears only in the reply. A retry with the same
@@ -24,10 +35,10 @@ import { leafValidity, type Validity } from './validity.ts';
  */
 export async function issueCertificate(call: Call, values: IssueValues): Promise<Decision<PkiFact>> {
   const role = requireRole(call.state, values.role);
-  const { spec, warnings } = issuedKey(role.profile.role, values);
+  const { spec, warnings } = selectKeySpec(role.profile.role, values);
   const key = await generateKey(call, spec);
-  const asked = {
-    names: askedNames(values),
+  const request = {
+    names: parseRequestedNames(values),
     serialNumber: values.serial_number,
     userIds: values.user_ids,
     publicKey: key.publicKey,
@@ -35,86 +46,96 @@ export async function issueCertificate(call: Call, values: IssueValues): Promise
     keyStore: values.pkcs12_password === '' ? undefined : { password: values.pkcs12_password, salt: call.random(16) },
     warnings,
   };
-  const decision = decideLeaf(call, role, values, asked);
-  return { ...decision, facts: [...supersededFacts(call), ...(decision.facts ?? [])] };
+  const decision = decideLeafIssuance(call, role, values, request);
+  return { ...decision, facts: [...revokeSupersededCertificates(call), ...(decision.facts ?? [])] };
 }
 
 /** Returns the role's key type and size. If the role allows any type, uses the request's, which defaults to P-256. */
-function issuedKey(role: Role, values: IssueValues): { spec: KeySpec; warnings: readonly string[] } {
-  if (role.key_type === 'any') return { spec: keySpec(typeOf(values.key_type), values.key_bits), warnings: [] };
+function selectKeySpec(role: Role, values: IssueValues): { spec: KeySpec; warnings: readonly string[] } {
+  if (role.key_type === 'any')
+    return { spec: resolveKeySpec(parseKeyType(values.key_type), values.key_bits), warnings: [] };
   const isIgnored =
     (values.key_type !== '' && values.key_type !== role.key_type) ||
     (values.key_bits !== 0 && values.key_bits !== role.key_bits);
   return {
-    spec: keySpec(typeOf(role.key_type), role.key_bits),
+    spec: resolveKeySpec(parseKeyType(role.key_type), role.key_bits),
     warnings: isIgnored ? ['parameters key_type and key_bits ignored as role had specific values'] : [],
   };
 }
 
-export function typeOf(name: string): KeyType {
+export function parseKeyType(name: string): KeyType {
   return name === 'rsa' || name === 'ed25519' ? name : 'ec';
 }
 
 /** Returns facts that revoke the certificates issued by an earlier attempt of this request. */
-export function supersededFacts(call: Call): readonly PkiFact[] {
+export function revokeSupersededCertificates(call: Call): readonly PkiFact[] {
   return (call.supersedes ?? []).flatMap((result) => {
     const serial = result?.['issued'];
-    return typeof serial === 'string' ? (revocationFact(call.state, serial) ?? []) : [];
+    return typeof serial === 'string' ? (buildRevocationFact(call.state, serial) ?? []) : [];
   });
 }
 
 /** Requested names and key of a leaf certificate. */
-export interface AskedLeaf {
-  readonly names: AskedNames;
+export interface LeafRequest {
+  readonly names: RequestedNames;
   readonly serialNumber: string | undefined;
   readonly userIds: readonly string[];
   readonly publicKey: PublicKey;
   readonly key: KeyPair | undefined;
-  readonly keyStore?: KeyStoreLock | undefined;
+  readonly keyStore?: Pkcs12Options | undefined;
   readonly warnings: readonly string[];
 }
 
 /** Requested validity, output format and issuer. */
-type LeafForm = TimeValues & FormatValues & IssuerInPath;
+type LeafOptions = ValidityValues & FormatValues & IssuerPathParams;
 
 /**
  * Validates a request against its role, signs the certificate and returns the decision. Shared by `issue` and `sign`.
  */
-export function decideLeaf(call: Call, found: FoundRole, values: LeafForm, asked: AskedLeaf): Decision<PkiFact> {
+export function decideLeafIssuance(
+  call: Call,
+  found: ResolvedRole,
+  values: LeafOptions,
+  request: LeafRequest,
+): Decision<PkiFact> {
   const { profile } = found;
   const { role } = profile;
-  const signer = requireSigner(call.state, values.issuer_ref ?? role.issuer_ref);
+  const signer = requireSigningIssuer(call.state, values.issuer_ref ?? role.issuer_ref);
   const { issuer } = signer;
-  const { names, serialNumber, userIds } = namedBy(found.name, () => checkSubject(call, asked, found));
-  const validity = namedBy(found.name, () =>
-    leafValidity(call, role, issuer, { ttl: values.ttl, notAfter: values.not_after, notBefore: values.not_before }),
+  const { names, serialNumber, userIds } = withRoleInErrors(found.name, () => checkSubject(call, request, found));
+  const validity = withRoleInErrors(found.name, () =>
+    computeLeafValidity(call, role, issuer, {
+      ttl: values.ttl,
+      notAfter: values.not_after,
+      notBefore: values.not_before,
+    }),
   );
-  const serialBytes = drawSerial(call.random);
-  const certificate = issueLeaf({
+  const serialBytes = generateSerial(call.random);
+  const certificate = signLeafCertificate({
     issuer,
-    signingKey: signingKeyOf(call.state, issuer),
+    signingKey: getIssuerSigningKey(call.state, issuer),
     profile,
-    locations: locationsFor(call.state, signer, serialBytes),
+    urlExtensions: getIssuerUrlExtensions(call.state, signer, serialBytes),
     names,
     serialNumber,
     userIds,
     notBeforeMs: validity.notBeforeMs,
     notAfterMs: validity.notAfterMs,
-    publicKey: asked.publicKey,
+    publicKey: request.publicKey,
     serial: serialBytes,
   });
-  return issuedLeaf(
+  return buildIssuanceDecision(
     {
       certificate,
       serial: serialBytes.toString('hex'),
       signer,
-      validity: { ...validity, warnings: [...asked.warnings, ...validity.warnings] },
-      key: asked.key,
-      keyStore: asked.keyStore,
+      validity: { ...validity, warnings: [...request.warnings, ...validity.warnings] },
+      key: request.key,
+      keyStore: request.keyStore,
       role: found.name,
       isStored: !role.no_store,
       isLeased: role.generate_lease && !role.no_store,
-      names: inventoryNames(names),
+      names: listIndexedNames(names),
       expects: [found.expect],
     },
     values,
@@ -126,76 +147,76 @@ export interface SignedLeaf {
   readonly certificate: Buffer;
   /** Serial number in lower-case hex. */
   readonly serial: string;
-  readonly signer: FoundIssuer;
+  readonly signer: ResolvedIssuer;
   readonly validity: Validity;
   readonly key: KeyPair | undefined;
-  readonly keyStore?: KeyStoreLock | undefined;
+  readonly keyStore?: Pkcs12Options | undefined;
   /** Role name, or `-` if no role was used. */
   readonly role: string;
   readonly isStored: boolean;
   readonly isLeased: boolean;
   readonly names: readonly string[];
-  readonly expects: readonly Expect[];
+  readonly expects: readonly Expectation[];
 }
 
-export function issuedLeaf(leaf: SignedLeaf, asked: FormatValues): Decision<PkiFact> {
+export function buildIssuanceDecision(leaf: SignedLeaf, request: FormatValues): Decision<PkiFact> {
   const { certificate, serial, signer, validity, role, names } = leaf;
   const { warnings, notAfterMs } = validity;
-  const data = issuanceReply(
+  const data = formatIssuance(
     { certificate, serial, ...validity, issuer: signer.issuer, key: leaf.key, keyStore: leaf.keyStore },
-    asked,
+    request,
   );
   const reply = warnings.length === 0 ? { data } : { data, warnings };
   const expects = [...leaf.expects, ...signer.expects];
-  if (!leaf.isStored) return { leavesNoTrace: true, expects, reply };
+  if (!leaf.isStored) return { isUntracked: true, expects, reply };
   const notAfterSeconds = notAfterMs / 1000;
   return {
     facts: [{ type: 'certificateIssued', serial, issuerId: signer.id, notAfterSeconds, certificate, role, names }],
     expects: [...expects, { kind: 'absent', key: certificateKey(serial) }],
-    ...(leaf.isLeased ? { lease: leaseOf(leaf) } : {}),
+    ...(leaf.isLeased ? { lease: buildLease(leaf) } : {}),
     reply,
   };
 }
 
 /** Builds a non-renewable lease that expires with the certificate. */
-function leaseOf({ serial, validity }: SignedLeaf): LeaseGrant {
+function buildLease({ serial, validity }: SignedLeaf): LeaseGrant {
   const ttlSeconds = Math.max(1, Math.ceil((validity.notAfterMs - validity.decidedMs) / 1000));
   return { ttlSeconds, maxTtlSeconds: ttlSeconds, isRenewable: false, payload: Buffer.from(serial, 'hex') };
 }
 
 /** Revokes the certificate of a revoked lease. Does nothing if the certificate has expired. */
-export function revokeLeased(call: Call, { payload }: Held): Promise<Decision<PkiFact>> {
-  const fact = revocationFact(call.state, Buffer.from(payload).toString('hex'));
-  const isGood = fact !== undefined && fact.notAfterSeconds * 1000 > call.now;
-  return Promise.resolve({ facts: isGood ? [fact] : [], reply: {} });
+export function revokeLeasedCertificate(call: Call, { payload }: IssuedCredential): Promise<Decision<PkiFact>> {
+  const fact = buildRevocationFact(call.state, Buffer.from(payload).toString('hex'));
+  const isUnexpired = fact !== undefined && fact.notAfterSeconds * 1000 > call.now;
+  return Promise.resolve({ facts: isUnexpired ? [fact] : [], reply: {} });
 }
 
 /** Returns the distinct names under which the inventory indexes a certificate. */
-export function inventoryNames({ commonName, alternatives }: CheckedNames): readonly string[] {
+export function listIndexedNames({ commonName, alternatives }: ValidatedNames): readonly string[] {
   const { dns, emails, ips, uris, others } = alternatives;
-  const all = [...dns, ...emails, ...ips.map(ipText), ...uris, ...others.map(({ value }) => value)];
+  const all = [...dns, ...emails, ...ips.map(formatIpAddress), ...uris, ...others.map(({ value }) => value)];
   return [...new Set(commonName === undefined ? all : [commonName, ...all])];
 }
 
 function checkSubject(
   call: Call,
-  asked: AskedLeaf,
-  { profile }: FoundRole,
-): Pick<AskedLeaf, 'serialNumber' | 'userIds'> & { names: ReturnType<typeof checkNames> } {
+  request: LeafRequest,
+  { profile }: ResolvedRole,
+): Pick<LeafRequest, 'serialNumber' | 'userIds'> & { names: ReturnType<typeof checkNames> } {
   const { role } = profile;
-  const serialNumber = asked.serialNumber === '' ? undefined : asked.serialNumber;
+  const serialNumber = request.serialNumber === '' ? undefined : request.serialNumber;
   if (serialNumber !== undefined && !role.allowed_serial_numbers.some((pattern) => matchesGlob(pattern, serialNumber)))
     throw new LockstepError('invalid-input', `serial_number ${serialNumber} not allowed by this role`);
-  requireMatchable('user_ids', { patterns: role.allowed_user_ids, texts: asked.userIds });
-  for (const id of asked.userIds) {
+  checkGlobCost('user_ids', { patterns: role.allowed_user_ids, texts: request.userIds });
+  for (const id of request.userIds) {
     if (!role.allowed_user_ids.some((pattern) => matchesGlob(pattern, id)))
       throw new LockstepError('invalid-input', `user_id ${id} is not allowed by this role`);
   }
-  return { names: checkNames(asked.names, rulesFor(call, profile)), serialNumber, userIds: asked.userIds };
+  return { names: checkNames(request.names, resolveNameRules(call, profile)), serialNumber, userIds: request.userIds };
 }
 
 /** Runs a check and appends the role's name to any `LockstepError` that it throws. */
-function namedBy<T>(role: string, check: () => T): T {
+function withRoleInErrors<T>(role: string, check: () => T): T {
   try {
     return check();
   } catch (cause) {

@@ -10,7 +10,7 @@ import {
 import { csrTextMax } from '@lockstep/x509/limits';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { nameLengthMax } from '../limits.ts';
-import type { AskedNames } from '../roles/name-rules.ts';
+import type { RequestedNames } from '../roles/name-rules.ts';
 import { parseIps, parseOtherName } from '../roles/name-rules.ts';
 import { canonicalIp, canonicalName } from '../canonical-forms.ts';
 
@@ -37,12 +37,12 @@ export const nameFields: { readonly [K in keyof NameValues]: FieldSpec<NameValue
   }),
 };
 
-export interface TimeValues {
+export interface ValidityValues {
   readonly ttl: number | undefined;
   readonly not_after: string | undefined;
   readonly not_before: string | undefined;
 }
-export const timeFields: { readonly [K in keyof TimeValues]: FieldSpec<TimeValues[K]> } = {
+export const validityFields: { readonly [K in keyof ValidityValues]: FieldSpec<ValidityValues[K]> } = {
   ttl: durationField({ description: 'validity period, starting now' }),
   not_after: text(64, 'expiry time (RFC 3339), as an alternative to ttl'),
   not_before: text(64, 'start of the validity period (RFC 3339), if the role allows it'),
@@ -73,15 +73,15 @@ export const formatFields: { readonly [K in keyof FormatValues]: FieldSpec<Forma
 export interface RoleName {
   readonly role: string;
 }
-export const roleInPath: { readonly [K in keyof RoleName]: FieldSpec<RoleName[K]> } = {
+export const rolePathFields: { readonly [K in keyof RoleName]: FieldSpec<RoleName[K]> } = {
   role: textField({ required: true, max: nameLengthMax, description: 'name of the role to issue with' }),
 };
 
 /** Issuer selected by the request path. It is never read from the body, which would bypass path-based ACL policies. */
-export interface IssuerInPath {
+export interface IssuerPathParams {
   readonly issuer_ref?: string;
 }
-export const issuerInPath: { readonly issuer_ref: FieldSpec<string> } = {
+export const issuerPathFields: { readonly issuer_ref: FieldSpec<string> } = {
   issuer_ref: textField({ required: true, max: nameLengthMax, description: 'the issuer: a name, an id, or "default"' }),
 };
 
@@ -95,12 +95,12 @@ const subjectFields: { readonly [K in keyof SubjectValues]: FieldSpec<SubjectVal
 };
 
 /** Fields of a leaf certificate request, excluding the key. */
-type LeafFieldValues = NameValues & TimeValues & FormatValues & RoleName & SubjectValues;
+type LeafFieldValues = NameValues & ValidityValues & FormatValues & RoleName & SubjectValues;
 const leafFields: { readonly [K in keyof LeafFieldValues]: FieldSpec<LeafFieldValues[K]> } = {
   ...nameFields,
-  ...timeFields,
+  ...validityFields,
   ...formatFields,
-  ...roleInPath,
+  ...rolePathFields,
   ...subjectFields,
 };
 
@@ -110,7 +110,7 @@ interface IssueKeyValues {
   readonly pkcs12_password: string;
 }
 type IssueFieldValues = LeafFieldValues & IssueKeyValues;
-export type IssueValues = IssueFieldValues & IssuerInPath;
+export type IssueValues = IssueFieldValues & IssuerPathParams;
 export const issueFields: { readonly [K in keyof IssueFieldValues]: FieldSpec<IssueFieldValues[K]> } = {
   ...leafFields,
   key_type: textField({
@@ -131,13 +131,13 @@ export const issueFields: { readonly [K in keyof IssueFieldValues]: FieldSpec<Is
 };
 
 type SignFieldValues = LeafFieldValues & { readonly csr: string };
-export type SignValues = SignFieldValues & IssuerInPath;
+export type SignValues = SignFieldValues & IssuerPathParams;
 export const signFields: { readonly [K in keyof SignFieldValues]: FieldSpec<SignFieldValues[K]> } = {
   ...leafFields,
   csr: textField({ default: '', max: csrTextMax, description: 'PEM-encoded CSR (PKCS #10)' }),
 };
 
-export function askedNames(values: NameValues): AskedNames {
+export function parseRequestedNames(values: NameValues): RequestedNames {
   return {
     commonName: values.common_name,
     names: values.alt_names,

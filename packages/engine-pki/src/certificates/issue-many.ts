@@ -1,22 +1,22 @@
 // Batch issuance. All certificates in a batch share one token lookup, read index, transaction and fsync.
-import type { Call, Decision, Expect } from '@lockstep/contract/engine';
+import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type Fields, type FieldValues, isObject, parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { PkiFact } from '../facts.generated.ts';
 import { batchMax } from '../limits.ts';
-import { issueCertificate, supersededFacts } from './issue-certificate.ts';
-import { type IssuerInPath, issueFields, roleInPath, type RoleName, signFields } from './issue-fields.ts';
+import { issueCertificate, revokeSupersededCertificates } from './issue-certificate.ts';
+import { type IssuerPathParams, issueFields, rolePathFields, type RoleName, signFields } from './issue-fields.ts';
 import { signCsr } from './sign-csr.ts';
 
-type Asked = { readonly [name: string]: unknown };
+type BatchItem = { readonly [name: string]: unknown };
 
-export interface ManyValues extends RoleName {
-  readonly requests: readonly Asked[];
+export interface BatchValues extends RoleName {
+  readonly requests: readonly BatchItem[];
 }
-export const manyFields: { readonly [K in keyof ManyValues]: FieldSpec<ManyValues[K]> } = {
-  ...roleInPath,
+export const batchFields: { readonly [K in keyof BatchValues]: FieldSpec<BatchValues[K]> } = {
+  ...rolePathFields,
   requests: {
     type: 'list',
     description: `at most ${batchMax} objects, each with the fields of one request`,
@@ -32,40 +32,44 @@ export const manyFields: { readonly [K in keyof ManyValues]: FieldSpec<ManyValue
 };
 
 /** Issues a certificate for each item. A rejected item gets an error in its result and does not affect the others. */
-export async function issueMany(call: Call, values: ManyValues & IssuerInPath): Promise<Decision<PkiFact>> {
+export async function issueMany(call: Call, values: BatchValues & IssuerPathParams): Promise<Decision<PkiFact>> {
   // Revoke the certificates of an earlier attempt once for the batch, not once per item.
-  const each: Call = { ...call, supersedes: undefined };
-  const decision = await many(values, issueFields, async (fields) => {
-    return await issueCertificate(each, { ...fields, ...issuerOf(values) });
+  const itemCall: Call = { ...call, supersedes: undefined };
+  const decision = await runBatch(values, issueFields, async (fields) => {
+    return await issueCertificate(itemCall, { ...fields, ...pickIssuerRef(values) });
   });
-  return { ...decision, facts: [...supersededFacts(call), ...(decision.facts ?? [])] };
+  return { ...decision, facts: [...revokeSupersededCertificates(call), ...(decision.facts ?? [])] };
 }
 
-export async function signMany(call: Call, values: ManyValues & IssuerInPath): Promise<Decision<PkiFact>> {
-  return await many(values, signFields, (fields) => signCsr(call, { ...fields, ...issuerOf(values) }));
+export async function signMany(call: Call, values: BatchValues & IssuerPathParams): Promise<Decision<PkiFact>> {
+  return await runBatch(values, signFields, (fields) => signCsr(call, { ...fields, ...pickIssuerRef(values) }));
 }
 
-const issuerOf = ({ issuer_ref }: IssuerInPath): IssuerInPath => (issuer_ref === undefined ? {} : { issuer_ref });
+const pickIssuerRef = ({ issuer_ref }: IssuerPathParams): IssuerPathParams =>
+  issuer_ref === undefined ? {} : { issuer_ref };
 
-async function many<S extends Fields>(
-  { requests, role }: ManyValues,
+async function runBatch<S extends Fields>(
+  { requests, role }: BatchValues,
   specs: S,
   decide: (fields: FieldValues<S>) => Decision<PkiFact> | Promise<Decision<PkiFact>>,
 ): Promise<Decision<PkiFact>> {
   const results: JsonObject[] = [];
   const facts: PkiFact[] = [];
-  const expects = new Map<string, Expect>();
+  const expects = new Map<string, Expectation>();
   let leavesNoTrace = false;
-  await mapYielding(requests, async (asked) => {
+  await mapYielding(requests, async (item) => {
     try {
-      const { values } = parseFields(specs, { ...asked, role });
+      const { values } = parseFields(specs, { ...item, role });
       const decision = await decide(values);
       if (decision.lease !== undefined)
-        throw new LockstepError('invalid-input', 'the role sets generate_lease, so its certificates must be requested one at a time');
-      results.push(resultOf(decision));
+        throw new LockstepError(
+          'invalid-input',
+          'the role sets generate_lease, so its certificates must be requested one at a time',
+        );
+      results.push(toBatchResult(decision));
       facts.push(...(decision.facts ?? []));
       for (const expect of decision.expects ?? []) expects.set(`${expect.kind} ${expect.key}`, expect);
-      leavesNoTrace ||= decision.leavesNoTrace === true;
+      leavesNoTrace ||= decision.isUntracked === true;
     } catch (error) {
       if (!(error instanceof LockstepError)) throw error;
       results.push({ error: error.message, error_code: error.code });
@@ -73,10 +77,15 @@ async function many<S extends Fields>(
   });
   const failed = results.filter((result) => result['error'] !== undefined).length;
   const warnings = failed === 0 ? {} : { warnings: [`${failed} of ${results.length} requests were refused`] };
-  return { facts, leavesNoTrace, expects: [...expects.values()], reply: { data: { results }, ...warnings } };
+  return {
+    facts,
+    isUntracked: leavesNoTrace,
+    expects: [...expects.values()],
+    reply: { data: { results }, ...warnings },
+  };
 }
 
-function resultOf({ reply }: Decision<PkiFact>): JsonObject {
+function toBatchResult({ reply }: Decision<PkiFact>): JsonObject {
   if (typeof reply === 'function' || reply.data === undefined)
     throw new Error('invariant broken: an issuance reply must contain data');
   return reply.warnings === undefined ? reply.data : { ...reply.data, warnings: reply.warnings };

@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process';
-import { hasOpenssl, openssl, runWith } from '@lockstep/x509/trial-csr.fixture';
+import { hasOpenssl, openssl, runWithFiles } from '@lockstep/x509/trial-csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { issue, textOf, type TrialPki, trialPki } from '../trial-pki.fixture.ts';
+import { issue, getString, type TestPkiMount, createTestPkiMount } from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
+let mount: TestPkiMount;
 beforeAll(async () => {
-  mount = await trialPki({ root: { ttl: '700h' }, startMs: Date.now() });
+  mount = await createTestPkiMount({ root: { ttl: '700h' }, startMs: Date.now() });
 });
 
 const password = 'pässword 1';
@@ -16,7 +16,7 @@ describe('a PKCS #12 file', () => {
     async (key_type, { skip }) => {
       if (!hasOpenssl) skip('openssl is not installed');
       const made = await issue(mount, { common_name: 'a.example.com', key_type, pkcs12_password: password });
-      const files = { 'a.p12': Buffer.from(textOf(made, 'pkcs12'), 'base64') };
+      const files = { 'a.p12': Buffer.from(getString(made, 'pkcs12'), 'base64') };
       const args = ['pkcs12', '-in', 'a.p12', '-nodes', '-passin', `pass:${password}`];
       const { output, status } = openssl(args, files);
       expect([status, output.match(/BEGIN CERTIFICATE/g)?.length, output.includes('PRIVATE KEY')]).toEqual([
@@ -32,7 +32,7 @@ describe('a PKCS #12 file', () => {
     if (spawnSync('keytool', ['-help']).error !== undefined) skip('keytool is not installed');
     const made = await issue(mount, { common_name: 'a.example.com', pkcs12_password: 'password' });
     const args = ['-list', '-v', '-keystore', 'a.p12', '-storetype', 'PKCS12', '-storepass', 'password'];
-    const { output } = runWith('keytool', args, { 'a.p12': Buffer.from(textOf(made, 'pkcs12'), 'base64') });
+    const { output } = runWithFiles('keytool', args, { 'a.p12': Buffer.from(getString(made, 'pkcs12'), 'base64') });
     expect(output).toMatch(/Entry type: PrivateKeyEntry\s+Certificate chain length: 2/);
   });
 });

@@ -2,22 +2,22 @@
 // are pre-encoded.
 import { type Der, sequence } from '@lockstep/x509/der';
 import { subjectAltName, subjectKeyIdentifier } from '@lockstep/x509/extensions';
-import { nameCount } from '@lockstep/x509/general-names';
-import { keyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
-import { type SigningKey, signatureAlgorithm } from '@lockstep/x509/sign-der';
+import { countNames } from '@lockstep/x509/general-names';
+import { computeKeyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
+import { type SigningKey, selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
-import { subjectName } from '@lockstep/x509/subject';
+import { buildSubjectName } from '@lockstep/x509/subject';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
-import type { CheckedNames } from '../roles/name-rules.ts';
+import type { ValidatedNames } from '../roles/name-rules.ts';
 import type { RoleProfile } from '../roles/role-profile.ts';
 
-export interface Leaf {
+export interface LeafParams {
   readonly issuer: ParsedIssuer;
   readonly signingKey: SigningKey;
   readonly profile: RoleProfile;
   /** Concatenated DER of the authority information access and CRL distribution points extensions. */
-  readonly locations: Buffer;
-  readonly names: CheckedNames;
+  readonly urlExtensions: Buffer;
+  readonly names: ValidatedNames;
   readonly serialNumber: string | undefined;
   readonly userIds: readonly string[];
   readonly notBeforeMs: number;
@@ -27,24 +27,24 @@ export interface Leaf {
 }
 
 /** Signs one leaf certificate (RFC 5280 §4) and returns its DER. */
-export function issueLeaf(leaf: Leaf): Buffer {
+export function signLeafCertificate(leaf: LeafParams): Buffer {
   const { issuer, profile, names, publicKey, serial } = leaf;
-  const algorithm = signatureAlgorithm(leaf.signingKey.record, {
+  const algorithm = selectSignatureAlgorithm(leaf.signingKey.record, {
     bits: profile.role.signature_bits,
     isPss: profile.role.use_pss,
   });
-  const subject = subjectName(profile.organisation, {
+  const subject = buildSubjectName(profile.organisation, {
     commonName: names.commonName,
     serialNumber: leaf.serialNumber,
     userIds: leaf.userIds,
   });
   const extensions: Der[] = [
     profile.extensions[publicKey.type],
-    subjectKeyIdentifier(keyIdentifier(publicKey)),
+    subjectKeyIdentifier(computeKeyIdentifier(publicKey)),
     issuer.authorityKeyId,
-    leaf.locations,
+    leaf.urlExtensions,
   ];
-  if (nameCount(names.alternatives) > 0)
+  if (countNames(names.alternatives) > 0)
     extensions.push(subjectAltName(names.alternatives, { isSubjectEmpty: subject.length === emptyNameLength }));
   return writeCertificate(
     {

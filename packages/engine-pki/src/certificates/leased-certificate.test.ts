@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { issue, trialPki, webRole } from '../trial-pki.fixture.ts';
+import { issue, createTestPkiMount, webRole } from '../trial-pki.fixture.ts';
 
 test('revoking a lease revokes its certificate unless the certificate has expired', async () => {
-  const mount = await trialPki();
+  const mount = await createTestPkiMount();
   const reply = await mount.request('write', 'roles/leased', webRole({ generate_lease: true, ttl: '1h' }));
   expect(reply.warnings?.[0]).toContain('it is encouraged to disable generate_lease');
-  const revoked = async (): Promise<unknown> =>
+  const listRevokedSerials = async (): Promise<unknown> =>
     await mount.request('list', 'certs/revoked').then(
       ({ data }) => data?.['keys'],
       () => [],
@@ -16,10 +16,10 @@ test('revoking a lease revokes its certificate unless the certificate has expire
   if (one === undefined || two === undefined) throw new Error('expected two leases');
   expect(one).toMatchObject({ isRenewable: false, expiresMs: mount.nowMs() + 3600_000 });
   await mount.revoke(one);
-  expect(await revoked()).toEqual([first['serial_number']]);
+  expect(await listRevokedSerials()).toEqual([first['serial_number']]);
   mount.advance(3600_000);
   await mount.revoke(two);
-  expect(await revoked()).toEqual([first['serial_number']]);
+  expect(await listRevokedSerials()).toEqual([first['serial_number']]);
   await expect(
     issue(mount, { requests: [{ common_name: 'a.example.com' }] }, 'issue-many/leased'),
   ).resolves.toMatchObject({

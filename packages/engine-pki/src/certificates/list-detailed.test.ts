@@ -2,14 +2,14 @@ import { X509Certificate } from 'node:crypto';
 import type { Reply } from '@lockstep/contract/engine';
 import { namesMax } from '@lockstep/x509/limits';
 import { describe, expect, test } from 'vitest';
-import { detailedBytesMax, detailedMax } from '../limits.ts';
-import { issue, textOf, type TrialPki, trialPki, valuesOf } from '../trial-pki.fixture.ts';
+import { detailedListBytesMax, detailedListLimitMax } from '../limits.ts';
+import { issue, getString, type TestPkiMount, createTestPkiMount, getReplyData } from '../trial-pki.fixture.ts';
 
-const list = (pki: TrialPki, fields: object = {}): Promise<Reply> =>
+const list = (pki: TestPkiMount, fields: object = {}): Promise<Reply> =>
   pki.request('list', 'certs/detailed', { ...fields });
-const keysOf = (reply: Reply): readonly string[] => valuesOf(reply)['keys'] as readonly string[];
-const infoOf = (reply: Reply) =>
-  valuesOf(reply)['key_info'] as { readonly [serial: string]: { readonly [name: string]: unknown } };
+const getKeys = (reply: Reply): readonly string[] => getReplyData(reply)['keys'] as readonly string[];
+const getKeyInfo = (reply: Reply) =>
+  getReplyData(reply)['key_info'] as { readonly [serial: string]: { readonly [name: string]: unknown } };
 
 describe('errors', () => {
   test('returns not-found for an empty mount', async () => {
@@ -20,23 +20,23 @@ describe('errors', () => {
   });
 
   test('rejects an excessive limit or an invalid `after`', async () => {
-    const pki = await trialPki();
-    await expect(list(pki, { limit: detailedMax + 1 })).rejects.toMatchObject({ code: 'invalid-input' });
+    const pki = await createTestPkiMount();
+    await expect(list(pki, { limit: detailedListLimitMax + 1 })).rejects.toMatchObject({ code: 'invalid-input' });
     await expect(list(pki, { after: 'x' })).rejects.toMatchObject({ code: 'invalid-input' });
-    expect(keysOf(await list(pki, { limit: detailedMax })).length).toBe(1);
+    expect(getKeys(await list(pki, { limit: detailedListLimitMax })).length).toBe(1);
   });
 });
 
 describe('the detailed certificate list', () => {
   test('includes roots and revoked certificates', async () => {
-    const pki = await trialPki();
+    const pki = await createTestPkiMount();
     const leaf = await issue(pki, { common_name: 'a.example.com', alt_names: 'b.example.com', ip_sans: '' });
-    const serial = textOf(leaf, 'serial_number');
+    const serial = getString(leaf, 'serial_number');
     await pki.request('write', 'revoke', { serial_number: serial });
     const reply = await list(pki);
-    const x509 = new X509Certificate(textOf(leaf, 'certificate'));
-    expect(keysOf(reply).toSorted()).toEqual([serial, textOf(pki.root, 'serial_number')].toSorted());
-    expect(infoOf(reply)[serial]).toEqual({
+    const x509 = new X509Certificate(getString(leaf, 'certificate'));
+    expect(getKeys(reply).toSorted()).toEqual([serial, getString(pki.root, 'serial_number')].toSorted());
+    expect(getKeyInfo(reply)[serial]).toEqual({
       common_name: 'a.example.com',
       issuer: 'CN=Trial Root',
       issuer_id: pki.root['issuer_id'],
@@ -50,8 +50,8 @@ describe('the detailed certificate list', () => {
       revocation_time: expect.any(Number),
       certificate: leaf['certificate'],
     });
-    expect(infoOf(reply)[serial]?.['revocation_time']).toBeGreaterThan(0);
-    expect(infoOf(reply)[textOf(pki.root, 'serial_number')]).toMatchObject({
+    expect(getKeyInfo(reply)[serial]?.['revocation_time']).toBeGreaterThan(0);
+    expect(getKeyInfo(reply)[getString(pki.root, 'serial_number')]).toMatchObject({
       common_name: 'Trial Root',
       revocation_time: 0,
     });
@@ -59,39 +59,39 @@ describe('the detailed certificate list', () => {
   });
 
   test('is paginated, with the next cursor in a warning', async () => {
-    const pki = await trialPki();
+    const pki = await createTestPkiMount();
     for (let at = 0; at < 4; at++) await issue(pki, { common_name: `n${at}.example.com` });
     const seen: string[] = [];
     for (let after = '', pages = 0; pages < 3; pages++) {
       const reply = await list(pki, { limit: 2, after });
-      const keys = keysOf(reply);
+      const keys = getKeys(reply);
       seen.push(...keys);
       after = keys.at(-1) ?? '';
       expect(reply.warnings).toEqual(
         pages === 2 ? undefined : [`the list was truncated after 2 keys; continue with after=${after}`],
       );
     }
-    expect(seen).toEqual(keysOf(await list(pki)));
+    expect(seen).toEqual(getKeys(await list(pki)));
     expect(seen.length).toBe(5);
   });
 
   test('ends a page at the byte limit', async () => {
-    const pki = await trialPki({ role: { allow_any_name: true, enforce_hostnames: false } });
+    const pki = await createTestPkiMount({ role: { allow_any_name: true, enforce_hostnames: false } });
     const label = 'x'.repeat(60);
     const names = Array.from({ length: namesMax - 1 }, (_, at) => `${label}.${label}.${label}.${at}.example.com`);
     const large = await issue(pki, { common_name: 'large.example.com', alt_names: names.join(',') });
-    const bytes = new X509Certificate(textOf(large, 'certificate')).raw.length;
-    const wanted = Math.ceil(detailedBytesMax / bytes) + 1;
-    for (let at = 1; at < wanted; at++)
+    const bytes = new X509Certificate(getString(large, 'certificate')).raw.length;
+    const count = Math.ceil(detailedListBytesMax / bytes) + 1;
+    for (let at = 1; at < count; at++)
       await issue(pki, { common_name: 'large.example.com', alt_names: names.join(',') });
     const first = await list(pki);
-    const rest = await list(pki, { after: keysOf(first).at(-1) });
-    const listed = Object.values(infoOf(first)).map(
+    const rest = await list(pki, { after: getKeys(first).at(-1) });
+    const listed = Object.values(getKeyInfo(first)).map(
       ({ certificate }) => new X509Certificate(String(certificate)).raw.length,
     );
-    expect(listed.reduce((sum, one) => sum + one)).toBeLessThanOrEqual(detailedBytesMax);
-    expect(first.warnings?.[0]).toContain(`continue with after=${keysOf(first).at(-1)}`);
-    expect(keysOf(first).length + keysOf(rest).length).toBe(wanted + 1);
+    expect(listed.reduce((sum, one) => sum + one)).toBeLessThanOrEqual(detailedListBytesMax);
+    expect(first.warnings?.[0]).toContain(`continue with after=${getKeys(first).at(-1)}`);
+    expect(getKeys(first).length + getKeys(rest).length).toBe(count + 1);
     expect(rest.warnings).toBeUndefined();
   });
 });

@@ -6,7 +6,7 @@ import { limitField } from '@lockstep/contract/list-page';
 import type { ReadableState } from '@lockstep/contract/state';
 import { serialTextMax } from '@lockstep/x509/limits';
 import type { PkiFact } from '../facts.generated.ts';
-import { listDefault } from '../limits.ts';
+import { listLimitDefault } from '../limits.ts';
 
 export interface PageValues {
   readonly after: string;
@@ -14,31 +14,36 @@ export interface PageValues {
 }
 export const pageFields: { readonly [K in keyof PageValues]: FieldSpec<PageValues[K]> } = {
   after: textField({ default: '', max: serialTextMax, description: 'start listing after this key' }),
-  limit: limitField(listDefault, `maximum number of keys; 0 means ${listDefault}`),
+  limit: limitField(listLimitDefault, `maximum number of keys; 0 means ${listLimitDefault}`),
 };
 
 export interface Page {
   /** Keys with the prefix removed. */
   readonly names: readonly string[];
-  readonly isCut: boolean;
+  readonly isTruncated: boolean;
 }
 
 /** Reads one page of keys under `prefix`, starting after `after`, and strips the prefix. */
-export async function pageOf(state: ReadableState, prefix: string, { after, limit }: PageValues): Promise<Page> {
-  const wanted = limit === 0 ? listDefault : limit;
+export async function readKeyPage(state: ReadableState, prefix: string, { after, limit }: PageValues): Promise<Page> {
+  const pageSize = limit === 0 ? listLimitDefault : limit;
   // Appending U+0000 gives the smallest key greater than `after`.
   const from = after === '' ? prefix : `${prefix}${after}\0`;
-  const keys = await state.keys({ prefix, from, limit: wanted + 1 });
-  return { names: keys.slice(0, wanted).map((key) => key.slice(prefix.length)), isCut: keys.length > wanted };
+  const keys = await state.keys({ prefix, from, limit: pageSize + 1 });
+  return { names: keys.slice(0, pageSize).map((key) => key.slice(prefix.length)), isTruncated: keys.length > pageSize };
 }
 
 /** Builds a list reply, with a warning if it is truncated. Throws `not-found` for an empty list, as Vault does. */
-export function listReply({ names, isCut }: Page, nameOf: (rest: string) => string): Decision<PkiFact> {
+export function buildListReply(
+  { names, isTruncated: isCut }: Page,
+  formatName: (rest: string) => string,
+): Decision<PkiFact> {
   if (names.length === 0) throw new LockstepError('not-found', '');
-  const data = { keys: names.map(nameOf) };
-  return { reply: isCut ? { data, warnings: [cutWarning(names.length, data.keys.at(-1) ?? '')] } : { data } };
+  const data = { keys: names.map(formatName) };
+  return {
+    reply: isCut ? { data, warnings: [formatTruncationWarning(names.length, data.keys.at(-1) ?? '')] } : { data },
+  };
 }
 
-export function cutWarning(count: number, last: string): string {
+export function formatTruncationWarning(count: number, last: string): string {
   return `the list was truncated after ${count} keys; continue with after=${last}`;
 }

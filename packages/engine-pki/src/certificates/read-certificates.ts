@@ -2,10 +2,10 @@ import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { pem } from '@lockstep/x509/pem';
-import { colonSerial, parseSerial } from '@lockstep/x509/serials';
-import { isoTime } from '../iso-time.ts';
-import { certificateKey, certificatePrefix, revocationOf, revokedPrefix } from '../keys.ts';
-import { listReply, type PageValues, pageOf } from './list-page.ts';
+import { formatSerial, parseSerial } from '@lockstep/x509/serials';
+import { formatIsoTime } from '../iso-time.ts';
+import { certificateKey, certificatePrefix, parseRevocationKey, revokedPrefix } from '../keys.ts';
+import { buildListReply, type PageValues, readKeyPage } from './list-page.ts';
 import { type Certificate, certificateCodec, type PkiFact } from '../facts.generated.ts';
 
 interface SerialValues {
@@ -13,13 +13,13 @@ interface SerialValues {
 }
 
 export function readCertificate(call: Call, { serial }: SerialValues): Decision<PkiFact> {
-  const { certificate, issuerId, revokedAtMs } = storedCertificate(call.state, serial);
+  const { certificate, issuerId, revokedAtMs } = requireCertificate(call.state, serial);
   return {
     reply: {
       data: {
         certificate: pem('CERTIFICATE', certificate),
         revocation_time: revokedAtMs === undefined ? 0 : Math.floor(revokedAtMs / 1000),
-        revocation_time_rfc3339: revokedAtMs === undefined ? '' : isoTime(revokedAtMs),
+        revocation_time_rfc3339: revokedAtMs === undefined ? '' : formatIsoTime(revokedAtMs),
         issuer_id: issuerId,
       },
     },
@@ -27,24 +27,24 @@ export function readCertificate(call: Call, { serial }: SerialValues): Decision<
 }
 
 export function readCertificateDer(call: Call, { serial }: SerialValues): Decision<PkiFact> {
-  return { reply: derReply(storedCertificate(call.state, serial).certificate) };
+  return { reply: buildDerReply(requireCertificate(call.state, serial).certificate) };
 }
 
 export function readCertificatePem(call: Call, { serial }: SerialValues): Decision<PkiFact> {
-  return { reply: pemReply([storedCertificate(call.state, serial).certificate]) };
+  return { reply: buildPemReply([requireCertificate(call.state, serial).certificate]) };
 }
 
-export const derReply = (der: Uint8Array): Reply => ({ raw: { contentType: 'application/pkix-cert', body: der } });
+export const buildDerReply = (der: Uint8Array): Reply => ({ raw: { contentType: 'application/pkix-cert', body: der } });
 
 /** Reply with an empty body, returned if the mount has no issuer. */
 export const emptyReply: Reply = { raw: { contentType: 'application/pkix-cert', body: Buffer.alloc(0) } };
 
-export function pemReply(ders: readonly Uint8Array[]): Reply {
+export function buildPemReply(ders: readonly Uint8Array[]): Reply {
   const body = Buffer.from(ders.map((der) => pem('CERTIFICATE', der)).join('\n'));
   return { raw: { contentType: 'application/pem-certificate-chain', body } };
 }
 
-function storedCertificate(state: ReadableState, text: string): Certificate {
+function requireCertificate(state: ReadableState, text: string): Certificate {
   const stored = state.get(certificateKey(parseSerial('serial', text)));
   if (stored === undefined) throw new LockstepError('not-found', '');
   return certificateCodec.decode(stored);
@@ -53,13 +53,13 @@ function storedCertificate(state: ReadableState, text: string): Certificate {
 /** Lists the serial numbers of stored certificates in sorted order. */
 export async function listCertificates(call: Call, page: PageValues): Promise<Decision<PkiFact>> {
   const after = page.after === '' ? '' : parseSerial('after', page.after);
-  return listReply(await pageOf(call.state, certificatePrefix, { ...page, after }), colonSerial);
+  return buildListReply(await readKeyPage(call.state, certificatePrefix, { ...page, after }), formatSerial);
 }
 
 /** Lists the serial numbers of revoked certificates, by issuer and then in order of revocation. */
-export async function listRevoked(call: Call, page: PageValues): Promise<Decision<PkiFact>> {
+export async function listRevokedCertificates(call: Call, page: PageValues): Promise<Decision<PkiFact>> {
   if (page.after !== '') throw new LockstepError('invalid-input', 'after is not supported for revoked certificates');
-  return listReply(await pageOf(call.state, revokedPrefix, page), (rest) =>
-    colonSerial(revocationOf(`${revokedPrefix}${rest}`).serial),
+  return buildListReply(await readKeyPage(call.state, revokedPrefix, page), (rest) =>
+    formatSerial(parseRevocationKey(`${revokedPrefix}${rest}`).serial),
   );
 }

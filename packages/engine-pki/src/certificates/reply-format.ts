@@ -3,7 +3,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { KeyPair } from '@lockstep/x509/generate-key';
 import { writeKeyStore } from '@lockstep/x509/pkcs12';
 import { pem } from '@lockstep/x509/pem';
-import { colonSerial } from '@lockstep/x509/serials';
+import { formatSerial } from '@lockstep/x509/serials';
 import type { FormatValues } from './issue-fields.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 
@@ -17,26 +17,26 @@ export interface Issuance {
   /** Generated key pair, if any. The private key is returned only in this response. */
   readonly key: KeyPair | undefined;
   /** Password and salt, if a PKCS #12 file was requested. */
-  readonly keyStore: KeyStoreLock | undefined;
+  readonly keyStore: Pkcs12Options | undefined;
 }
 
-export interface KeyStoreLock {
+export interface Pkcs12Options {
   readonly password: string;
   readonly salt: Uint8Array;
 }
 
-export function issuanceReply(issuance: Issuance, asked: FormatValues): JsonObject {
+export function formatIssuance(issuance: Issuance, options: FormatValues): JsonObject {
   const { issuer, certificate } = issuance;
-  const links = asked.remove_roots_from_chain ? issuer.chain.filter((link) => !link.isRoot) : issuer.chain;
-  const key = issuance.key === undefined ? undefined : keyForm(issuance.key, asked);
+  const links = options.remove_roots_from_chain ? issuer.chain.filter((link) => !link.isRoot) : issuer.chain;
+  const key = issuance.key === undefined ? undefined : selectKeyEncoding(issuance.key, options);
   const common = {
-    serial_number: colonSerial(issuance.serial),
+    serial_number: formatSerial(issuance.serial),
     not_before: issuance.notBeforeMs / 1000,
     expiration: issuance.notAfterMs / 1000,
     ...(issuance.key === undefined ? {} : { private_key_type: issuance.key.publicKey.type }),
-    ...keyStoreOf(issuance),
+    ...buildPkcs12Field(issuance),
   };
-  if (asked.format === 'der')
+  if (options.format === 'der')
     return {
       ...common,
       certificate: certificate.toString('base64'),
@@ -49,21 +49,21 @@ export function issuanceReply(issuance: Issuance, asked: FormatValues): JsonObje
   const bundle = [...(keyText === undefined ? [] : [keyText]), text, ...links.map((link) => link.pem)];
   return {
     ...common,
-    certificate: asked.format === 'pem_bundle' ? bundle.join('\n') : text,
+    certificate: options.format === 'pem_bundle' ? bundle.join('\n') : text,
     issuing_ca: issuer.pem,
     ...(links.length === 0 ? {} : { ca_chain: links.map((link) => link.pem) }),
     ...(keyText === undefined ? {} : { private_key: keyText }),
   };
 }
 
-function keyStoreOf({ certificate, issuer, key, keyStore }: Issuance): JsonObject {
+function buildPkcs12Field({ certificate, issuer, key, keyStore }: Issuance): JsonObject {
   if (key === undefined || keyStore === undefined) return {};
   const certificates = [certificate, ...issuer.chain.map(({ der }) => der)];
   return { pkcs12: writeKeyStore({ pkcs8: key.pkcs8, certificates, ...keyStore }).toString('base64') };
 }
 
-function keyForm(key: KeyPair, asked: FormatValues): { readonly label: string; readonly der: Buffer } {
-  return asked.private_key_format === 'pkcs8' ? { label: 'PRIVATE KEY', der: key.pkcs8 } : key.traditional;
+function selectKeyEncoding(key: KeyPair, options: FormatValues): { readonly label: string; readonly der: Buffer } {
+  return options.private_key_format === 'pkcs8' ? { label: 'PRIVATE KEY', der: key.pkcs8 } : key.traditional;
 }
 
 const base64 = (bytes: Uint8Array): string =>

@@ -1,20 +1,28 @@
 import { createPublicKey } from 'node:crypto';
 import { derTrue, octetString, sequence } from '@lockstep/x509/der';
 import * as oids from '@lockstep/x509/oids';
-import { csrPem, type TrialKey, trialKey } from '@lockstep/x509/trial-csr.fixture';
+import { buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { issue, parsed, type Raw, type TrialPki, trialPki, valuesOf, webRole } from '../trial-pki.fixture.ts';
+import {
+  issue,
+  parseIssuedCertificate,
+  type RawFields,
+  type TestPkiMount,
+  createTestPkiMount,
+  getReplyData,
+  webRole,
+} from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
-let key: TrialKey;
-let rsa: TrialKey;
+let mount: TestPkiMount;
+let key: TestKeyPair;
+let rsa: TestKeyPair;
 beforeAll(async () => {
-  mount = await trialPki();
-  key = await trialKey({ type: 'ec', bits: 256 });
-  rsa = await trialKey({ type: 'rsa', bits: 2048 });
+  mount = await createTestPkiMount();
+  key = await generateTestKeyPair({ type: 'ec', bits: 256 });
+  rsa = await generateTestKeyPair({ type: 'rsa', bits: 2048 });
 });
 
-async function refusal(role: Raw, fields: Raw): Promise<string> {
+async function getRejection(role: RawFields, fields: RawFields): Promise<string> {
   await mount.request('write', 'roles/changed', webRole(role));
   return await mount.request('write', 'sign/changed', fields).then(
     () => 'allowed',
@@ -25,56 +33,56 @@ const ip = (...bytes: readonly number[]): Uint8Array => Uint8Array.from(bytes);
 
 describe('rejects a signing request', () => {
   test('without a CSR', async () => {
-    expect(await refusal({}, { common_name: 'a.example.com' })).toContain('"csr" is empty');
-    expect(await refusal({}, { csr: '' })).toContain('"csr" is empty');
+    expect(await getRejection({}, { common_name: 'a.example.com' })).toContain('"csr" is empty');
+    expect(await getRejection({}, { csr: '' })).toContain('"csr" is empty');
   });
 
   test('if the CSR has a forbidden name, regardless of the fields', async () => {
-    const csr = csrPem({ key, commonName: 'a.example.com', names: { dns: ['evil.com'] } });
-    expect(await refusal({}, { csr, alt_names: 'b.example.com' })).toContain(
+    const csr = buildCsrPem({ key, commonName: 'a.example.com', names: { dns: ['evil.com'] } });
+    expect(await getRejection({}, { csr, alt_names: 'b.example.com' })).toContain(
       'subject alternate name evil.com not allowed by this role',
     );
-    const byName = csrPem({ key, commonName: 'evil.com' });
-    expect(await refusal({}, { csr: byName, common_name: 'a.example.com' })).toContain(
+    const byName = buildCsrPem({ key, commonName: 'evil.com' });
+    expect(await getRejection({}, { csr: byName, common_name: 'a.example.com' })).toContain(
       'common name evil.com not allowed by this role',
     );
   });
 
   test('if an IP SAN is outside the role’s networks', async () => {
     const csr = (...bytes: readonly number[]): string =>
-      csrPem({ key, commonName: 'a.example.com', names: { ips: [ip(...bytes)] } });
-    expect(await refusal({ allowed_ip_sans_cidr: '10.0.0.0/8' }, { csr: csr(11, 0, 0, 1) })).toContain(
+      buildCsrPem({ key, commonName: 'a.example.com', names: { ips: [ip(...bytes)] } });
+    expect(await getRejection({ allowed_ip_sans_cidr: '10.0.0.0/8' }, { csr: csr(11, 0, 0, 1) })).toContain(
       '"11.0.0.1" is not allowed in this role',
     );
     const mapped = csr(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 11, 0, 0, 1);
-    expect(await refusal({ allowed_ip_sans_cidr: '10.0.0.0/8' }, { csr: mapped })).toContain(
+    expect(await getRejection({ allowed_ip_sans_cidr: '10.0.0.0/8' }, { csr: mapped })).toContain(
       '"11.0.0.1" is not allowed',
     );
-    expect(await refusal({ allowed_ip_sans_cidr: '10.0.0.0/8' }, { csr: csr(10, 0, 0, 1) })).toBe('allowed');
+    expect(await getRejection({ allowed_ip_sans_cidr: '10.0.0.0/8' }, { csr: csr(10, 0, 0, 1) })).toBe('allowed');
   });
 
   test('if the key type or size does not satisfy the role', async () => {
-    const ec = csrPem({ key, commonName: 'a.example.com' });
-    const large = csrPem({ key: rsa, commonName: 'a.example.com' });
-    expect(await refusal({ key_type: 'rsa' }, { csr: ec })).toBe('role requires keys of type rsa');
-    expect(await refusal({ key_type: 'ec' }, { csr: large })).toBe('role requires keys of type ec');
-    expect(await refusal({ key_type: 'rsa', key_bits: 3072 }, { csr: large })).toBe(
+    const ec = buildCsrPem({ key, commonName: 'a.example.com' });
+    const large = buildCsrPem({ key: rsa, commonName: 'a.example.com' });
+    expect(await getRejection({ key_type: 'rsa' }, { csr: ec })).toBe('role requires keys of type rsa');
+    expect(await getRejection({ key_type: 'ec' }, { csr: large })).toBe('role requires keys of type ec');
+    expect(await getRejection({ key_type: 'rsa', key_bits: 3072 }, { csr: large })).toBe(
       "role requires a minimum of a 3072-bit key, but CSR's key is 2048 bits",
     );
-    expect(await refusal({ key_type: 'ec', key_bits: 384 }, { csr: ec })).toContain('minimum of a 384-bit key');
-    expect(await refusal({ key_type: 'rsa' }, { csr: large })).toBe('allowed');
-    expect(await refusal({}, { csr: ec })).toBe('allowed');
-    expect(await refusal({}, { csr: large })).toBe('allowed');
+    expect(await getRejection({ key_type: 'ec', key_bits: 384 }, { csr: ec })).toContain('minimum of a 384-bit key');
+    expect(await getRejection({ key_type: 'rsa' }, { csr: large })).toBe('allowed');
+    expect(await getRejection({}, { csr: ec })).toBe('allowed');
+    expect(await getRejection({}, { csr: large })).toBe('allowed');
   });
 
   test('if the CSR is too long', async () => {
-    expect(await refusal({}, { csr: 'x'.repeat(24_577) })).toBe('csr must be at most 24576 characters long');
+    expect(await getRejection({}, { csr: 'x'.repeat(24_577) })).toBe('csr must be at most 24576 characters long');
   });
 });
 
 describe('a signed certificate', () => {
   test('has the CSR’s key and names for a cert-manager request', async () => {
-    const csr = csrPem({
+    const csr = buildCsrPem({
       key: rsa,
       commonName: 'a.example.com',
       names: { dns: ['a.example.com', 'b.example.com'], ips: [ip(10, 0, 0, 1)] },
@@ -88,8 +96,8 @@ describe('a signed certificate', () => {
       ttl: '2h0m0s',
       exclude_cn_from_sans: 'true',
     });
-    const values = valuesOf(reply);
-    const certificate = parsed(values);
+    const values = getReplyData(reply);
+    const certificate = parseIssuedCertificate(values);
     expect(reply.warnings).toBeUndefined();
     expect(certificate.subjectAltName).toBe('DNS:a.example.com, DNS:b.example.com, IP Address:10.0.0.1');
     expect(certificate.publicKey.equals(createPublicKey(rsa.key))).toBe(true);
@@ -100,35 +108,43 @@ describe('a signed certificate', () => {
   });
 
   test('ignores all CSR extensions except the SANs', async () => {
-    const authority = sequence(oids.basicConstraints, derTrue, octetString(sequence(derTrue)));
-    const certificate = parsed(
-      await issue(mount, { csr: csrPem({ key, commonName: 'a.example.com', extensions: [authority] }) }, 'sign/web'),
+    const caConstraint = sequence(oids.basicConstraints, derTrue, octetString(sequence(derTrue)));
+    const certificate = parseIssuedCertificate(
+      await issue(
+        mount,
+        { csr: buildCsrPem({ key, commonName: 'a.example.com', extensions: [caConstraint] }) },
+        'sign/web',
+      ),
     );
     expect(certificate.ca).toBe(false);
     expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']);
   });
 
   test('takes names from the fields or the CSR as the role specifies, and warns about ignored names', async () => {
-    const csr = csrPem({ key, commonName: 'c.example.com', names: { dns: ['d.example.com'] } });
+    const csr = buildCsrPem({ key, commonName: 'c.example.com', names: { dns: ['d.example.com'] } });
     await mount.request('write', 'roles/fields', webRole({ use_csr_common_name: false, use_csr_sans: false }));
     const byFields = await issue(
       mount,
       { csr, common_name: 'a.example.com', alt_names: 'b.example.com' },
       'sign/fields',
     );
-    expect(parsed(byFields).subject).toBe('CN=a.example.com');
-    expect(parsed(byFields).subjectAltName).toBe('DNS:a.example.com, DNS:b.example.com');
+    expect(parseIssuedCertificate(byFields).subject).toBe('CN=a.example.com');
+    expect(parseIssuedCertificate(byFields).subjectAltName).toBe('DNS:a.example.com, DNS:b.example.com');
     const byCsr = await mount.request('write', 'sign/web', {
       csr,
       common_name: 'a.example.com',
       alt_names: 'b.example.com',
     });
-    expect(parsed(valuesOf(byCsr)).subjectAltName).toBe('DNS:c.example.com, DNS:d.example.com');
+    expect(parseIssuedCertificate(getReplyData(byCsr)).subjectAltName).toBe('DNS:c.example.com, DNS:d.example.com');
     expect(byCsr.warnings).toHaveLength(2);
   });
 
   test('is stored, and can be revoked', async () => {
-    const made = await issue(mount, { csr: csrPem({ key, commonName: 'a.example.com' }) }, 'issuer/default/sign/web');
+    const made = await issue(
+      mount,
+      { csr: buildCsrPem({ key, commonName: 'a.example.com' }) },
+      'issuer/default/sign/web',
+    );
     const read = await mount.request('read', `cert/${String(made['serial_number'])}`);
     expect(read.data?.['certificate']).toBe(made['certificate']);
     expect((await mount.request('write', 'revoke', { serial_number: made['serial_number'] })).data?.['state']).toBe(

@@ -2,16 +2,23 @@ import '@lockstep/x509/reflect.fixture';
 import { derTrue, namedBits, octetString, sequence, utf8String } from '@lockstep/x509/der';
 import { oid } from '@lockstep/x509/der';
 import * as oids from '@lockstep/x509/oids';
-import { attribute, csrPem, type TrialKey, trialKey } from '@lockstep/x509/trial-csr.fixture';
+import { attribute, buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { issue, type Raw, textOf, type TrialPki, trialPki, webRole } from '../trial-pki.fixture.ts';
+import {
+  issue,
+  type RawFields,
+  getString,
+  type TestPkiMount,
+  createTestPkiMount,
+  webRole,
+} from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
-let key: TrialKey;
+let mount: TestPkiMount;
+let key: TestKeyPair;
 beforeAll(async () => {
-  mount = await trialPki({ role: { max_ttl: '2h', ttl: '1h' } });
-  key = await trialKey({ type: 'ec', bits: 256 });
+  mount = await createTestPkiMount({ role: { max_ttl: '2h', ttl: '1h' } });
+  key = await generateTestKeyPair({ type: 'ec', bits: 256 });
 });
 
 const subject = sequence(
@@ -19,18 +26,18 @@ const subject = sequence(
   attribute(oids.commonName, utf8String('evil.org')),
 );
 const mustStaple = sequence(oid('1.3.6.1.5.5.7.1.24'), octetString(sequence()));
-const authority = sequence(oids.basicConstraints, derTrue, octetString(sequence(derTrue)));
+const caConstraint = sequence(oids.basicConstraints, derTrue, octetString(sequence(derTrue)));
 const usage = (...bits: number[]): ReturnType<typeof sequence> =>
   sequence(oids.keyUsage, derTrue, octetString(namedBits(bits)));
 
-async function signed(csr: string, fields: Raw = {}, path = 'sign-verbatim'): Promise<x509.X509Certificate> {
-  return new x509.X509Certificate(textOf(await issue(mount, { csr, ...fields }, path), 'certificate'));
+async function signRequest(csr: string, fields: RawFields = {}, path = 'sign-verbatim'): Promise<x509.X509Certificate> {
+  return new x509.X509Certificate(getString(await issue(mount, { csr, ...fields }, path), 'certificate'));
 }
 
 describe('sign-verbatim', () => {
   test('keeps the CSR’s subject, names and extensions, but never issues a CA', async () => {
-    const csr = csrPem({ key, subject, names: { dns: ['a.evil.org'] }, extensions: [mustStaple, authority] });
-    const certificate = await signed(csr);
+    const csr = buildCsrPem({ key, subject, names: { dns: ['a.evil.org'] }, extensions: [mustStaple, caConstraint] });
+    const certificate = await signRequest(csr);
     expect(certificate.subject).toBe('O=Anybody, CN=evil.org');
     expect(certificate.getExtension(x509.SubjectAlternativeNameExtension)?.names.toJSON()).toEqual([
       { type: 'dns', value: 'a.evil.org' },
@@ -43,33 +50,38 @@ describe('sign-verbatim', () => {
 
   test('applies the requested usages only if the CSR has none', async () => {
     const fields = { key_usage: 'DigitalSignature', ext_key_usage: 'CodeSigning' };
-    const plain = await signed(csrPem({ key, subject }), fields);
+    const plain = await signRequest(buildCsrPem({ key, subject }), fields);
     expect(plain.getExtension(x509.KeyUsagesExtension)?.usages).toBe(x509.KeyUsageFlags.digitalSignature);
     expect(plain.getExtension(x509.ExtendedKeyUsageExtension)?.usages).toEqual([x509.ExtendedKeyUsage.codeSigning]);
-    const own = await signed(csrPem({ key, subject, extensions: [usage(4)] }), fields);
-    expect(own.getExtension(x509.KeyUsagesExtension)?.usages).toBe(x509.KeyUsageFlags.keyAgreement);
-    expect(own.extensions.filter(({ type }) => type === '2.5.29.15')).toHaveLength(1);
+    const withCsrUsage = await signRequest(buildCsrPem({ key, subject, extensions: [usage(4)] }), fields);
+    expect(withCsrUsage.getExtension(x509.KeyUsagesExtension)?.usages).toBe(x509.KeyUsageFlags.keyAgreement);
+    expect(withCsrUsage.extensions.filter(({ type }) => type === '2.5.29.15')).toHaveLength(1);
   });
 
   test('applies the role’s TTL limits if a role is given', async () => {
-    const csr = csrPem({ key, subject });
-    const hoursOf = async (path: string, fields: Raw = {}): Promise<number> =>
-      ((await signed(csr, fields, path)).notAfter.getTime() - mount.nowMs()) / 3600_000;
-    expect(await hoursOf('sign-verbatim/web')).toBe(1);
-    expect(await hoursOf('sign-verbatim/web', { ttl: '9h' })).toBe(2);
-    expect(await hoursOf('sign-verbatim', { ttl: '9h' })).toBe(9);
+    const csr = buildCsrPem({ key, subject });
+    const getTtlHours = async (path: string, fields: RawFields = {}): Promise<number> =>
+      ((await signRequest(csr, fields, path)).notAfter.getTime() - mount.nowMs()) / 3600_000;
+    expect(await getTtlHours('sign-verbatim/web')).toBe(1);
+    expect(await getTtlHours('sign-verbatim/web', { ttl: '9h' })).toBe(2);
+    expect(await getTtlHours('sign-verbatim', { ttl: '9h' })).toBe(9);
   });
 
-  test.each<readonly [string, string, () => Raw, string]>([
+  test.each<readonly [string, string, () => RawFields, string]>([
     ['without a CSR', 'sign-verbatim', () => ({}), '"csr" is empty'],
-    ['with an unknown role', 'sign-verbatim/none', () => ({ csr: csrPem({ key }) }), 'unknown role: none'],
+    ['with an unknown role', 'sign-verbatim/none', () => ({ csr: buildCsrPem({ key }) }), 'unknown role: none'],
     [
       'with a CA key usage',
       'sign-verbatim',
-      () => ({ csr: csrPem({ key, extensions: [usage(0, 5)] }) }),
+      () => ({ csr: buildCsrPem({ key, extensions: [usage(0, 5)] }) }),
       'CertSign and CRLSign are for certificate authorities only',
     ],
-    ['with unsupported signature_bits', 'sign-verbatim', () => ({ csr: csrPem({ key }), signature_bits: 1 }), 'signature_bits'],
+    [
+      'with unsupported signature_bits',
+      'sign-verbatim',
+      () => ({ csr: buildCsrPem({ key }), signature_bits: 1 }),
+      'signature_bits',
+    ],
   ])('rejects a request %s', async (_, path, fields, message) => {
     await expect(mount.request('write', path, fields())).rejects.toThrow(message);
   });
@@ -77,7 +89,7 @@ describe('sign-verbatim', () => {
   test('does not store the certificate if the role sets no_store', async () => {
     await mount.request('write', 'roles/gone', webRole({ no_store: true }));
     const size = mount.state.size;
-    await signed(csrPem({ key, subject }), {}, 'sign-verbatim/gone');
+    await signRequest(buildCsrPem({ key, subject }), {}, 'sign-verbatim/gone');
     expect(mount.state.size).toBe(size);
   });
 });

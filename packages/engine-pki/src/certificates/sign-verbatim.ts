@@ -3,34 +3,34 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, integerField, listField, textField } from '@lockstep/contract/fields';
 import type { Der } from '@lockstep/x509/der';
 import { DerReader } from '@lockstep/x509/der-reader';
-import { type ReadExtension, subjectKeyIdentifier } from '@lockstep/x509/extensions';
-import { ipText } from '@lockstep/x509/general-names';
+import { type RawExtension, subjectKeyIdentifier } from '@lockstep/x509/extensions';
+import { formatIpAddress } from '@lockstep/x509/general-names';
 import { csrTextMax } from '@lockstep/x509/limits';
 import * as oids from '@lockstep/x509/oids';
-import { keyIdentifier } from '@lockstep/x509/public-key';
-import { drawSerial } from '@lockstep/x509/serials';
-import { signatureAlgorithm } from '@lockstep/x509/sign-der';
+import { computeKeyIdentifier } from '@lockstep/x509/public-key';
+import { generateSerial } from '@lockstep/x509/serials';
+import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
-import { refuseSignature } from '../issuers/authority-fields.ts';
-import { locationsFor, requireSigner, signingKeyOf } from '../issuers/load-issuer.ts';
+import { checkSignatureBits } from '../issuers/authority-fields.ts';
+import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
 import { notBeforeSecondsDefault } from '../limits.ts';
 import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
-import { requireRole, roleProfile } from '../roles/role-profile.ts';
-import { issuedLeaf } from './issue-certificate.ts';
+import { requireRole, buildRoleProfile } from '../roles/role-profile.ts';
+import { buildIssuanceDecision } from './issue-certificate.ts';
 import {
   type FormatValues,
   formatFields,
-  type IssuerInPath,
+  type IssuerPathParams,
   type RoleName,
-  type TimeValues,
-  timeFields,
+  type ValidityValues,
+  validityFields,
 } from './issue-fields.ts';
-import { leafValidity } from './validity.ts';
+import { computeLeafValidity } from './validity.ts';
 import { canonicalKeyUsage } from '../canonical-forms.ts';
 
-export interface VerbatimValues extends TimeValues, FormatValues {
+export interface SignVerbatimValues extends ValidityValues, FormatValues {
   readonly csr: string;
   readonly key_usage: readonly string[];
   readonly ext_key_usage: readonly string[];
@@ -39,8 +39,8 @@ export interface VerbatimValues extends TimeValues, FormatValues {
   readonly use_pss: boolean;
   readonly basic_constraints_valid_for_non_ca: boolean;
 }
-export const verbatimFields: { readonly [K in keyof VerbatimValues]: FieldSpec<VerbatimValues[K]> } = {
-  ...timeFields,
+export const signVerbatimFields: { readonly [K in keyof SignVerbatimValues]: FieldSpec<SignVerbatimValues[K]> } = {
+  ...validityFields,
   ...formatFields,
   csr: textField({ default: '', max: csrTextMax, description: 'PEM-encoded CSR (PKCS #10)' }),
   key_usage: withCanonicalForm(
@@ -67,16 +67,19 @@ export const verbatimFields: { readonly [K in keyof VerbatimValues]: FieldSpec<V
  * Signs a CSR with its own subject, names and extensions. A caller with access to this endpoint can obtain any non-CA
  * certificate. An optional role sets the issuer, the validity limits and whether the certificate is stored.
  */
-export function signVerbatim(call: Call, values: VerbatimValues & Partial<RoleName> & IssuerInPath): Decision<PkiFact> {
-  refuseSignature(values);
+export function signVerbatim(
+  call: Call,
+  values: SignVerbatimValues & Partial<RoleName> & IssuerPathParams,
+): Decision<PkiFact> {
+  checkSignatureBits(values);
   const found = values.role === undefined ? undefined : requireRole(call.state, values.role);
-  const role = verbatimRole(found?.profile.role, values);
-  const signer = requireSigner(call.state, values.issuer_ref ?? role.issuer_ref);
+  const role = buildVerbatimRole(found?.profile.role, values);
+  const signer = requireSigningIssuer(call.state, values.issuer_ref ?? role.issuer_ref);
   const csr = verifyCsr(values.csr);
   const times = { ttl: values.ttl, notAfter: values.not_after, notBefore: values.not_before };
-  const validity = leafValidity(call, role, signer.issuer, times);
-  const serial = drawSerial(call.random);
-  const key = signingKeyOf(call.state, signer.issuer);
+  const validity = computeLeafValidity(call, role, signer.issuer, times);
+  const serial = generateSerial(call.random);
+  const key = getIssuerSigningKey(call.state, signer.issuer);
   const certificate = writeCertificate(
     {
       serial,
@@ -86,19 +89,19 @@ export function signVerbatim(call: Call, values: VerbatimValues & Partial<RoleNa
       notAfterMs: validity.notAfterMs,
       spki: csr.publicKey.spki,
       extensions: [
-        ...leafExtensions(csr, role),
-        subjectKeyIdentifier(keyIdentifier(csr.publicKey)),
+        ...buildLeafExtensions(csr, role),
+        subjectKeyIdentifier(computeKeyIdentifier(csr.publicKey)),
         signer.issuer.authorityKeyId,
-        locationsFor(call.state, signer, serial),
+        getIssuerUrlExtensions(call.state, signer, serial),
       ],
     },
     key,
-    signatureAlgorithm(key.record, { bits: values.signature_bits, isPss: values.use_pss }),
+    selectSignatureAlgorithm(key.record, { bits: values.signature_bits, isPss: values.use_pss }),
   );
   const { commonName, names, ips, uris, others } = csr;
   const ignored = csr.extensions.some(({ id }) => oids.basicConstraints.equals(id)) ? [constraintsIgnored] : [];
-  const all = [commonName ?? '', ...names, ...ips.map(ipText), ...uris, ...others.map(({ value }) => value)];
-  return issuedLeaf(
+  const all = [commonName ?? '', ...names, ...ips.map(formatIpAddress), ...uris, ...others.map(({ value }) => value)];
+  return buildIssuanceDecision(
     {
       certificate,
       serial: serial.toString('hex'),
@@ -117,7 +120,7 @@ export function signVerbatim(call: Call, values: VerbatimValues & Partial<RoleNa
 
 const constraintsIgnored = 'specified CSR contained a Basic Constraints extension that was ignored during issuance';
 
-function verbatimRole(role: Role | undefined, values: VerbatimValues): Role {
+function buildVerbatimRole(role: Role | undefined, values: SignVerbatimValues): Role {
   const from = role ?? { ...roleCodec.initial, issuer_ref: 'default', not_before_duration: notBeforeSecondsDefault };
   return {
     ...roleCodec.initial,
@@ -139,20 +142,20 @@ function verbatimRole(role: Role | undefined, values: VerbatimValues): Role {
 }
 
 /** Returns the CSR's extensions, supplemented by the request fields for those that it lacks. */
-function leafExtensions(csr: VerifiedCsr, role: Role): readonly Der[] {
-  const asked = csr.extensions.filter(({ id }) => !issuersOwn.some((own) => own.equals(id)));
+function buildLeafExtensions(csr: VerifiedCsr, role: Role): readonly Der[] {
+  const asked = csr.extensions.filter(({ id }) => !issuerControlledExtensions.some((own) => own.equals(id)));
   const has = (oid: Buffer): boolean => asked.some(({ id }) => oid.equals(id));
-  for (const extension of asked) refuseAuthorityUsage(extension);
-  const usual = roleProfile({
+  for (const extension of asked) rejectCaKeyUsage(extension);
+  const defaults = buildRoleProfile({
     ...role,
     ...(has(oids.keyUsage) ? { key_usage: [] } : {}),
     ...(has(oids.extendedKeyUsage) ? { ext_key_usage: [], ext_key_usage_oids: [] } : {}),
   });
-  return [usual.extensions[csr.publicKey.type], ...asked.map(({ der }) => der)];
+  return [defaults.extensions[csr.publicKey.type], ...asked.map(({ der }) => der)];
 }
 
 /** Extensions that are never copied from a CSR. */
-const issuersOwn = [
+const issuerControlledExtensions = [
   oids.basicConstraints,
   oids.subjectKeyIdentifier,
   oids.authorityKeyIdentifier,
@@ -162,7 +165,7 @@ const issuersOwn = [
   oids.nameConstraints,
 ];
 
-function refuseAuthorityUsage({ id, der }: ReadExtension): void {
+function rejectCaKeyUsage({ id, der }: RawExtension): void {
   if (!oids.keyUsage.equals(id)) return;
   const extension = new DerReader(der, 'csr').enter(0x30);
   extension.next(0x06);

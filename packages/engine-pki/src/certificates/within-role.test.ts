@@ -2,23 +2,26 @@
 // implementation of the rules.
 import '@lockstep/x509/reflect.fixture';
 import { LockstepError } from '@lockstep/contract/errors';
-import { ipBytes } from '@lockstep/x509/general-names';
+import { parseIpAddress } from '@lockstep/x509/general-names';
 import { derTrue, octetString, oid, sequence, utf8String } from '@lockstep/x509/der';
 import * as oids from '@lockstep/x509/oids';
-import { attribute, csrPem, type TrialKey, trialKey } from '@lockstep/x509/trial-csr.fixture';
+import { attribute, buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
 import * as x509 from '@peculiar/x509';
 import fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
-import { issue, type Raw, textOf, type TrialPki, trialPki } from '../trial-pki.fixture.ts';
+import { issue, type RawFields, getString, type TestPkiMount, createTestPkiMount } from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
-let keys: readonly TrialKey[];
+let mount: TestPkiMount;
+let keys: readonly TestKeyPair[];
 beforeAll(async () => {
-  mount = await trialPki({ root: { ttl: '700h' } });
-  keys = [await trialKey({ type: 'ec', bits: 256 }), await trialKey({ type: 'ed25519', bits: 0 })];
+  mount = await createTestPkiMount({ root: { ttl: '700h' } });
+  keys = [
+    await generateTestKeyPair({ type: 'ec', bits: 256 }),
+    await generateTestKeyPair({ type: 'ed25519', bits: 0 }),
+  ];
 });
 
-interface TrialRole {
+interface TestRole {
   readonly allowed_domains: readonly string[];
   readonly allow_bare_domains: boolean;
   readonly allow_subdomains: boolean;
@@ -70,7 +73,7 @@ const domain = fc.constantFrom(
   'com',
   '',
 );
-const role: fc.Arbitrary<TrialRole> = fc.record({
+const role: fc.Arbitrary<TestRole> = fc.record({
   allowed_domains: fc.oneof(fc.constant(['example.com']), fc.uniqueArray(domain, { maxLength: 3 })),
   allow_bare_domains: fc.constantFrom(true, true, false),
   allow_subdomains: fc.constantFrom(true, true, false),
@@ -140,18 +143,20 @@ const name = fc.constantFrom(
 );
 
 /** Names biased towards valid ones, so that enough requests succeed. */
-const usualName = fc.oneof(
+const mostlyValidName = fc.oneof(
   { weight: 4, arbitrary: fc.constantFrom('a.example.com', 'b.a.example.com', 'example.com') },
   { weight: 1, arbitrary: name },
 );
-const few = <T>(element: fc.Arbitrary<T>): fc.Arbitrary<readonly T[]> =>
+const mostlyEmpty = <T>(element: fc.Arbitrary<T>): fc.Arbitrary<readonly T[]> =>
   fc.oneof({ weight: 4, arbitrary: fc.constant([]) }, { weight: 1, arbitrary: fc.tuple(element) });
 const request = fc.record({
-  common_name: fc.option(usualName, { nil: undefined, freq: 9 }),
-  alt_names: fc.oneof(fc.constant<string[]>([]), fc.array(usualName, { maxLength: 2 })),
-  ip_sans: few(fc.constantFrom('10.1.2.3', '10.200.0.1', '192.168.0.1', '::ffff:10.1.2.3', 'fd00::1', '2001:db8::1')),
-  uri_sans: few(fc.constantFrom('spiffe://a/b', 'spiffe://b/a/', 'https://example.com/')),
-  user_ids: few(fc.constantFrom('u1', 'x1')),
+  common_name: fc.option(mostlyValidName, { nil: undefined, freq: 9 }),
+  alt_names: fc.oneof(fc.constant<string[]>([]), fc.array(mostlyValidName, { maxLength: 2 })),
+  ip_sans: mostlyEmpty(
+    fc.constantFrom('10.1.2.3', '10.200.0.1', '192.168.0.1', '::ffff:10.1.2.3', 'fd00::1', '2001:db8::1'),
+  ),
+  uri_sans: mostlyEmpty(fc.constantFrom('spiffe://a/b', 'spiffe://b/a/', 'https://example.com/')),
+  user_ids: mostlyEmpty(fc.constantFrom('u1', 'x1')),
   ttl: fc.constantFrom(undefined, 60, 3600, 1e6),
   not_after: fc.oneof(
     { weight: 4, arbitrary: fc.constant(undefined) },
@@ -161,14 +166,14 @@ const request = fc.record({
     { weight: 6, arbitrary: fc.constant(undefined) },
     { weight: 1, arbitrary: fc.constantFrom('2025-12-01T00:00:00Z', '2025-12-31T23:59:50Z') },
   ),
-  other_sans: few(fc.constantFrom(`${upn};UTF8:anna`, `${upn};UTF8:bob`)),
+  other_sans: mostlyEmpty(fc.constantFrom(`${upn};UTF8:anna`, `${upn};UTF8:bob`)),
   serial_number: fc.constantFrom(undefined, undefined, undefined, undefined, '71', '81'),
   key_type: fc.constantFrom('', 'ec', 'ed25519'),
   exclude_cn_from_sans: fc.boolean(),
 });
 
 /** Checks a name from a certificate against Vault's documented rules. */
-function isAllowed(text: string, rules: TrialRole): boolean {
+function isAllowed(text: string, rules: TestRole): boolean {
   const host = text.replace(/^.*@/, '').replace(/^\*\./, '');
   if (text.includes('*') && !rules.allow_wildcard_certificates) return false;
   if (rules.allow_any_name) return true;
@@ -187,8 +192,8 @@ function isAllowed(text: string, rules: TrialRole): boolean {
     });
 }
 
-function isInNetworks(text: string, { allow_ip_sans, allowed_ip_sans_cidr: networks }: TrialRole): boolean {
-  const bytes = ipBytes(text) ?? new Uint8Array(0);
+function isInNetworks(text: string, { allow_ip_sans, allowed_ip_sans_cidr: networks }: TestRole): boolean {
+  const bytes = parseIpAddress(text) ?? new Uint8Array(0);
   const first = (count: number): string => Buffer.from(bytes.subarray(0, count)).toString('hex');
   const known: { readonly [cidr: string]: boolean } = {
     '10.0.0.0/8': bytes.length === 4 && first(1) === '0a',
@@ -199,43 +204,43 @@ function isInNetworks(text: string, { allow_ip_sans, allowed_ip_sans_cidr: netwo
 }
 
 /** Lists every way in which the certificate violates its role. */
-function broken(pem: string, rules: TrialRole): readonly string[] {
+function findViolations(pem: string, rules: TestRole): readonly string[] {
   const certificate = new x509.X509Certificate(pem);
-  const found: string[] = [];
-  const must = (holds: boolean, what: string): void => void (holds || found.push(what));
+  const violations: string[] = [];
+  const check = (holds: boolean, violation: string): void => void (holds || violations.push(violation));
   const commonNames = certificate.subjectName.getField('CN');
-  must(commonNames.length > 0 || !rules.require_cn, 'no common name');
+  check(commonNames.length > 0 || !rules.require_cn, 'no common name');
   for (const text of commonNames) {
     // A common name may be a non-hostname only if `enforce_hostnames` is off.
     const isHost = /^(\*\.)?([a-z0-9-]+\.)*[a-z0-9-]+$/i.test(text.replace(/^.*@/, ''));
     if (rules.cn_validations.includes('disabled')) continue;
-    must(
+    check(
       rules.cn_validations.includes(text.includes('@') ? 'email' : 'hostname'),
       `common name of the form of ${text}`,
     );
-    must(isHost || !rules.enforce_hostnames, `common name ${text} is not a hostname`);
-    must(isAllowed(text, rules), `common name ${text}`);
+    check(isHost || !rules.enforce_hostnames, `common name ${text} is not a hostname`);
+    check(isAllowed(text, rules), `common name ${text}`);
   }
   const names = certificate.getExtension(x509.SubjectAlternativeNameExtension)?.names.items ?? [];
   for (const { type, value } of names) {
-    if (type === 'dns' || type === 'email') must(isAllowed(value, rules), `${type} ${value}`);
-    else if (type === 'ip') must(isInNetworks(value, rules), `ip ${value}`);
+    if (type === 'dns' || type === 'email') check(isAllowed(value, rules), `${type} ${value}`);
+    else if (type === 'ip') check(isInNetworks(value, rules), `ip ${value}`);
     else if (type === 'url') {
       const isListed = rules.allowed_uri_sans.some((each) => each === '*' || value.startsWith(each.slice(0, -1)));
-      must(isListed, `uri ${value}`);
+      check(isListed, `uri ${value}`);
     } else if (type === 'upn')
-      must(
+      check(
         rules.allowed_other_sans.some((each) => each === '*' || value.startsWith('a')),
         `user principal name ${value}`,
       );
-    else found.push(`a name of type ${type}`);
+    else violations.push(`a name of type ${type}`);
   }
   const userIds = certificate.subjectName.getField('0.9.2342.19200300.100.1.1');
-  must(
+  check(
     userIds.every((id) => id.startsWith('u') && rules.allowed_user_ids.length > 0),
     'user id',
   );
-  must(
+  check(
     certificate.subjectName
       .getField('2.5.4.5')
       .every((id) => id.startsWith('7') && rules.allowed_serial_numbers.length > 0),
@@ -243,36 +248,36 @@ function broken(pem: string, rules: TrialRole): readonly string[] {
   );
   expect(certificate.subjectName.getField('O')).toEqual(rules.organization);
   expect(certificate.subjectName.getField('C')).toEqual(rules.country);
-  return [...found, ...brokenTimes(certificate, rules), ...brokenUses(certificate, rules)];
+  return [...violations, ...findValidityViolations(certificate, rules), ...findUsageViolations(certificate, rules)];
 }
 
-function brokenTimes(certificate: x509.X509Certificate, rules: TrialRole): readonly string[] {
-  const found: string[] = [];
+function findValidityViolations(certificate: x509.X509Certificate, rules: TestRole): readonly string[] {
+  const violations: string[] = [];
   const [beginsMs, endsMs, nowMs] = [certificate.notBefore.getTime(), certificate.notAfter.getTime(), mount.nowMs()];
-  const usualMs = Math.floor(nowMs / 1000) * 1000 - rules.not_before_duration * 1000;
-  if (rules.not_before_bound !== 'permit' && beginsMs < usualMs) found.push('begins too early');
-  if (rules.not_before_bound === 'forbid' && beginsMs !== usualMs) found.push('uses a forbidden not_before');
+  const defaultMs = Math.floor(nowMs / 1000) * 1000 - rules.not_before_duration * 1000;
+  if (rules.not_before_bound !== 'permit' && beginsMs < defaultMs) violations.push('begins too early');
+  if (rules.not_before_bound === 'forbid' && beginsMs !== defaultMs) violations.push('uses a forbidden not_before');
   const longestMs = nowMs + (rules.max_ttl === 0 ? 768 * 3600 : rules.max_ttl) * 1000;
   const others = [rules.not_after, rules.not_after_bound].map((time) => Date.parse(time)).filter((ms) => ms > 0);
   const isBound = rules.not_after_bound !== 'permit';
   if (isBound && endsMs > Math.max(longestMs, ...others))
-    found.push(`expires at ${certificate.notAfter.toISOString()}`);
-  if (endsMs > new x509.X509Certificate(textOf(mount.root, 'certificate')).notAfter.getTime())
-    found.push('outlives its issuer');
-  return found;
+    violations.push(`expires at ${certificate.notAfter.toISOString()}`);
+  if (endsMs > new x509.X509Certificate(getString(mount.root, 'certificate')).notAfter.getTime())
+    violations.push('outlives its issuer');
+  return violations;
 }
 
 /** Lists violations of the role's key, constraint and usage settings. */
-function brokenUses(certificate: x509.X509Certificate, rules: TrialRole): readonly string[] {
-  const found: string[] = [];
+function findUsageViolations(certificate: x509.X509Certificate, rules: TestRole): readonly string[] {
+  const violations: string[] = [];
   const { algorithm } = certificate.publicKey;
   const type = algorithm.name === 'Ed25519' ? 'ed25519' : 'ec';
-  if (rules.key_type !== 'any' && rules.key_type !== type) found.push(`key of type ${type}`);
+  if (rules.key_type !== 'any' && rules.key_type !== type) violations.push(`key of type ${type}`);
   const bits = 'namedCurve' in algorithm ? Number(String(algorithm.namedCurve).slice(2)) : 0;
-  if (rules.key_bits > bits) found.push(`key of ${bits} bits`);
+  if (rules.key_bits > bits) violations.push(`key of ${bits} bits`);
   const constraints = certificate.getExtension(x509.BasicConstraintsExtension);
-  if (constraints?.ca === true) found.push('is a CA');
-  if ((constraints !== null) !== rules.basic_constraints_valid_for_non_ca) found.push('basic constraints');
+  if (constraints?.ca === true) violations.push('is a CA');
+  if ((constraints !== null) !== rules.basic_constraints_valid_for_non_ca) violations.push('basic constraints');
   const flags = x509.KeyUsageFlags;
   const usages: { readonly [name: string]: number } = {
     DigitalSignature: flags.digitalSignature,
@@ -280,7 +285,7 @@ function brokenUses(certificate: x509.X509Certificate, rules: TrialRole): readon
     KeyEncipherment: flags.keyEncipherment,
   };
   const allowed = rules.key_usage.reduce((sum, name) => sum | (usages[name] ?? 0), 0);
-  if (((certificate.getExtension(x509.KeyUsagesExtension)?.usages ?? 0) & ~allowed) !== 0) found.push('key usage');
+  if (((certificate.getExtension(x509.KeyUsagesExtension)?.usages ?? 0) & ~allowed) !== 0) violations.push('key usage');
   const purposes = [
     ...(rules.server_flag ? [x509.ExtendedKeyUsage.serverAuth] : []),
     ...(rules.client_flag ? [x509.ExtendedKeyUsage.clientAuth] : []),
@@ -292,41 +297,41 @@ function brokenUses(certificate: x509.X509Certificate, rules: TrialRole): readon
   expect(certificate.getExtension(x509.ExtendedKeyUsageExtension)?.usages ?? []).toEqual(purposes);
   const policies = certificate.getExtension(x509.CertificatePolicyExtension)?.policies ?? [];
   expect(policies).toEqual(rules.policy_identifiers);
-  return found;
+  return violations;
 }
 
 test('no certificate violates its role, for random roles and requests', async () => {
   let issued = 0;
-  const decide = async (rules: TrialRole, path: string, fields: Raw): Promise<void> => {
+  const decide = async (rules: TestRole, path: string, fields: RawFields): Promise<void> => {
     try {
-      const certificate = textOf(await issue(mount, fields, path), 'certificate');
+      const certificate = getString(await issue(mount, fields, path), 'certificate');
       issued += 1;
-      expect(broken(certificate, rules)).toEqual([]);
+      expect(findViolations(certificate, rules)).toEqual([]);
     } catch (error) {
       if (!(error instanceof LockstepError)) throw error;
       expect(error.code).toBe('invalid-input');
     }
   };
   await fc.assert(
-    fc.asyncProperty(sizedRole, request, request, fc.nat(1), async (rules, fields, asked, keyAt) => {
+    fc.asyncProperty(sizedRole, request, request, fc.nat(1), async (rules, fields, csrFields, keyAt) => {
       await mount.request('write', 'roles/random', { ...rules });
       await decide(rules, 'issue/random', fields);
       const key = keys[keyAt];
       if (key === undefined) throw new Error('expected two keys');
       // The CSR tries to obtain a CA certificate with a different organization.
       const commonName =
-        asked.common_name === undefined ? [] : [attribute(oids.commonName, utf8String(asked.common_name))];
+        csrFields.common_name === undefined ? [] : [attribute(oids.commonName, utf8String(csrFields.common_name))];
       const subject = sequence(attribute(oid('2.5.4.10'), utf8String('Theirs')), ...commonName);
-      const emails = asked.alt_names.filter((text) => text.includes('@'));
-      const csr = csrPem({
+      const emails = csrFields.alt_names.filter((text) => text.includes('@'));
+      const csr = buildCsrPem({
         key,
         subject,
         extensions: [sequence(oids.basicConstraints, derTrue, octetString(sequence(derTrue)))],
         names: {
-          dns: asked.alt_names.filter((text) => !text.includes('@')),
+          dns: csrFields.alt_names.filter((text) => !text.includes('@')),
           emails,
-          ips: asked.ip_sans.map((text) => ipBytes(text) ?? new Uint8Array(4)),
-          uris: asked.uri_sans,
+          ips: csrFields.ip_sans.map((text) => parseIpAddress(text) ?? new Uint8Array(4)),
+          uris: csrFields.uri_sans,
         },
       });
       await decide(rules, 'sign/random', { ...fields, csr });

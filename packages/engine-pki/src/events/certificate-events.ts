@@ -1,53 +1,53 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import type { Happening } from '@lockstep/contract/happening';
+import type { EngineEvent } from '@lockstep/contract/happening';
 import type { ReadableState } from '@lockstep/contract/state';
-import { colonSerial } from '@lockstep/x509/serials';
-import { isoTime } from '../iso-time.ts';
+import { formatSerial } from '@lockstep/x509/serials';
+import { formatIsoTime } from '../iso-time.ts';
 import { certificateKey } from '../keys.ts';
 import { type Certificate, certificateCodec, type PkiFact } from '../facts.generated.ts';
 
 /** Adds a `pki/revoke` event for each certificate that the handler revokes, unless it is revoked already. */
-export function reportingRevocations<Asked>(
-  handle: (call: Call, asked: Asked) => Decision<PkiFact> | Promise<Decision<PkiFact>>,
-): (call: Call, asked: Asked) => Promise<Decision<PkiFact>> {
-  return async (call, asked) => {
-    const decision = await handle(call, asked);
-    const events = revokedEvents(call.state, decision.facts ?? []);
+export function withRevocationEvents<Values>(
+  handle: (call: Call, values: Values) => Decision<PkiFact> | Promise<Decision<PkiFact>>,
+): (call: Call, values: Values) => Promise<Decision<PkiFact>> {
+  return async (call, values) => {
+    const decision = await handle(call, values);
+    const events = buildRevocationEvents(call.state, decision.facts ?? []);
     return events.length === 0 ? decision : { ...decision, events: [...(decision.events ?? []), ...events] };
   };
 }
 
-function revokedEvents(state: ReadableState, facts: readonly PkiFact[]): readonly Happening[] {
+function buildRevocationEvents(state: ReadableState, facts: readonly PkiFact[]): readonly EngineEvent[] {
   return facts.flatMap((fact) => {
     if (fact.type !== 'certificateRevoked') return [];
-    const stored = storedCertificate(state, fact.serial);
+    const stored = findCertificate(state, fact.serial);
     if (stored?.revokedAtMs !== undefined) return [];
-    return [eventOf('pki/revoke', fact.serial, stored ?? { ...fact, role: '', names: [] })];
+    return [buildEvent('pki/revoke', fact.serial, stored ?? { ...fact, role: '', names: [] })];
   });
 }
 
 /** Returns a `pki/certificate-expiring` event, or none if the certificate is revoked or deleted. */
-export function expiringEvents(state: ReadableState, serial: string): readonly Happening[] {
-  const stored = storedCertificate(state, serial);
+export function buildExpiryEvents(state: ReadableState, serial: string): readonly EngineEvent[] {
+  const stored = findCertificate(state, serial);
   if (stored === undefined || stored.revokedAtMs !== undefined) return [];
-  const event = eventOf('pki/certificate-expiring', serial, stored);
+  const event = buildEvent('pki/certificate-expiring', serial, stored);
   return [{ ...event, metadata: { ...event.metadata, modified: 'false' } }];
 }
 
-function storedCertificate(state: ReadableState, serial: string): Certificate | undefined {
+function findCertificate(state: ReadableState, serial: string): Certificate | undefined {
   const stored = state.get(certificateKey(serial));
   return stored === undefined ? undefined : certificateCodec.decode(stored);
 }
 
-function eventOf(
+function buildEvent(
   type: string,
   serial: string,
   { issuerId, notAfterSeconds, role, names }: Pick<Certificate, 'issuerId' | 'notAfterSeconds' | 'role' | 'names'>,
-): Happening {
+): EngineEvent {
   const metadata = {
-    serial_number: colonSerial(serial),
+    serial_number: formatSerial(serial),
     issuer_id: issuerId,
-    not_after: isoTime(notAfterSeconds * 1000),
+    not_after: formatIsoTime(notAfterSeconds * 1000),
     role,
     name: names[0] ?? '',
   };

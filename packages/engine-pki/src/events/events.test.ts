@@ -1,18 +1,22 @@
-import type { Happening } from '@lockstep/contract/happening';
+import type { EngineEvent } from '@lockstep/contract/happening';
 import type { ReadableState } from '@lockstep/contract/state';
 import { expect, test } from 'vitest';
 import { pki } from '../engine.ts';
 import { expiryScanKey } from '../keys.ts';
 import { expiryStepKeysMax } from '../limits.ts';
-import { issue, type TrialPki, trialPki, webRole } from '../trial-pki.fixture.ts';
+import { issue, type TestPkiMount, createTestPkiMount, webRole } from '../trial-pki.fixture.ts';
 import { writeExpiryConfig } from './expiry-config.ts';
 
 const hour = 3600_000;
 const config = 'config/expiry-events';
-const open = (): Promise<TrialPki> => trialPki({ root: { ttl: '700h' }, role: { max_ttl: '600h' } });
-const names = (events: readonly Happening[] = []): unknown[] => events.map(({ metadata }) => metadata?.['name']);
+const open = (): Promise<TestPkiMount> => createTestPkiMount({ root: { ttl: '700h' }, role: { max_ttl: '600h' } });
+const names = (events: readonly EngineEvent[] = []): unknown[] => events.map(({ metadata }) => metadata?.['name']);
 
-async function step(mount: TrialPki, afterMs: number, state = mount.state.readable): Promise<readonly Happening[]> {
+async function step(
+  mount: TestPkiMount,
+  afterMs: number,
+  state = mount.state.readable,
+): Promise<readonly EngineEvent[]> {
   mount.advance(afterMs);
   expect(mount.state.due(mount.nowMs())).toContain(expiryScanKey);
   const decision = (await pki.due?.(mount.call({ state }), expiryScanKey)) ?? expect.unreachable();

@@ -1,7 +1,7 @@
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
-import { durationField, type FieldsOf, listField } from '@lockstep/contract/fields';
+import { durationField, type FieldSpecs, listField } from '@lockstep/contract/fields';
 import type { PkiFact } from '../facts.generated.ts';
 import { expiryScanKey } from '../keys.ts';
 import { expiryRolesMax, nameLengthMax } from '../limits.ts';
@@ -13,7 +13,7 @@ interface Values {
   readonly roles: readonly string[] | undefined;
 }
 
-export const expiryFields: FieldsOf<Values> = {
+export const expiryFields: FieldSpecs<Values> = {
   certificate_notice: durationField({ description: 'report a certificate this long before it expires; 0 is off' }),
   issuer_notice: durationField({ description: 'report an issuer daily from this long before it expires; 0 is off' }),
   roles: listField({ description: 'report only certificates of these roles; empty for all' }),
@@ -41,7 +41,7 @@ export function writeExpiryConfig(call: Call, values: Values): Decision<PkiFact>
   const start = { fromSeconds: 0, untilSeconds: 0, cursor: '', issuersDueMs: 0, dueMs };
   return {
     facts: [{ type: 'expiryScanChanged', certificateNoticeSeconds, issuerNoticeSeconds, roles, ...start }],
-    expects: [unchanged(call.state, expiryScanKey)],
+    expects: [expectUnchanged(call.state, expiryScanKey)],
     reply: {},
   };
 }

@@ -1,13 +1,26 @@
 // The inventory is ordered by expiry within each issuer and role. A pass reads only the slice that entered the notice period since the
 // last pass. So its cost does not depend on how many certificates are stored, and issuing writes nothing extra.
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
-import type { Happening } from '@lockstep/contract/happening';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { EngineEvent } from '@lockstep/contract/happening';
 import type { ReadableState } from '@lockstep/contract/state';
-import { issuerOfId } from '../issuers/load-issuer.ts';
-import { isoTime } from '../iso-time.ts';
-import { endingFrom, expiryScanKey, inventoryOf, inventoryPrefix, issuerPrefix, tailOf } from '../keys.ts';
-import { expiryPassEveryMs, expiryStepEveryMs, expiryStepKeysMax, issuerReminderMs, issuersMax } from '../limits.ts';
-import { expiringEvents } from './certificate-events.ts';
+import { findIssuerById } from '../issuers/load-issuer.ts';
+import { formatIsoTime } from '../iso-time.ts';
+import {
+  encodeExpiry,
+  expiryScanKey,
+  inventoryGroupPrefix,
+  inventoryPrefix,
+  issuerPrefix,
+  parseInventoryKeySuffix,
+} from '../keys.ts';
+import {
+  expiryPassIntervalMs,
+  expiryStepIntervalMs,
+  expiryStepKeysMax,
+  issuerReminderMs,
+  issuersMax,
+} from '../limits.ts';
+import { buildExpiryEvents } from './certificate-events.ts';
 import { readExpiryScan } from './expiry-record.ts';
 import type { ExpiryScan, PkiFact } from '../facts.generated.ts';
 
@@ -16,18 +29,18 @@ import type { ExpiryScan, PkiFact } from '../facts.generated.ts';
  * repeats nor loses events.
  */
 export async function scanExpiry({ state, now }: Call): Promise<Decision<PkiFact>> {
-  const expects = [unchanged(state, expiryScanKey)];
+  const expects = [expectUnchanged(state, expiryScanKey)];
   const before = readExpiryScan(state);
   if (before.dueMs === 0) return { reply: {} };
-  const scan = currentPass(before, Math.floor(now / 1000));
-  const { serials, cursor } = await nextSerials(state, scan);
+  const scan = getCurrentPass(before, Math.floor(now / 1000));
+  const { serials, cursor } = await readNextSerials(state, scan);
   const areIssuersDue = scan.issuerNoticeSeconds > 0 && scan.issuersDueMs <= now;
-  const issuers = areIssuersDue ? await expiringIssuers(state, now, scan.issuerNoticeSeconds) : [];
+  const issuers = areIssuersDue ? await buildIssuerExpiryEvents(state, now, scan.issuerNoticeSeconds) : [];
   const issuersDueMs = areIssuersDue ? now + issuerReminderMs : scan.issuersDueMs;
-  const dueMs = now + (cursor === '' ? expiryPassEveryMs : expiryStepEveryMs);
+  const dueMs = now + (cursor === '' ? expiryPassIntervalMs : expiryStepIntervalMs);
   return {
     facts: [{ type: 'expiryScanChanged', ...scan, cursor, issuersDueMs, dueMs }],
-    events: [...issuers, ...serials.flatMap((serial) => expiringEvents(state, serial))],
+    events: [...issuers, ...serials.flatMap((serial) => buildExpiryEvents(state, serial))],
     expects,
     reply: {},
   };
@@ -37,13 +50,13 @@ export async function scanExpiry({ state, now }: Call): Promise<Decision<PkiFact
  * Returns the scan pass in progress, or starts a new one at the end of the previous time range, skipping expired
  * certificates.
  */
-function currentPass(scan: ExpiryScan, nowSeconds: number): ExpiryScan {
+function getCurrentPass(scan: ExpiryScan, nowSeconds: number): ExpiryScan {
   if (scan.cursor !== '') return scan;
   const fromSeconds = Math.max(scan.untilSeconds, nowSeconds);
   return { ...scan, fromSeconds, untilSeconds: nowSeconds + scan.certificateNoticeSeconds, cursor: inventoryPrefix };
 }
 
-async function nextSerials(
+async function readNextSerials(
   state: ReadableState,
   scan: ExpiryScan,
 ): Promise<{ readonly serials: readonly string[]; readonly cursor: string }> {
@@ -54,12 +67,12 @@ async function nextSerials(
     const [key] = await state.keys({ prefix: inventoryPrefix, from: cursor, limit: 1 });
     if (key === undefined) return { serials, cursor: '' };
     const [, issuerId = '', role = ''] = key.split('/');
-    const group = inventoryOf(issuerId, role);
-    const { serial, notAfterSeconds } = tailOf(key);
+    const group = inventoryGroupPrefix(issuerId, role);
+    const { serial, notAfterSeconds } = parseInventoryKeySuffix(key);
     const isWanted = scan.roles.length === 0 || scan.roles.includes(role);
     // "0" follows "/", so this skips the rest of the group.
     if (!isWanted || notAfterSeconds >= scan.untilSeconds) cursor = `${group.slice(0, -1)}0`;
-    else if (notAfterSeconds < scan.fromSeconds) cursor = `${group}${endingFrom(scan.fromSeconds)}`;
+    else if (notAfterSeconds < scan.fromSeconds) cursor = `${group}${encodeExpiry(scan.fromSeconds)}`;
     else {
       serials.push(serial);
       cursor = `${key}\0`;
@@ -68,13 +81,17 @@ async function nextSerials(
   return { serials, cursor };
 }
 
-async function expiringIssuers(state: ReadableState, nowMs: number, seconds: number): Promise<readonly Happening[]> {
+async function buildIssuerExpiryEvents(
+  state: ReadableState,
+  nowMs: number,
+  seconds: number,
+): Promise<readonly EngineEvent[]> {
   const keys = await state.keys({ prefix: issuerPrefix, limit: issuersMax });
   return keys.flatMap((key) => {
     const id = key.slice(issuerPrefix.length);
-    const endMs = issuerOfId(state, id)?.certificate.notAfterMs;
+    const endMs = findIssuerById(state, id)?.certificate.notAfterMs;
     if (endMs === undefined || endMs < nowMs || endMs > nowMs + seconds * 1000) return [];
-    const metadata = { issuer_id: id, not_after: isoTime(endMs), modified: 'false' };
+    const metadata = { issuer_id: id, not_after: formatIsoTime(endMs), modified: 'false' };
     return [{ type: 'pki/issuer-expiring', path: `issuer/${id}`, metadata }];
   });
 }

@@ -1,73 +1,73 @@
 // Loads all issuers and keys of a mount, and builds the issuers' CA chains.
-import { type Expect, unchanged } from '@lockstep/contract/engine';
+import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { chargeWork, filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { isIssuedBy, isSelfIssued } from '@lockstep/x509/parse-certificate';
-import { publicPartOf } from '@lockstep/x509/import-key';
+import { derivePublicKey } from '@lockstep/x509/import-key';
 import type { PublicKey } from '@lockstep/x509/public-key';
-import { authoritiesKey, authorityKeyKey, authorityKeyPrefix, issuerPrefix } from '../keys.ts';
+import { caVersionKey, caKeyStateKey, caKeyPrefix, issuerPrefix } from '../keys.ts';
 import { chainLinksMax, issuersMax } from '../limits.ts';
 import { type CaKey, caKeyCodec, type Issuer, type PkiFact } from '../facts.generated.ts';
-import { issuerOfId, type ParsedIssuer, parseIssuerRecord } from './load-issuer.ts';
+import { findIssuerById, type ParsedIssuer, parseIssuerRecord } from './load-issuer.ts';
 
-export interface KnownIssuer {
+export interface IssuerEntry {
   readonly id: string;
   readonly issuer: ParsedIssuer;
 }
 
-export interface KnownKey {
+export interface CaKeyEntry {
   readonly id: string;
   readonly record: CaKey;
   readonly publicKey: PublicKey;
 }
 
-export interface Authorities {
-  readonly issuers: readonly KnownIssuer[];
-  readonly keys: readonly KnownKey[];
+export interface IssuersAndKeys {
+  readonly issuers: readonly IssuerEntry[];
+  readonly keys: readonly CaKeyEntry[];
   /** Expectation that no issuer or key has been added or deleted since the read. */
-  readonly unchanged: Expect;
+  readonly unchanged: Expectation;
 }
 
-const parseKey = memoise((bytes): Omit<KnownKey, 'id'> => {
+const parseKey = memoizeParser((bytes): Omit<CaKeyEntry, 'id'> => {
   const record = caKeyCodec.decode(bytes);
-  return { record, publicKey: publicPartOf(record.pkcs8, 'key') };
+  return { record, publicKey: derivePublicKey(record.pkcs8, 'key') };
 });
 
-export async function allAuthorities(state: ReadableState): Promise<Authorities> {
-  const expect = unchanged(state, authoritiesKey);
+export async function loadIssuersAndKeys(state: ReadableState): Promise<IssuersAndKeys> {
+  const expect = expectUnchanged(state, caVersionKey);
   const issuerKeys = await state.keys({ prefix: issuerPrefix, limit: issuersMax });
-  const keyKeys = await state.keys({ prefix: authorityKeyPrefix, limit: issuersMax });
+  const keyKeys = await state.keys({ prefix: caKeyPrefix, limit: issuersMax });
   const issuers = await mapYielding(issuerKeys, (key) => {
     const id = key.slice(issuerPrefix.length);
-    const issuer = issuerOfId(state, id);
+    const issuer = findIssuerById(state, id);
     return issuer === undefined ? [] : [{ id, issuer }];
   });
   const keys = await mapYielding(keyKeys, (key) => {
-    const id = key.slice(authorityKeyPrefix.length);
-    const bytes = state.get(authorityKeyKey(id));
+    const id = key.slice(caKeyPrefix.length);
+    const bytes = state.get(caKeyStateKey(id));
     return bytes === undefined ? [] : [{ id, ...parseKey(bytes) }];
   });
   return { issuers: issuers.flat(), keys: keys.flat(), unchanged: expect };
 }
 
-export function refuseMoreThan(max: number, { issuers, keys }: Pick<Authorities, 'issuers' | 'keys'>): void {
+export function checkIssuerAndKeyLimit(max: number, { issuers, keys }: Pick<IssuersAndKeys, 'issuers' | 'keys'>): void {
   if (issuers.length > max) throw new LockstepError('invalid-input', `a mount has at most ${max} issuers`);
   if (keys.length > max) throw new LockstepError('invalid-input', `a mount has at most ${max} keys`);
 }
 
 /** Builds the facts that add new issuers and update existing issuers whose chains have changed. */
-export async function issuerFacts(
-  before: readonly KnownIssuer[],
+export async function buildIssuerFacts(
+  before: readonly IssuerEntry[],
   added: readonly { readonly id: string; readonly record: Issuer }[],
 ): Promise<readonly PkiFact[]> {
   const fresh = await mapYielding(added, ({ id, record }) => ({ id, issuer: parseIssuerRecord(record) }));
   const all = [...before, ...fresh];
   const isNew = new Set(fresh.map(({ id }) => id));
   const verified = new Map<string, boolean>();
-  const facts = await mapYielding(all, async (known): Promise<readonly PkiFact[]> => {
-    const { id, issuer } = known;
-    const chain = await chainOf(known, all, verified);
+  const facts = await mapYielding(all, async (entry): Promise<readonly PkiFact[]> => {
+    const { id, issuer } = entry;
+    const chain = await buildIssuerChain(entry, all, verified);
     const record = { ...issuer.record, chain };
     if (isNew.has(id)) return [{ type: 'issuerAdded', issuerId: id, issuer: record }];
     return isSameChain(chain, issuer.record.chain) ? [] : [{ type: 'issuerUpdated', issuerId: id, issuer: record }];
@@ -82,15 +82,15 @@ const isSameChain = (a: readonly Uint8Array[], b: readonly Uint8Array[]): boolea
  * Returns an issuer's ancestor certificates, nearest first. Includes all cross-signed parents, so a client that trusts
  * any of them can build a path.
  */
-export async function chainOf(
-  known: KnownIssuer,
-  all: readonly KnownIssuer[],
+export async function buildIssuerChain(
+  entry: IssuerEntry,
+  all: readonly IssuerEntry[],
   verified: Map<string, boolean> = new Map(),
 ): Promise<readonly Uint8Array[]> {
-  const { manualChain } = known.issuer.record;
+  const { manualChain } = entry.issuer.record;
   if (manualChain.length > 0)
     return manualChain.slice(1).flatMap((id) => all.find((other) => other.id === id)?.issuer.record.certificate ?? []);
-  const found: KnownIssuer[] = [known];
+  const found: IssuerEntry[] = [entry];
   for (let at = 0; at < found.length && found.length < chainLinksMax; at++) {
     const child = found[at];
     if (child === undefined) continue;
@@ -98,19 +98,19 @@ export async function chainOf(
     const isRoot = isSelfIssued(child.issuer.certificate);
     if (isRoot && at > 0) continue;
     const parents = isRoot
-      ? others.filter((other) => isTwin(child, other))
+      ? others.filter((other) => hasSameSubjectAndKey(child, other))
       : await findParents(child, others, verified);
-    found.push(...parents.toSorted(rootsLast));
+    found.push(...parents.toSorted(compareRootsLast));
   }
   return found.slice(1, chainLinksMax).map(({ issuer }) => issuer.record.certificate);
 }
 
 /** Returns the issuers whose key signed `child`. `verified` caches the results by child and key. */
 export function findParents(
-  child: KnownIssuer,
-  candidates: readonly KnownIssuer[],
+  child: IssuerEntry,
+  candidates: readonly IssuerEntry[],
   verified: Map<string, boolean> = new Map(),
-): Promise<readonly KnownIssuer[]> {
+): Promise<readonly IssuerEntry[]> {
   const { certificate } = child.issuer;
   const named = candidates.filter(({ issuer }) => Buffer.compare(issuer.certificate.subject, certificate.issuer) === 0);
   return filterYielding(named, ({ issuer: { certificate: parent } }) => {
@@ -124,7 +124,10 @@ export function findParents(
 }
 
 /** Reports whether two issuers share a subject and key, as a root and its cross-signed certificate do. */
-function isTwin({ issuer: { certificate } }: KnownIssuer, { issuer: { certificate: other } }: KnownIssuer): boolean {
+function hasSameSubjectAndKey(
+  { issuer: { certificate } }: IssuerEntry,
+  { issuer: { certificate: other } }: IssuerEntry,
+): boolean {
   return (
     Buffer.compare(certificate.subject, other.subject) === 0 &&
     Buffer.compare(certificate.publicKey.spki, other.publicKey.spki) === 0
@@ -135,5 +138,5 @@ function isTwin({ issuer: { certificate } }: KnownIssuer, { issuer: { certificat
  * Sorts roots last. OpenSSL takes the first match and stops at an untrusted root, even if a cross-signed certificate
  * would complete the path.
  */
-const rootsLast = (a: KnownIssuer, b: KnownIssuer): number =>
+const compareRootsLast = (a: IssuerEntry, b: IssuerEntry): number =>
   Number(isSelfIssued(a.issuer.certificate)) - Number(isSelfIssued(b.issuer.certificate));

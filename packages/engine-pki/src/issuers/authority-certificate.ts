@@ -1,28 +1,28 @@
 // Builds the subject and extensions of a CA certificate.
-import type { Call, Expect, Reply } from '@lockstep/contract/engine';
+import type { Call, Expectation, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { type Der, encode } from '@lockstep/x509/der';
 import {
-  authorityConstraints,
-  authorityUsageWith,
+  caBasicConstraints,
+  buildCaKeyUsage,
   extendedKeyUsage,
   subjectAltName,
   subjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
-import { nameCount } from '@lockstep/x509/general-names';
-import { organisationAttributes, subjectName } from '@lockstep/x509/subject';
-import { askedNames } from '../certificates/issue-fields.ts';
+import { countNames } from '@lockstep/x509/general-names';
+import { encodeOrganisationAttributes, buildSubjectName } from '@lockstep/x509/subject';
+import { parseRequestedNames } from '../certificates/issue-fields.ts';
 import { issuerNameKey, urlsKey } from '../keys.ts';
 import { roleCodec } from '../facts.generated.ts';
-import { type CheckedNames, checkNames, nameRules } from '../roles/name-rules.ts';
-import { checkName } from '../roles/names-in-paths.ts';
-import type { AuthoritySubject, ConstraintValues } from './authority-fields.ts';
-import { constraintsOf } from './authority-fields.ts';
+import { type ValidatedNames, checkNames, parseNameRules } from '../roles/name-rules.ts';
+import { checkResourceName } from '../roles/names-in-paths.ts';
+import type { CaSubjectValues, ConstraintValues } from './authority-fields.ts';
+import { buildNameConstraints } from './authority-fields.ts';
 
 /** Rules that allow any name. CA creation is restricted by ACL policies instead. */
-const anyName = nameRules({
+const anyNameRules = parseNameRules({
   ...roleCodec.initial,
   allow_any_name: true,
   allow_wildcard_certificates: true,
@@ -33,16 +33,16 @@ const anyName = nameRules({
   cn_validations: ['disabled'],
 });
 
-export interface AuthorityNames {
+export interface CaNames {
   readonly subject: Buffer;
-  readonly names: CheckedNames;
+  readonly names: ValidatedNames;
 }
 
-export function authorityNames(values: AuthoritySubject): AuthorityNames {
+export function buildCaNames(values: CaSubjectValues): CaNames {
   if (values.common_name === undefined || values.common_name === '')
     throw new LockstepError('invalid-input', 'the common_name field is required', { field: 'common_name' });
-  const names = checkNames(askedNames(values), anyName);
-  const subject = subjectName(organisationAttributes(values), {
+  const names = checkNames(parseRequestedNames(values), anyNameRules);
+  const subject = buildSubjectName(encodeOrganisationAttributes(values), {
     commonName: names.commonName,
     serialNumber: values.serial_number === '' ? undefined : values.serial_number,
     userIds: [],
@@ -51,28 +51,28 @@ export function authorityNames(values: AuthoritySubject): AuthorityNames {
 }
 
 /** Builds a CA certificate's extensions, except those that refer to its issuer. */
-export function authorityExtensions(
+export function buildCaExtensions(
   values: ConstraintValues,
   keyId: Uint8Array,
-  { alternatives }: CheckedNames,
+  { alternatives }: ValidatedNames,
 ): readonly Der[] {
   const purposes = extendedKeyUsage({ ...noFlags, ...values });
-  const constraints = constraintsOf(values);
+  const constraints = buildNameConstraints(values);
   return [
-    authorityUsageWith(values.key_usage),
+    buildCaKeyUsage(values.key_usage),
     ...(purposes === undefined ? [] : [purposes]),
-    authorityConstraints(values.max_path_length < 0 ? undefined : values.max_path_length),
+    caBasicConstraints(values.max_path_length < 0 ? undefined : values.max_path_length),
     subjectKeyIdentifier(keyId),
-    ...(nameCount(alternatives) === 0 ? [] : [subjectAltName(alternatives, { isSubjectEmpty: false })]),
+    ...(countNames(alternatives) === 0 ? [] : [subjectAltName(alternatives, { isSubjectEmpty: false })]),
     ...(constraints === undefined ? [] : [constraints]),
   ];
 }
 const noFlags = { server_flag: false, client_flag: false, code_signing_flag: false, email_protection_flag: false };
 
 /** Rejects an invalid or duplicate issuer name, and returns the expectation that the name is still unused. */
-export function freeIssuerName(state: ReadableState, name: string): readonly Expect[] {
+export function reserveIssuerName(state: ReadableState, name: string): readonly Expectation[] {
   if (name === '') return [];
-  checkName('issuer_name', name);
+  checkResourceName('issuer_name', name);
   if (name === 'default')
     throw new LockstepError('invalid-input', 'issuer_name must not be "default", which is reserved');
   const key = issuerNameKey(name);
@@ -82,12 +82,12 @@ export function freeIssuerName(state: ReadableState, name: string): readonly Exp
 }
 
 /** Builds a reply, omitting `warnings` if there are none. */
-export function replyWith(data: JsonObject, warnings: readonly string[]): Reply {
+export function buildReply(data: JsonObject, warnings: readonly string[]): Reply {
   return warnings.length === 0 ? { data } : { data, warnings };
 }
 
 /** Returns Vault's warning if the mount has no AIA or CRL URLs configured. */
-export function urlWarnings(call: Pick<Call, 'state'>): readonly string[] {
+export function getAiaWarnings(call: Pick<Call, 'state'>): readonly string[] {
   if (call.state.get(urlsKey) !== undefined) return [];
   return [
     "This mount hasn't configured any authority information access (AIA) fields; this may make it harder for systems to find missing certificates in the chain or to validate revocation status of certificates. Consider updating /config/urls or the newly generated issuer with this information.",

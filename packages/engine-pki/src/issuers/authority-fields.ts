@@ -8,20 +8,20 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import { hostnameOf } from '@lockstep/x509/hostnames';
+import { normalizeHostname } from '@lockstep/x509/hostnames';
 import { type NameConstraints, nameConstraints } from '@lockstep/x509/extensions';
-import { networkOf } from '@lockstep/x509/general-names';
+import { parseIpNetwork } from '@lockstep/x509/general-names';
 import type { Der } from '@lockstep/x509/der';
 import { signatureBitsAllowed } from '@lockstep/x509/sign-der';
-import type { Organisation } from '@lockstep/x509/subject';
+import type { SubjectOrganisation } from '@lockstep/x509/subject';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import {
   type FormatValues,
   formatFields,
   type NameValues,
   nameFields,
-  type TimeValues,
-  timeFields,
+  type ValidityValues,
+  validityFields,
 } from '../certificates/issue-fields.ts';
 import { nameLengthMax, notBeforeSecondsDefault } from '../limits.ts';
 import { canonicalKeyUsage } from '../canonical-forms.ts';
@@ -30,12 +30,12 @@ const list = (description: string): FieldSpec<readonly string[]> => listField({ 
 const name = (description: string): FieldSpec<string> => textField({ default: '', max: nameLengthMax, description });
 
 /** Subject and signature parameters common to all CA requests. */
-export interface AuthoritySubject extends NameValues, FormatValues, Organisation {
+export interface CaSubjectValues extends NameValues, FormatValues, SubjectOrganisation {
   readonly serial_number: string;
   readonly signature_bits: number;
   readonly use_pss: boolean;
 }
-const subjectFields: { readonly [K in keyof AuthoritySubject]: FieldSpec<AuthoritySubject[K]> } = {
+const subjectFields: { readonly [K in keyof CaSubjectValues]: FieldSpec<CaSubjectValues[K]> } = {
   ...nameFields,
   ...formatFields,
   signature_bits: integerField({ default: 0, max: 512, description: 'SHA-2 variant for RSA: 256, 384 or 512' }),
@@ -50,14 +50,14 @@ const subjectFields: { readonly [K in keyof AuthoritySubject]: FieldSpec<Authori
   postal_code: list('postal codes of the subject'),
 };
 
-export interface KeyValues {
+export interface CaKeyValues {
   readonly exported: string;
   readonly key_name: string;
   readonly key_ref: string;
   readonly key_type: string;
   readonly key_bits: number;
 }
-export const keyFields: { readonly [K in keyof KeyValues]: FieldSpec<KeyValues[K]> } = {
+export const keyFields: { readonly [K in keyof CaKeyValues]: FieldSpec<CaKeyValues[K]> } = {
   exported: textField({
     required: true,
     oneOf: ['internal', 'exported', 'existing', 'kms'],
@@ -78,7 +78,7 @@ export const keyFields: { readonly [K in keyof KeyValues]: FieldSpec<KeyValues[K
 };
 
 /** Validity, usage and constraint parameters for root and intermediate CA certificates. */
-export interface ConstraintValues extends TimeValues {
+export interface ConstraintValues extends ValidityValues {
   readonly issuer_name: string;
   readonly max_path_length: number;
   readonly permitted_dns_domains: readonly string[];
@@ -95,7 +95,7 @@ export interface ConstraintValues extends TimeValues {
   readonly ext_key_usage_oids: readonly string[];
 }
 const constraintFields: { readonly [K in keyof ConstraintValues]: FieldSpec<ConstraintValues[K]> } = {
-  ...timeFields,
+  ...validityFields,
   issuer_name: name('a name for the issuer'),
   max_path_length: integerField({
     default: -1,
@@ -120,14 +120,14 @@ const constraintFields: { readonly [K in keyof ConstraintValues]: FieldSpec<Cons
   ext_key_usage_oids: list('extended key usages by object identifier'),
 };
 
-export type RootValues = AuthoritySubject & KeyValues & ConstraintValues;
+export type RootValues = CaSubjectValues & CaKeyValues & ConstraintValues;
 export const rootFields: { readonly [K in keyof RootValues]: FieldSpec<RootValues[K]> } = {
   ...subjectFields,
   ...keyFields,
   ...constraintFields,
 };
 
-export type IntermediateValues = AuthoritySubject & KeyValues & { readonly add_basic_constraints: boolean };
+export type IntermediateValues = CaSubjectValues & CaKeyValues & { readonly add_basic_constraints: boolean };
 export const intermediateFields: { readonly [K in keyof IntermediateValues]: FieldSpec<IntermediateValues[K]> } = {
   ...subjectFields,
   ...keyFields,
@@ -137,12 +137,12 @@ export const intermediateFields: { readonly [K in keyof IntermediateValues]: Fie
   }),
 };
 
-export type SignedAuthorityValues = AuthoritySubject & ConstraintValues;
-export const signedAuthorityFields: {
-  readonly [K in keyof SignedAuthorityValues]: FieldSpec<SignedAuthorityValues[K]>;
+export type SignedCaValues = CaSubjectValues & ConstraintValues;
+export const signedCaFields: {
+  readonly [K in keyof SignedCaValues]: FieldSpec<SignedCaValues[K]>;
 } = { ...subjectFields, ...constraintFields };
 
-export function refuseSignature(values: Pick<AuthoritySubject, 'signature_bits'>): void {
+export function checkSignatureBits(values: Pick<CaSubjectValues, 'signature_bits'>): void {
   if (!signatureBitsAllowed.includes(values.signature_bits))
     throw new LockstepError('invalid-input', 'signature_bits must be 0, 256, 384 or 512');
 }
@@ -151,34 +151,34 @@ export function refuseSignature(values: Pick<AuthoritySubject, 'signature_bits'>
  * Builds the name constraints extension, or returns undefined if none is requested. Throws on an invalid domain,
  * mailbox or network.
  */
-export function constraintsOf(values: ConstraintValues): Der | undefined {
+export function buildNameConstraints(values: ConstraintValues): Der | undefined {
   const part = (kind: 'permitted' | 'excluded'): NameConstraints => ({
-    dns: domains(`${kind}_dns_domains`, values[`${kind}_dns_domains`]),
-    emails: values[`${kind}_email_addresses`].map((text) => mailbox(`${kind}_email_addresses`, text)),
-    uris: domains(`${kind}_uri_domains`, values[`${kind}_uri_domains`]),
+    dns: parseDomains(`${kind}_dns_domains`, values[`${kind}_dns_domains`]),
+    emails: values[`${kind}_email_addresses`].map((text) => parseMailbox(`${kind}_email_addresses`, text)),
+    uris: parseDomains(`${kind}_uri_domains`, values[`${kind}_uri_domains`]),
     networks: values[`${kind}_ip_ranges`].map(
-      (text) => networkOf(text) ?? refuse(`${kind}_ip_ranges`, text, 'a network such as 10.0.0.0/8'),
+      (text) => parseIpNetwork(text) ?? reject(`${kind}_ip_ranges`, text, 'a network such as 10.0.0.0/8'),
     ),
   });
   return nameConstraints(part('permitted'), part('excluded'));
 }
 
-function refuse(field: string, text: string, wanted: string): never {
+function reject(field: string, text: string, wanted: string): never {
   throw new LockstepError('invalid-input', `${field} contains "${text}", which is not ${wanted}`);
 }
 
 /** Normalizes domains. Preserves a leading dot, which some verifiers interpret as subdomains only. */
-function domains(field: string, texts: readonly string[]): readonly string[] {
+function parseDomains(field: string, texts: readonly string[]): readonly string[] {
   return texts.map((text) => {
-    const host = hostnameOf(text.replace(/^\./, ''));
-    if (host === undefined) return refuse(field, text, 'a domain');
+    const host = normalizeHostname(text.replace(/^\./, ''));
+    if (host === undefined) return reject(field, text, 'a domain');
     return text.startsWith('.') ? `.${host}` : host;
   });
 }
 
-function mailbox(field: string, text: string): string {
+function parseMailbox(field: string, text: string): string {
   const [name = '', domain = '', more] = text.includes('@') ? text.split('@') : ['', text];
-  const host = hostnameOf(domain.replace(/^\./, ''));
-  if (host === undefined || more !== undefined || !/^[\x21-\x7e]*$/.test(name)) return refuse(field, text, 'a mailbox');
+  const host = normalizeHostname(domain.replace(/^\./, ''));
+  if (host === undefined || more !== undefined || !/^[\x21-\x7e]*$/.test(name)) return reject(field, text, 'a mailbox');
   return text.includes('@') ? `${name}@${host}` : `${domain.startsWith('.') ? '.' : ''}${host}`;
 }

@@ -1,32 +1,32 @@
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
-import type { IssuerInPath } from '../certificates/issue-fields.ts';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { issuerKey } from '../keys.ts';
-import { allAuthorities, issuerFacts } from './all-authorities.ts';
+import { loadIssuersAndKeys, buildIssuerFacts } from './all-authorities.ts';
 import { findIssuer } from './load-issuer.ts';
 
 /**
  * Deletes an issuer, which ends its CRL and OCSP service. Its key and certificates remain, and the certificates can
  * still be revoked.
  */
-export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerInPath>): Promise<Decision<PkiFact>> {
+export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Promise<Decision<PkiFact>> {
   const found = findIssuer(call.state, issuer_ref);
   if (found === undefined) return { reply: {} };
   const { id, expects } = found;
-  const before = await allAuthorities(call.state);
+  const before = await loadIssuersAndKeys(call.state);
   const isDefault = findIssuer(call.state, 'default')?.id === id;
   const warning = `Deleted issuer ${id} (via issuer_ref ${issuer_ref}); this was configured as the default issuer. Operations without an explicit issuer will not work until a new default is configured.`;
   const rest = before.issuers.filter((known) => known.id !== id);
   return {
-    facts: [{ type: 'issuerDeleted', issuerId: id }, ...(await issuerFacts(rest, []))],
-    expects: [before.unchanged, unchanged(call.state, issuerKey(id)), ...expects],
+    facts: [{ type: 'issuerDeleted', issuerId: id }, ...(await buildIssuerFacts(rest, []))],
+    expects: [before.unchanged, expectUnchanged(call.state, issuerKey(id)), ...expects],
     reply: isDefault ? { warnings: [warning] } : {},
   };
 }
 
 /** Deletes all issuers and keys of the mount. */
 export async function deleteRoot(call: Call): Promise<Decision<PkiFact>> {
-  const { issuers, keys, unchanged: expect } = await allAuthorities(call.state);
+  const { issuers, keys, unchanged: expect } = await loadIssuersAndKeys(call.state);
   return {
     facts: [
       ...issuers.map(({ id }): PkiFact => ({ type: 'issuerDeleted', issuerId: id })),

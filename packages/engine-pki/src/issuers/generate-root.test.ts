@@ -5,22 +5,23 @@ import * as x509 from '@peculiar/x509';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { certificateCodec } from '../facts.generated.ts';
 import { certificateKey } from '../keys.ts';
-import { type Raw, type TrialPki, textOf, trialPki, valuesOf } from '../trial-pki.fixture.ts';
+import {
+  type RawFields,
+  type TestPkiMount,
+  getString,
+  createTestPkiMount,
+  getReplyData,
+} from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
+let mount: TestPkiMount;
 beforeAll(async () => {
-  mount = await trialPki();
+  mount = await createTestPkiMount();
 });
 
 describe('rejects a root', () => {
-  const refused: readonly (readonly [string, string, Raw, string])[] = [
+  const cases: readonly (readonly [string, string, RawFields, string])[] = [
     ['without a common name', 'internal', {}, 'the common_name field is required'],
-    [
-      'with an unknown key',
-      'existing',
-      { common_name: 'x', key_ref: 'y' },
-      'unable to find PKI key for reference: y',
-    ],
+    ['with an unknown key', 'existing', { common_name: 'x', key_ref: 'y' }, 'unable to find PKI key for reference: y'],
     ['with a key in a KMS', 'kms', { common_name: 'x' }, 'keys in a KMS are not supported'],
     ['of an unknown kind', 'external', { common_name: 'x' }, 'exported must be one of internal, exported'],
     [
@@ -41,13 +42,13 @@ describe('rejects a root', () => {
       { common_name: 'x'.repeat(65) },
       'common_name must be at most 64 characters',
     ],
+    ['named "default"', 'internal', { common_name: 'x', issuer_name: 'default' }, 'issuer_name must not be "default"'],
     [
-      'named "default"',
+      'with an invalid issuer name',
       'internal',
-      { common_name: 'x', issuer_name: 'default' },
-      'issuer_name must not be "default"',
+      { common_name: 'x', issuer_name: 'a/b' },
+      'issuer_name must be letters',
     ],
-    ['with an invalid issuer name', 'internal', { common_name: 'x', issuer_name: 'a/b' }, 'issuer_name must be letters'],
     [
       'with a path length below -1',
       'internal',
@@ -66,9 +67,14 @@ describe('rejects a root', () => {
       { common_name: 'x', not_before: '2027-01-01T00:00:00Z', ttl: '1h' },
       'a certificate must begin (not_before) before it ends',
     ],
-    ['with not_after in the past', 'internal', { common_name: 'x', not_after: '2020-01-01T00:00:00Z' }, 'is in the past'],
+    [
+      'with not_after in the past',
+      'internal',
+      { common_name: 'x', not_after: '2020-01-01T00:00:00Z' },
+      'is in the past',
+    ],
   ];
-  test.each(refused)('%s', async (_, kind, fields, message) => {
+  test.each(cases)('%s', async (_, kind, fields, message) => {
     await expect(mount.request('write', `root/generate/${kind}`, fields)).rejects.toThrow(message);
   });
 
@@ -100,62 +106,50 @@ describe('a root', () => {
     ['ec', 384, 'secp384r1'],
     ['ed25519', 0, undefined],
     ['rsa', 2048, undefined],
-  ])(
-    'of type %s %d is a self-signed CA whose key is not returned',
-    async ([key_type, key_bits, curve], { skip }) => {
-      const made = valuesOf(
-        await mount.request('write', 'root/generate/internal', {
-          common_name: 'Acme Root',
-          organization: 'Acme',
-          country: 'DE',
-          key_type,
-          key_bits,
-          max_path_length: 1,
-          permitted_dns_domains: 'example.com,.example.org',
-          ttl: '100h',
-        }),
-      );
-      const root = new X509Certificate(textOf(made, 'certificate'));
-      expect(root.ca).toBe(true);
-      expect(root.verify(root.publicKey)).toBe(true);
-      expect(root.checkIssued(root)).toBe(true);
-      expect(root.subject).toBe('C=DE\nO=Acme\nCN=Acme Root');
-      expect(root.publicKey.asymmetricKeyDetails?.namedCurve).toBe(curve);
-      expect(made['private_key']).toBeUndefined();
-      const theirs = new x509.X509Certificate(root.raw);
-      expect(theirs.getExtension(x509.BasicConstraintsExtension)).toMatchObject({
-        ca: true,
-        pathLength: 1,
-        critical: true,
-      });
-      expect(theirs.getExtension(x509.KeyUsagesExtension)).toMatchObject({
-        usages: x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign,
-        critical: true,
-      });
-      expect(theirs.getExtension('2.5.29.30')?.critical).toBe(true);
-      expect(theirs.getExtension(x509.AuthorityKeyIdentifierExtension)?.keyId).toBe(
-        theirs.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId,
-      );
-      if (!hasOpenssl) skip('openssl is not installed');
-      const checked = openssl(
-        [
-          'verify',
-          '-x509_strict',
-          '-check_ss_sig',
-          '-attime',
-          String(mount.nowMs() / 1000),
-          '-CAfile',
-          'r.pem',
-          'r.pem',
-        ],
-        { 'r.pem': root.toString() },
-      );
-      expect(checked.status, checked.output).toBe(0);
-    },
-  );
+  ])('of type %s %d is a self-signed CA whose key is not returned', async ([key_type, key_bits, curve], { skip }) => {
+    const made = getReplyData(
+      await mount.request('write', 'root/generate/internal', {
+        common_name: 'Acme Root',
+        organization: 'Acme',
+        country: 'DE',
+        key_type,
+        key_bits,
+        max_path_length: 1,
+        permitted_dns_domains: 'example.com,.example.org',
+        ttl: '100h',
+      }),
+    );
+    const root = new X509Certificate(getString(made, 'certificate'));
+    expect(root.ca).toBe(true);
+    expect(root.verify(root.publicKey)).toBe(true);
+    expect(root.checkIssued(root)).toBe(true);
+    expect(root.subject).toBe('C=DE\nO=Acme\nCN=Acme Root');
+    expect(root.publicKey.asymmetricKeyDetails?.namedCurve).toBe(curve);
+    expect(made['private_key']).toBeUndefined();
+    const decoded = new x509.X509Certificate(root.raw);
+    expect(decoded.getExtension(x509.BasicConstraintsExtension)).toMatchObject({
+      ca: true,
+      pathLength: 1,
+      critical: true,
+    });
+    expect(decoded.getExtension(x509.KeyUsagesExtension)).toMatchObject({
+      usages: x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign,
+      critical: true,
+    });
+    expect(decoded.getExtension('2.5.29.30')?.critical).toBe(true);
+    expect(decoded.getExtension(x509.AuthorityKeyIdentifierExtension)?.keyId).toBe(
+      decoded.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId,
+    );
+    if (!hasOpenssl) skip('openssl is not installed');
+    const checked = openssl(
+      ['verify', '-x509_strict', '-check_ss_sig', '-attime', String(mount.nowMs() / 1000), '-CAfile', 'r.pem', 'r.pem'],
+      { 'r.pem': root.toString() },
+    );
+    expect(checked.status, checked.output).toBe(0);
+  });
 
   test('returns its private key if exported', async () => {
-    const made = valuesOf(
+    const made = getReplyData(
       await mount.request('write', 'root/generate/exported', {
         common_name: 'Told',
         key_type: 'ec',
@@ -163,33 +157,36 @@ describe('a root', () => {
         private_key_format: 'pkcs8',
       }),
     );
-    const key = createPrivateKey(textOf(made, 'private_key'));
-    const root = new X509Certificate(textOf(made, 'issuing_ca'));
+    const key = createPrivateKey(getString(made, 'private_key'));
+    const root = new X509Certificate(getString(made, 'issuing_ca'));
     expect(root.checkPrivateKey(key)).toBe(true);
     expect(made['private_key_type']).toBe('ec');
-    expect(textOf(made, 'certificate')).toContain('BEGIN PRIVATE KEY');
+    expect(getString(made, 'certificate')).toContain('BEGIN PRIVATE KEY');
   });
 
   test('has name constraints that OpenSSL enforces', async ({ skip }) => {
     if (!hasOpenssl) skip('openssl is not installed');
-    const own = await trialPki({ root: { permitted_dns_domains: 'example.org' } });
-    const leaf = valuesOf(await own.request('write', 'issue/web', { common_name: 'a.example.com' }));
-    const checked = openssl(['verify', '-attime', String(own.nowMs() / 1000), '-CAfile', 'r.pem', 'l.pem'], {
-      'r.pem': textOf(own.root, 'certificate'),
-      'l.pem': textOf(leaf, 'certificate'),
+    const freshMount = await createTestPkiMount({ root: { permitted_dns_domains: 'example.org' } });
+    const leaf = getReplyData(await freshMount.request('write', 'issue/web', { common_name: 'a.example.com' }));
+    const checked = openssl(['verify', '-attime', String(freshMount.nowMs() / 1000), '-CAfile', 'r.pem', 'l.pem'], {
+      'r.pem': getString(freshMount.root, 'certificate'),
+      'l.pem': getString(leaf, 'certificate'),
     });
     expect(checked.output).toContain('permitted subtree violation');
   });
 
   test('becomes the default only if it is the first, and is stored by serial number', async () => {
-    const own = await trialPki({ root: { issuer_name: 'first' } });
-    const second = valuesOf(
-      await own.request('write', 'issuers/generate/root/internal', { common_name: 'Second', issuer_name: 'second' }),
+    const freshMount = await createTestPkiMount({ root: { issuer_name: 'first' } });
+    const second = getReplyData(
+      await freshMount.request('write', 'issuers/generate/root/internal', {
+        common_name: 'Second',
+        issuer_name: 'second',
+      }),
     );
-    const configured = await own.request('read', 'config/issuers');
-    expect(configured.data?.['default']).toBe(own.root['issuer_id']);
-    const serial = textOf(second, 'serial_number').replaceAll(':', '');
-    const stored = own.state.readable.get(certificateKey(serial));
+    const configured = await freshMount.request('read', 'config/issuers');
+    expect(configured.data?.['default']).toBe(freshMount.root['issuer_id']);
+    const serial = getString(second, 'serial_number').replaceAll(':', '');
+    const stored = freshMount.state.readable.get(certificateKey(serial));
     expect(stored === undefined ? undefined : certificateCodec.decode(stored).issuerId).toBe(second['issuer_id']);
   });
 
@@ -204,13 +201,13 @@ describe('a root', () => {
   });
 
   test('accepts a not_after beyond 2049', async () => {
-    const made = valuesOf(
+    const made = getReplyData(
       await mount.request('write', 'root/generate/internal', {
         common_name: 'Far',
         key_type: 'ec',
         not_after: '9999-12-31T23:59:59Z',
       }),
     );
-    expect(new X509Certificate(textOf(made, 'certificate')).validTo).toBe('Dec 31 23:59:59 9999 GMT');
+    expect(new X509Certificate(getString(made, 'certificate')).validTo).toBe('Dec 31 23:59:59 9999 GMT');
   });
 });

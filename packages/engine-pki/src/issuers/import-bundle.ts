@@ -4,18 +4,23 @@ import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { importPrivateKey, isPrivateKey } from '@lockstep/x509/import-key';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
-import { type PemBlock, pemBlocks } from '@lockstep/x509/pem';
+import { type PemBlock, parsePemBlocks } from '@lockstep/x509/pem';
 import type { PublicKey } from '@lockstep/x509/public-key';
 import { aliasField } from '@lockstep/contract/canonical';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { defaultKeyKey } from '../keys.ts';
+import { defaultKeyIdKey } from '../keys.ts';
 import { bundleTextMax, issuersMax } from '../limits.ts';
 import type { CaKey, Issuer, PkiFact } from '../facts.generated.ts';
-import { allAuthorities, type Authorities, issuerFacts, refuseMoreThan } from './all-authorities.ts';
-import { urlWarnings, replyWith } from './authority-certificate.ts';
+import {
+  loadIssuersAndKeys,
+  type IssuersAndKeys,
+  buildIssuerFacts,
+  checkIssuerAndKeyLimit,
+} from './all-authorities.ts';
+import { getAiaWarnings, buildReply } from './authority-certificate.ts';
 import { checkKeyName } from './authority-key.ts';
-import { defaultFacts, newIssuer } from './generate-root.ts';
+import { buildDefaultIssuerFacts, createIssuerRecord } from './generate-root.ts';
 
 export interface BundleValues {
   readonly pem_bundle: string;
@@ -31,7 +36,7 @@ export const bundleFields: { readonly [K in keyof BundleValues]: FieldSpec<Bundl
 
 /** Imports certificates and rejects private keys. Handles `set-signed` and `issuers/import/cert`. */
 export async function importCertificates(call: Call, values: BundleValues): Promise<Decision<PkiFact>> {
-  const blocks = blocksOf(values);
+  const blocks = parseBundle(values);
   if (blocks.some(isPrivateKey))
     throw new LockstepError(
       'invalid-input',
@@ -41,10 +46,10 @@ export async function importCertificates(call: Call, values: BundleValues): Prom
 }
 
 export async function importBundle(call: Call, values: BundleValues): Promise<Decision<PkiFact>> {
-  return await importBlocks(call, blocksOf(values));
+  return await importBlocks(call, parseBundle(values));
 }
 
-function blocksOf({ pem_bundle, certificate }: BundleValues): readonly PemBlock[] {
+function parseBundle({ pem_bundle, certificate }: BundleValues): readonly PemBlock[] {
   const text = pem_bundle === '' ? certificate : pem_bundle;
   const field = pem_bundle === '' ? 'certificate' : 'pem_bundle';
   if (text === '') throw new LockstepError('invalid-input', "'pem_bundle' and 'certificate' parameters were empty");
@@ -53,7 +58,7 @@ function blocksOf({ pem_bundle, certificate }: BundleValues): readonly PemBlock[
       'invalid-input',
       'provided data for import was too short; perhaps a path was passed to the API rather than the contents of a PEM file',
     );
-  const blocks = pemBlocks(text, field);
+  const blocks = parsePemBlocks(text, field);
   if (blocks.length === 0) throw fieldError(field, 'contains no PEM block');
   return blocks;
 }
@@ -74,42 +79,42 @@ interface ImportedIssuer {
 
 /** Imports new keys and certificates. Links them by public key, regardless of which was imported first. */
 async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<Decision<PkiFact>> {
-  const before = await allAuthorities(call.state);
-  refuseMoreThan(issuersMax - blocks.length, before);
+  const before = await loadIssuersAndKeys(call.state);
+  checkIssuerAndKeyLimit(issuersMax - blocks.length, before);
   const keys: ImportedKey[] = [];
   await mapYielding(blocks.filter(isPrivateKey), (block) => {
-    const imported = importedKey(call, block, before);
+    const imported = resolveImportedKey(call, block, before);
     if (!keys.some(({ publicKey }) => isSameKey(publicKey, imported.publicKey))) keys.push(imported);
   });
   const held = [...before.keys, ...keys];
-  const issuers = await mapYielding(await certificatesOf(blocks), (certificate) =>
-    importedIssuer(call, certificate, { before, held }),
+  const issuers = await mapYielding(await parseCaCertificates(blocks), (certificate) =>
+    resolveImportedIssuer(call, certificate, { before, availableKeys: held }),
   );
   const added = issuers.flatMap(({ id, added: record }) => (record === undefined ? [] : [{ id, record }]));
   const signer = issuers.find((issuer) => issuer.keyId !== '' && issuer.added !== undefined);
   // Link the imported keys to existing issuers that had no key.
-  const known = before.issuers.map((one) => {
-    const { record, certificate } = one.issuer;
+  const existing = before.issuers.map((entry) => {
+    const { record, certificate } = entry.issuer;
     const key = keys.find(({ publicKey }) => record.keyId === '' && isSameKey(publicKey, certificate.publicKey));
-    return key === undefined ? one : { ...one, issuer: { ...one.issuer, record: { ...record, keyId: key.id } } };
+    return key === undefined ? entry : { ...entry, issuer: { ...entry.issuer, record: { ...record, keyId: key.id } } };
   });
-  const linked = known.filter((one) => !before.issuers.includes(one));
+  const linked = existing.filter((entry) => !before.issuers.includes(entry));
   const firstKey = keys.find((key) => key.added !== undefined);
   const facts: readonly PkiFact[] = [
     ...keys.flatMap(({ id, added: key }): readonly PkiFact[] =>
       key === undefined ? [] : [{ type: 'keyAdded', keyId: id, key }],
     ),
-    ...(firstKey !== undefined && call.state.get(defaultKeyKey) === undefined
+    ...(firstKey !== undefined && call.state.get(defaultKeyIdKey) === undefined
       ? [{ type: 'defaultKeySet', keyId: firstKey.id } as const]
       : []),
     ...linked.map(({ id, issuer }): PkiFact => ({ type: 'issuerUpdated', issuerId: id, issuer: issuer.record })),
-    ...(await issuerFacts(known, added)),
-    ...(signer === undefined ? [] : defaultFacts(call, signer.id)),
+    ...(await buildIssuerFacts(existing, added)),
+    ...(signer === undefined ? [] : buildDefaultIssuerFacts(call, signer.id)),
   ];
   return {
     facts,
     expects: [before.unchanged],
-    reply: replyWith(
+    reply: buildReply(
       {
         imported_issuers: listOrNull(added.map(({ id }) => id)),
         existing_issuers: listOrNull(issuers.filter(({ added: record }) => record === undefined).map(({ id }) => id)),
@@ -117,7 +122,7 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
         existing_keys: listOrNull(keys.filter((key) => key.added === undefined).map(({ id }) => id)),
         mapping: Object.fromEntries(issuers.map(({ id, keyId }) => [id, keyId])),
       },
-      urlWarnings(call),
+      getAiaWarnings(call),
     ),
   };
 }
@@ -127,22 +132,25 @@ const listOrNull = (ids: readonly string[]): readonly string[] | null => (ids.le
 
 const isSameKey = (a: PublicKey, b: PublicKey): boolean => Buffer.compare(a.spki, b.spki) === 0;
 
-function importedKey(call: Call, block: PemBlock, { keys }: Authorities): ImportedKey {
+function resolveImportedKey(call: Call, block: PemBlock, { keys }: IssuersAndKeys): ImportedKey {
   const { key, publicKey } = importPrivateKey(block, 'pem_bundle');
-  const known = keys.find((held) => isSameKey(held.publicKey, publicKey));
-  if (known !== undefined) return { id: known.id, publicKey, added: undefined };
+  const existing = keys.find((held) => isSameKey(held.publicKey, publicKey));
+  if (existing !== undefined) return { id: existing.id, publicKey, added: undefined };
   return { id: generateUuid(call.random), publicKey, added: { name: '', ...key } };
 }
 
 /**
  * Parses and deduplicates CA certificates. Rejects leaf certificates, which would otherwise cause errors much later.
  */
-async function certificatesOf(blocks: readonly PemBlock[]): Promise<readonly ParsedCertificate[]> {
+async function parseCaCertificates(blocks: readonly PemBlock[]): Promise<readonly ParsedCertificate[]> {
   const found: ParsedCertificate[] = [];
   await mapYielding(blocks, ({ label, der }) => {
     if (label.endsWith('PRIVATE KEY') || label === 'EC PARAMETERS') return;
     if (label !== 'CERTIFICATE' && label !== 'X509 CERTIFICATE' && label !== 'TRUSTED CERTIFICATE')
-      throw new LockstepError('invalid-input', `the bundle contains a ${label}, which is neither a certificate nor a key`);
+      throw new LockstepError(
+        'invalid-input',
+        `the bundle contains a ${label}, which is neither a certificate nor a key`,
+      );
     const certificate = parseCertificate(der, 'certificate');
     parseUntrustedPublicKey(certificate.publicKey.spki, 'certificate');
     if (!certificate.isAuthority)
@@ -155,21 +163,27 @@ async function certificatesOf(blocks: readonly PemBlock[]): Promise<readonly Par
   return found;
 }
 
-interface Around {
-  readonly before: Authorities;
-  readonly held: readonly { readonly id: string; readonly publicKey: PublicKey }[];
+interface ImportContext {
+  readonly before: IssuersAndKeys;
+  readonly availableKeys: readonly { readonly id: string; readonly publicKey: PublicKey }[];
 }
 
-function importedIssuer(call: Call, certificate: ParsedCertificate, { before, held }: Around): ImportedIssuer {
-  const known = before.issuers.find(({ issuer }) => Buffer.compare(issuer.record.certificate, certificate.der) === 0);
+function resolveImportedIssuer(
+  call: Call,
+  certificate: ParsedCertificate,
+  { before, availableKeys: held }: ImportContext,
+): ImportedIssuer {
+  const existing = before.issuers.find(
+    ({ issuer }) => Buffer.compare(issuer.record.certificate, certificate.der) === 0,
+  );
   const keyId = held.find(({ publicKey }) => isSameKey(publicKey, certificate.publicKey))?.id ?? '';
-  if (known === undefined)
+  if (existing === undefined)
     return {
       id: generateUuid(call.random),
       keyId,
-      added: newIssuer({ name: '', keyId, certificate: certificate.der }),
+      added: createIssuerRecord({ name: '', keyId, certificate: certificate.der }),
     };
-  return { id: known.id, keyId, added: undefined };
+  return { id: existing.id, keyId, added: undefined };
 }
 
 export interface KeyImportValues {
@@ -182,13 +196,13 @@ export const keyImportFields: { readonly [K in keyof KeyImportValues]: FieldSpec
 };
 
 export async function importKey(call: Call, values: KeyImportValues): Promise<Decision<PkiFact>> {
-  const blocks = pemBlocks(values.pem_bundle, 'pem_bundle');
+  const blocks = parsePemBlocks(values.pem_bundle, 'pem_bundle');
   const [block] = blocks.filter(isPrivateKey);
   if (block === undefined || blocks.length > 1)
     throw new LockstepError('invalid-input', 'only a single key can be present within the pem_bundle for importing');
-  const before = await allAuthorities(call.state);
-  refuseMoreThan(issuersMax - 1, before);
-  const { id, publicKey, added } = importedKey(call, block, before);
+  const before = await loadIssuersAndKeys(call.state);
+  checkIssuerAndKeyLimit(issuersMax - 1, before);
+  const { id, publicKey, added } = resolveImportedKey(call, block, before);
   const data = { key_id: id, key_name: values.key_name, key_type: publicKey.type };
   if (added === undefined) {
     const name = before.keys.find((key) => key.id === id)?.record.name ?? '';

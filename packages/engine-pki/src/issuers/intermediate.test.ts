@@ -1,24 +1,24 @@
 import { X509Certificate } from 'node:crypto';
 import { randomBytes } from 'node:crypto';
-import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { hasOpenssl, openssl } from '@lockstep/x509/trial-csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
-import { issue, type Raw, textOf, trialPki, valuesOf, webRole } from '../trial-pki.fixture.ts';
+import { issue, type RawFields, getString, createTestPkiMount, getReplyData, webRole } from '../trial-pki.fixture.ts';
 
-const emptyMount = (): TriedEngine => tryEngine(pki, { random: randomBytes, mountPath: 'pki/' });
+const createEmptyMount = (): EngineHarness => tryEngine(pki, { random: randomBytes, mountPath: 'pki/' });
 
-async function write(mount: TriedEngine, path: string, fields: Raw = {}): Promise<Raw> {
-  return valuesOf(await mount.request('write', path, fields));
+async function write(mount: EngineHarness, path: string, fields: RawFields = {}): Promise<RawFields> {
+  return getReplyData(await mount.request('write', path, fields));
 }
 
-async function onlyIssuer(mount: TriedEngine): Promise<string> {
-  const { keys } = valuesOf(await mount.request('list', 'issuers'));
+async function getOnlyIssuerId(mount: EngineHarness): Promise<string> {
+  const { keys } = getReplyData(await mount.request('list', 'issuers'));
   return String(Array.isArray(keys) && keys.length === 1 ? keys[0] : undefined);
 }
 
 /** Verifies the leaf and its chain against the root, and returns OpenSSL's output. */
-function isTrusted(mount: TriedEngine, leaf: Raw, root: Raw): string {
+function verifyWithOpenssl(mount: EngineHarness, leaf: RawFields, root: RawFields): string {
   const chain = leaf['ca_chain'];
   const { output } = openssl(
     [
@@ -33,27 +33,30 @@ function isTrusted(mount: TriedEngine, leaf: Raw, root: Raw): string {
       'l.pem',
     ],
     {
-      'r.pem': textOf(root, 'certificate'),
+      'r.pem': getString(root, 'certificate'),
       'c.pem': Array.isArray(chain) ? chain.join('\n') : '',
-      'l.pem': textOf(leaf, 'certificate'),
+      'l.pem': getString(leaf, 'certificate'),
     },
   );
   return output.trim();
 }
 
 describe('an intermediate CA under an external root', () => {
-  let company: TriedEngine & { readonly root: Raw };
-  let mount: TriedEngine;
+  let company: EngineHarness & { readonly root: RawFields };
+  let mount: EngineHarness;
   let csr: string;
   beforeAll(async () => {
-    company = await trialPki({ root: { common_name: 'Company Root', ttl: '700h' } });
-    mount = emptyMount();
-    csr = textOf(await write(mount, 'intermediate/generate/internal', { common_name: 'Ours', key_type: 'ec' }), 'csr');
+    company = await createTestPkiMount({ root: { common_name: 'Company Root', ttl: '700h' } });
+    mount = createEmptyMount();
+    csr = getString(
+      await write(mount, 'intermediate/generate/internal', { common_name: 'Ours', key_type: 'ec' }),
+      'csr',
+    );
   });
 
   test('issues certificates that chain to the root', async ({ skip }) => {
     const signed = await write(company, 'root/sign-intermediate', { csr, common_name: 'Ours', ttl: '600h' });
-    const bundle = `${textOf(signed, 'certificate')}\n${textOf(company.root, 'certificate')}`;
+    const bundle = `${getString(signed, 'certificate')}\n${getString(company.root, 'certificate')}`;
     const imported = await write(mount, 'intermediate/set-signed', { certificate: bundle });
     expect(imported).toMatchObject({ imported_issuers: [expect.any(String), expect.any(String)], imported_keys: null });
     expect(await write(mount, 'intermediate/set-signed', { certificate: bundle })).toMatchObject({
@@ -62,47 +65,49 @@ describe('an intermediate CA under an external root', () => {
     });
     await mount.request('write', 'roles/web', webRole({ key_type: 'ec' }));
     const leaf = await issue(mount, { common_name: 'a.example.com', ttl: '1h' });
-    expect(new X509Certificate(textOf(leaf, 'certificate')).issuer).toBe('CN=Ours');
+    expect(new X509Certificate(getString(leaf, 'certificate')).issuer).toBe('CN=Ours');
     expect(leaf['ca_chain']).toHaveLength(2);
     const short = await issue(mount, { common_name: 'a.example.com', ttl: '1h', remove_roots_from_chain: true });
     expect(short['ca_chain']).toHaveLength(1);
     if (!hasOpenssl) skip('openssl is not installed');
-    expect(isTrusted(mount, leaf, company.root)).toBe('l.pem: OK');
+    expect(verifyWithOpenssl(mount, leaf, company.root)).toBe('l.pem: OK');
   });
 
   test('rejects leaf certificates and private keys in set-signed', async () => {
     const leaf = await issue(company, { common_name: 'a.example.com' });
-    await expect(write(emptyMount(), 'intermediate/set-signed', leaf)).rejects.toThrow('is not a CA');
-    const exported = await write(emptyMount(), 'root/generate/exported', { common_name: 'x', key_type: 'ec' });
-    const certificate = `${textOf(exported, 'private_key')}\n${textOf(exported, 'certificate')}`;
-    await expect(write(emptyMount(), 'intermediate/set-signed', { certificate })).rejects.toThrow('private keys found');
+    await expect(write(createEmptyMount(), 'intermediate/set-signed', leaf)).rejects.toThrow('is not a CA');
+    const exported = await write(createEmptyMount(), 'root/generate/exported', { common_name: 'x', key_type: 'ec' });
+    const certificate = `${getString(exported, 'private_key')}\n${getString(exported, 'certificate')}`;
+    await expect(write(createEmptyMount(), 'intermediate/set-signed', { certificate })).rejects.toThrow(
+      'private keys found',
+    );
   });
 
   test('inherits its issuer’s path length constraint', async () => {
-    const signedBy = async (path: number, asked: Raw = {}): Promise<string> => {
+    const signWithPathLength = async (path: number, fields: RawFields = {}): Promise<string> => {
       await write(company, 'root/generate/internal', {
         common_name: 'Short',
         key_type: 'ec',
         max_path_length: path,
         issuer_name: `short-${path}`,
       });
-      const signed = await write(company, `issuer/short-${path}/sign-intermediate`, { csr, ...asked });
-      return openssl(['x509', '-noout', '-text', '-in', 'c.pem'], { 'c.pem': textOf(signed, 'certificate') }).output;
+      const signed = await write(company, `issuer/short-${path}/sign-intermediate`, { csr, ...fields });
+      return openssl(['x509', '-noout', '-text', '-in', 'c.pem'], { 'c.pem': getString(signed, 'certificate') }).output;
     };
-    if (hasOpenssl) expect(await signedBy(2)).toContain('CA:TRUE, pathlen:1');
-    await expect(signedBy(0)).rejects.toMatchObject({
+    if (hasOpenssl) expect(await signWithPathLength(2)).toContain('CA:TRUE, pathlen:1');
+    await expect(signWithPathLength(0)).rejects.toMatchObject({
       code: 'invalid-input',
       message: 'signing certificate has a max path length of zero, and cannot issue further CA certificates',
     });
   });
 
   test('cannot issue without its private key', async () => {
-    const stranger = emptyMount();
-    await write(stranger, 'issuers/import/cert', { pem_bundle: textOf(company.root, 'certificate') });
-    expect((await stranger.request('read', 'config/issuers')).data?.['default']).toBe('');
-    await stranger.request('write', 'roles/web', webRole({ key_type: 'ec' }));
-    const id = await onlyIssuer(stranger);
-    await expect(write(stranger, `issuer/${id}/issue/web`, { common_name: 'a.example.com' })).rejects.toThrow(
+    const keylessMount = createEmptyMount();
+    await write(keylessMount, 'issuers/import/cert', { pem_bundle: getString(company.root, 'certificate') });
+    expect((await keylessMount.request('read', 'config/issuers')).data?.['default']).toBe('');
+    await keylessMount.request('write', 'roles/web', webRole({ key_type: 'ec' }));
+    const id = await getOnlyIssuerId(keylessMount);
+    await expect(write(keylessMount, `issuer/${id}/issue/web`, { common_name: 'a.example.com' })).rejects.toThrow(
       'this mount has no key for it',
     );
   });
@@ -110,19 +115,19 @@ describe('an intermediate CA under an external root', () => {
 
 describe('an imported CA', () => {
   test('is linked to its key in any import order', async () => {
-    const made = await write(emptyMount(), 'root/generate/exported', {
+    const made = await write(createEmptyMount(), 'root/generate/exported', {
       common_name: 'Old',
       key_type: 'ec',
       ttl: '700h',
     });
-    const [key, certificate] = [textOf(made, 'private_key'), textOf(made, 'certificate')];
+    const [key, certificate] = [getString(made, 'private_key'), getString(made, 'certificate')];
     for (const parts of [[`${key}\n${certificate}`], [certificate, key], [key, certificate]]) {
-      const mount = emptyMount();
+      const mount = createEmptyMount();
       for (const part of parts) await write(mount, part === key ? 'keys/import' : 'config/ca', { pem_bundle: part });
-      const id = await onlyIssuer(mount);
+      const id = await getOnlyIssuerId(mount);
       await mount.request('write', 'roles/web', webRole({ key_type: 'ec' }));
       const leaf = await issue(mount, { common_name: 'a.example.com' }, `issuer/${id}/issue/web`);
-      expect(new X509Certificate(textOf(leaf, 'certificate')).issuer).toBe('CN=Old');
+      expect(new X509Certificate(getString(leaf, 'certificate')).issuer).toBe('CN=Old');
     }
   });
 
@@ -138,7 +143,7 @@ describe('an imported CA', () => {
     [`-----BEGIN PRIVATE KEY-----\n${'A'.repeat(80)}\n-----END PRIVATE KEY-----`, 'pem_bundle: malformed DER'],
     [`-----BEGIN X509 CRL-----\n${'A'.repeat(80)}\n-----END X509 CRL-----`, 'contains a X509 CRL'],
   ])('is rejected for the bundle %j', async (pem_bundle, message) => {
-    const mount = emptyMount();
+    const mount = createEmptyMount();
     await expect(write(mount, 'issuers/import/bundle', { pem_bundle })).rejects.toThrow(message);
     expect(mount.state.size).toBe(0);
   });
@@ -148,39 +153,41 @@ describe('root rotation', () => {
   test('replaces the default issuer and chains to the old root through a cross-signed certificate', async ({
     skip,
   }) => {
-    const mount = await trialPki({ root: { common_name: 'Old', ttl: '700h' } });
+    const mount = await createTestPkiMount({ root: { common_name: 'Old', ttl: '700h' } });
     const next = await write(mount, 'root/rotate/internal', { common_name: 'New', key_type: 'ec', ttl: '700h' });
     expect(next['issuer_name']).toBe('next');
-    const csr = textOf(
+    const csr = getString(
       await write(mount, 'intermediate/cross-sign', { common_name: 'New', key_ref: next['key_id'] }),
       'csr',
     );
     const crossed = await write(mount, 'root/sign-intermediate', { csr, common_name: 'New', ttl: '600h' });
-    await write(mount, 'intermediate/set-signed', { certificate: textOf(crossed, 'certificate') });
+    await write(mount, 'intermediate/set-signed', { certificate: getString(crossed, 'certificate') });
     expect((await write(mount, 'root/replace'))['default']).toBe(next['issuer_id']);
-    const asked = { common_name: 'a.example.com', ttl: '1h', remove_roots_from_chain: true };
-    const leaf = await issue(mount, asked);
-    expect(new X509Certificate(textOf(leaf, 'certificate')).issuer).toBe('CN=New');
+    const fields = { common_name: 'a.example.com', ttl: '1h', remove_roots_from_chain: true };
+    const leaf = await issue(mount, fields);
+    expect(new X509Certificate(getString(leaf, 'certificate')).issuer).toBe('CN=New');
     if (!hasOpenssl) skip('openssl is not installed');
-    expect(isTrusted(mount, leaf, next)).toBe('l.pem: OK');
-    expect(isTrusted(mount, leaf, mount.root)).toBe('l.pem: OK');
+    expect(verifyWithOpenssl(mount, leaf, next)).toBe('l.pem: OK');
+    expect(verifyWithOpenssl(mount, leaf, mount.root)).toBe('l.pem: OK');
   });
 
   test('cross-signs another root with sign-self-issued', async ({ skip }) => {
-    const mount = await trialPki({ root: { common_name: 'Ours', ttl: '700h' } });
-    const theirs = await trialPki({ root: { common_name: 'Theirs', ttl: '600h' } });
-    const signed = await write(mount, 'root/sign-self-issued', { certificate: textOf(theirs.root, 'certificate') });
-    const leaf = await issue(theirs, { common_name: 'a.example.com', ttl: '1h' });
+    const mount = await createTestPkiMount({ root: { common_name: 'Ours', ttl: '700h' } });
+    const otherMount = await createTestPkiMount({ root: { common_name: 'Theirs', ttl: '600h' } });
+    const signed = await write(mount, 'root/sign-self-issued', {
+      certificate: getString(otherMount.root, 'certificate'),
+    });
+    const leaf = await issue(otherMount, { common_name: 'a.example.com', ttl: '1h' });
     if (!hasOpenssl) skip('openssl is not installed');
-    expect(isTrusted(mount, { ...leaf, ca_chain: [signed['certificate']] }, mount.root)).toBe('l.pem: OK');
-    const certificate = textOf(leaf, 'certificate');
+    expect(verifyWithOpenssl(mount, { ...leaf, ca_chain: [signed['certificate']] }, mount.root)).toBe('l.pem: OK');
+    const certificate = getString(leaf, 'certificate');
     await expect(write(mount, 'root/sign-self-issued', { certificate })).rejects.toThrow('is not a CA certificate');
   });
 });
 
 describe('an issuer that is deleted or revoked', () => {
   test('is removed from other chains on deletion, and releases its key', async () => {
-    const mount = await trialPki({ root: { issuer_name: 'root', key_name: 'root-key', ttl: '700h' } });
+    const mount = await createTestPkiMount({ root: { issuer_name: 'root', key_name: 'root-key', ttl: '700h' } });
     const made = await write(mount, 'intermediate/generate/internal', { common_name: 'Below', key_type: 'ec' });
     const signed = await write(mount, 'root/sign-intermediate', {
       csr: made['csr'],
@@ -188,8 +195,9 @@ describe('an issuer that is deleted or revoked', () => {
       ttl: '600h',
     });
     const { imported_issuers } = await write(mount, 'intermediate/set-signed', { certificate: signed['certificate'] });
-    const [below] = imported_issuers as string[];
-    const chain = async (): Promise<unknown> => (await mount.request('read', `issuer/${below}`)).data?.['ca_chain'];
+    const [intermediateId] = imported_issuers as string[];
+    const chain = async (): Promise<unknown> =>
+      (await mount.request('read', `issuer/${intermediateId}`)).data?.['ca_chain'];
     expect(await chain()).toHaveLength(2);
     await expect(mount.request('delete', 'key/root-key')).rejects.toThrow('Key in Use by Issuer');
     expect((await mount.request('delete', 'issuer/root')).warnings?.[0]).toContain('the default issuer');
@@ -199,7 +207,7 @@ describe('an issuer that is deleted or revoked', () => {
   });
 
   test('stops issuing on revocation and appears in its parent’s CRL', async () => {
-    const mount = await trialPki({ root: { issuer_name: 'root', ttl: '700h' } });
+    const mount = await createTestPkiMount({ root: { issuer_name: 'root', ttl: '700h' } });
     const made = await write(mount, 'intermediate/generate/internal', { common_name: 'Below', key_type: 'ec' });
     const signed = await write(mount, 'root/sign-intermediate', {
       csr: made['csr'],
@@ -207,12 +215,14 @@ describe('an issuer that is deleted or revoked', () => {
       ttl: '600h',
     });
     const { imported_issuers } = await write(mount, 'intermediate/set-signed', { certificate: signed['certificate'] });
-    const [below] = imported_issuers as string[];
-    expect(await write(mount, `issuer/${below}/revoke`)).toMatchObject({ revoked: true });
-    await expect(write(mount, `issuer/${below}/issue/web`, { common_name: 'a.example.com' })).rejects.toThrow(
+    const [intermediateId] = imported_issuers as string[];
+    expect(await write(mount, `issuer/${intermediateId}/revoke`)).toMatchObject({ revoked: true });
+    await expect(write(mount, `issuer/${intermediateId}/issue/web`, { common_name: 'a.example.com' })).rejects.toThrow(
       'its usage lacks issuing-certificates',
     );
-    await expect(write(mount, `issuer/${below}`, { usage: 'issuing-certificates' })).rejects.toThrow('is revoked');
+    await expect(write(mount, `issuer/${intermediateId}`, { usage: 'issuing-certificates' })).rejects.toThrow(
+      'is revoked',
+    );
     expect((await mount.request('list', 'certs/revoked')).data?.['keys']).toEqual([signed['serial_number']]);
   });
 });

@@ -1,14 +1,14 @@
 // Looks up issuers and their keys. Parsed values are cached until the stored record changes.
-import { type Expect, unchanged } from '@lockstep/contract/engine';
+import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { encode } from '@lockstep/x509/der';
-import { authorityKeyIdentifier, locations } from '@lockstep/x509/extensions';
+import { authorityKeyIdentifier, buildUrlExtensions } from '@lockstep/x509/extensions';
 import { isSelfIssued, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { pem } from '@lockstep/x509/pem';
-import { type SigningKey, signingKey } from '@lockstep/x509/sign-der';
-import { idOf } from '../apply.ts';
-import { authorityKeyKey, clusterKey, defaultIssuerKey, issuerKey, issuerNameKey, urlsKey } from '../keys.ts';
+import { type SigningKey, loadSigningKey } from '@lockstep/x509/sign-der';
+import { decodeId } from '../apply.ts';
+import { caKeyStateKey, clusterKey, defaultIssuerKey, issuerKey, issuerNameKey, urlsKey } from '../keys.ts';
 import {
   caKeyCodec,
   clusterAddressCodec,
@@ -17,8 +17,8 @@ import {
   type StoredUrls,
   storedUrlsCodec,
 } from '../facts.generated.ts';
-import { shardOf } from '../revocation/revoked-shards.ts';
-import { filledUrls } from '../settings/urls.ts';
+import { getCrlShard } from '../revocation/revoked-shards.ts';
+import { expandUrlTemplates } from '../settings/urls.ts';
 
 export interface ChainLink {
   readonly pem: string;
@@ -35,17 +35,17 @@ export interface ParsedIssuer {
   /** Encoded authority key identifier extension for the certificates that this issuer signs. */
   readonly authorityKeyId: Buffer;
   /** Encoded AIA and CRL URL extensions, if the issuer has its own URLs and they are not templated. */
-  readonly locations: Buffer | undefined;
+  readonly urlExtensions: Buffer | undefined;
 }
 
 /** An issuer, with the expectations that a decision using it must include. */
-export interface FoundIssuer {
+export interface ResolvedIssuer {
   readonly id: string;
   readonly issuer: ParsedIssuer;
-  readonly expects: readonly Expect[];
+  readonly expects: readonly Expectation[];
 }
 
-const encoded = (urls: StoredUrls): Buffer => Buffer.concat(locations(urls).map(encode));
+const encodeUrlExtensions = (urls: StoredUrls): Buffer => Buffer.concat(buildUrlExtensions(urls).map(encode));
 
 export function parseIssuerRecord(record: Issuer): ParsedIssuer {
   const certificate = parseCertificate(record.certificate, 'issuer');
@@ -59,36 +59,36 @@ export function parseIssuerRecord(record: Issuer): ParsedIssuer {
       isRoot: isSelfIssued(parseCertificate(der, 'issuer')),
     })),
     authorityKeyId: encode(authorityKeyIdentifier(certificate.subjectKeyId)),
-    locations: record.urls === undefined || record.urls.isTemplated ? undefined : encoded(record.urls),
+    urlExtensions: record.urls === undefined || record.urls.isTemplated ? undefined : encodeUrlExtensions(record.urls),
   };
 }
 
-const parseIssuer = memoise((bytes): ParsedIssuer => parseIssuerRecord(issuerCodec.decode(bytes)));
-const parseKey = memoise((bytes): SigningKey => signingKey(caKeyCodec.decode(bytes)));
-const parseUrls = memoise((bytes): { readonly record: StoredUrls; readonly extensions: Buffer | undefined } => {
+const parseIssuer = memoizeParser((bytes): ParsedIssuer => parseIssuerRecord(issuerCodec.decode(bytes)));
+const parseKey = memoizeParser((bytes): SigningKey => loadSigningKey(caKeyCodec.decode(bytes)));
+const parseUrls = memoizeParser((bytes): { readonly record: StoredUrls; readonly extensions: Buffer | undefined } => {
   const record = storedUrlsCodec.decode(bytes);
-  return { record, extensions: record.isTemplated ? undefined : encoded(record) };
+  return { record, extensions: record.isTemplated ? undefined : encodeUrlExtensions(record) };
 });
 const noExtensions = Buffer.alloc(0);
 
 /** Looks up an issuer by ID, name or `default`. Returns undefined if it does not exist. */
-export function findIssuer(state: ReadableState, ref: string): FoundIssuer | undefined {
+export function findIssuer(state: ReadableState, ref: string): ResolvedIssuer | undefined {
   const indexKey = ref === 'default' ? defaultIssuerKey : issuerNameKey(ref);
   const isId = ref !== 'default' && state.get(issuerKey(ref)) !== undefined;
   const named = isId ? undefined : state.get(indexKey);
-  const id = isId ? ref : named === undefined ? undefined : idOf(named);
+  const id = isId ? ref : named === undefined ? undefined : decodeId(named);
   if (id === undefined) return undefined;
   const bytes = state.get(issuerKey(id));
   assert(bytes !== undefined, 'an indexed issuer must exist');
   return {
     id,
     issuer: parseIssuer(bytes),
-    expects: [unchanged(state, issuerKey(id)), ...(isId ? [] : [unchanged(state, indexKey)])],
+    expects: [expectUnchanged(state, issuerKey(id)), ...(isId ? [] : [expectUnchanged(state, indexKey)])],
   };
 }
 
 /** Looks up an issuer like `findIssuer`, but throws Vault's error message if it does not exist. */
-export function requireIssuer(state: ReadableState, ref: string): FoundIssuer {
+export function requireIssuer(state: ReadableState, ref: string): ResolvedIssuer {
   const found = findIssuer(state, ref);
   if (found !== undefined) return found;
   const reason =
@@ -97,26 +97,26 @@ export function requireIssuer(state: ReadableState, ref: string): FoundIssuer {
 }
 
 /** Looks up an issuer, and throws unless it has a private key and may issue certificates. */
-export function requireSigner(state: ReadableState, ref: string): FoundIssuer {
+export function requireSigningIssuer(state: ReadableState, ref: string): ResolvedIssuer {
   const found = requireIssuer(state, ref);
   const { record } = found.issuer;
-  const lack = record.keyId === '' ? 'this mount has no key for it' : 'its usage lacks issuing-certificates';
+  const reason = record.keyId === '' ? 'this mount has no key for it' : 'its usage lacks issuing-certificates';
   if (record.keyId === '' || !record.mayIssue)
-    throw new LockstepError('failed-precondition', `issuer ${found.id} may not issue certificates: ${lack}`);
+    throw new LockstepError('failed-precondition', `issuer ${found.id} may not issue certificates: ${reason}`);
   return found;
 }
 
-export function issuerOfId(state: ReadableState, id: string): ParsedIssuer | undefined {
+export function findIssuerById(state: ReadableState, id: string): ParsedIssuer | undefined {
   const bytes = state.get(issuerKey(id));
   return bytes === undefined ? undefined : parseIssuer(bytes);
 }
 
-export function signingKeyOf(state: ReadableState, issuer: ParsedIssuer): SigningKey {
-  return signingKeyOfId(state, issuer.record.keyId);
+export function getIssuerSigningKey(state: ReadableState, issuer: ParsedIssuer): SigningKey {
+  return getSigningKeyById(state, issuer.record.keyId);
 }
 
-export function signingKeyOfId(state: ReadableState, keyId: string): SigningKey {
-  const bytes = state.get(authorityKeyKey(keyId));
+export function getSigningKeyById(state: ReadableState, keyId: string): SigningKey {
+  const bytes = state.get(caKeyStateKey(keyId));
   assert(bytes !== undefined, 'the key of an issuer must exist');
   return parseKey(bytes);
 }
@@ -125,36 +125,36 @@ export function signingKeyOfId(state: ReadableState, keyId: string): SigningKey 
  * Encodes the AIA and CRL URL extensions from the issuer's URLs, or else the mount's. The new certificate's `serial`
  * selects the CRL shard.
  */
-export function locationsFor(
+export function getIssuerUrlExtensions(
   state: ReadableState,
-  { id, issuer }: Pick<FoundIssuer, 'id' | 'issuer'>,
+  { id, issuer }: Pick<ResolvedIssuer, 'id' | 'issuer'>,
   serial: Buffer,
 ): Buffer {
-  if (issuer.locations !== undefined) return issuer.locations;
-  const shard = shardOf(serial.toString('hex'));
-  if (issuer.record.urls !== undefined) return encoded(urlsOf(state, { id, issuer }, shard));
+  if (issuer.urlExtensions !== undefined) return issuer.urlExtensions;
+  const shard = getCrlShard(serial.toString('hex'));
+  if (issuer.record.urls !== undefined) return encodeUrlExtensions(resolveIssuerUrls(state, { id, issuer }, shard));
   const bytes = state.get(urlsKey);
   if (bytes === undefined) return noExtensions;
-  return parseUrls(bytes).extensions ?? encoded(urlsOf(state, { id, issuer }, shard));
+  return parseUrls(bytes).extensions ?? encodeUrlExtensions(resolveIssuerUrls(state, { id, issuer }, shard));
 }
 
 /** Returns the issuer, CRL and OCSP URLs, with templates expanded for the given CRL shard. */
-export function urlsOf(
+export function resolveIssuerUrls(
   state: ReadableState,
-  { id, issuer }: Pick<FoundIssuer, 'id' | 'issuer'>,
+  { id, issuer }: Pick<ResolvedIssuer, 'id' | 'issuer'>,
   shard: number,
 ): StoredUrls {
   const stored = state.get(clusterKey);
   const cluster = stored === undefined ? clusterAddressCodec.initial : clusterAddressCodec.decode(stored);
-  return filledUrls(issuer.record.urls ?? mountUrls(state), { issuerId: id, cluster, shard });
+  return expandUrlTemplates(issuer.record.urls ?? getMountUrls(state), { issuerId: id, cluster, shard });
 }
 
-export function mountUrls(state: ReadableState): StoredUrls {
+export function getMountUrls(state: ReadableState): StoredUrls {
   const bytes = state.get(urlsKey);
   return bytes === undefined ? storedUrlsCodec.initial : parseUrls(bytes).record;
 }
 
 /** Creates Vault's error for JSON certificate and CRL endpoints when no default issuer is set. */
-export function noDefaultIssuer(): LockstepError {
+export function noDefaultIssuerError(): LockstepError {
   return new LockstepError('invalid-input', 'no default issuer currently configured');
 }

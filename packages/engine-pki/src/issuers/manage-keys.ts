@@ -1,36 +1,43 @@
 // Handlers that list, generate, rename and delete CA keys. A private key is returned only when it is generated as
 // `exported`.
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
-import { publicPartOf } from '@lockstep/x509/import-key';
-import { keyIdentifier } from '@lockstep/x509/public-key';
+import { derivePublicKey } from '@lockstep/x509/import-key';
+import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import type { PkiFact } from '../facts.generated.ts';
-import { authorityKeyKey } from '../keys.ts';
+import { caKeyStateKey } from '../keys.ts';
 import { issuersMax, nameLengthMax } from '../limits.ts';
-import { allAuthorities, refuseMoreThan } from './all-authorities.ts';
-import { type KeyValues, keyFields } from './authority-fields.ts';
-import { allKeys, checkKeyName, defaultKeyId, findKey, newKey, toldKey } from './authority-key.ts';
+import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './all-authorities.ts';
+import { type CaKeyValues, keyFields } from './authority-fields.ts';
+import {
+  loadCaKeys,
+  checkKeyName,
+  getDefaultKeyId,
+  requireCaKey,
+  createCaKey,
+  formatPrivateKey,
+} from './authority-key.ts';
 
-export interface KeyInPath {
+export interface KeyPathParams {
   readonly key_ref: string;
 }
-export const keyInPath: { readonly key_ref: FieldSpec<string> } = {
+export const keyPathFields: { readonly key_ref: FieldSpec<string> } = {
   key_ref: textField({ required: true, max: nameLengthMax, description: 'the key: a name, an id, or "default"' }),
 };
 
 export async function listKeys(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
-  const keys = slicePage(await allKeys(call.state), page);
+  const keys = slicePage(await loadCaKeys(call.state), page);
   if (keys.length === 0) throw new LockstepError('not-found', '');
-  const chosen = defaultKeyId(call.state);
-  const info = keys.map(({ id, record }) => [id, { is_default: id === chosen, key_name: record.name }] as const);
+  const defaultId = getDefaultKeyId(call.state);
+  const info = keys.map(({ id, record }) => [id, { is_default: id === defaultId, key_name: record.name }] as const);
   return { reply: { data: { keys: keys.map(({ id }) => id), key_info: Object.fromEntries(info) } } };
 }
 
-export async function readKey(call: Call, { key_ref }: KeyInPath): Promise<Decision<PkiFact>> {
-  const { id, record } = await findKey(call.state, key_ref);
-  const subjectKeyId = keyIdentifier(publicPartOf(record.pkcs8, 'key')).toString('hex');
+export async function readKey(call: Call, { key_ref }: KeyPathParams): Promise<Decision<PkiFact>> {
+  const { id, record } = await requireCaKey(call.state, key_ref);
+  const subjectKeyId = computeKeyIdentifier(derivePublicKey(record.pkcs8, 'key')).toString('hex');
   return {
     reply: {
       data: {
@@ -45,51 +52,53 @@ export async function readKey(call: Call, { key_ref }: KeyInPath): Promise<Decis
 
 export async function renameKey(
   call: Call,
-  { key_ref, key_name }: KeyInPath & { readonly key_name: string },
+  { key_ref, key_name }: KeyPathParams & { readonly key_name: string },
 ): Promise<Decision<PkiFact>> {
-  const { id, record } = await findKey(call.state, key_ref);
+  const { id, record } = await requireCaKey(call.state, key_ref);
   const data = { key_id: id, key_name, key_type: record.type };
   if (record.name === key_name) return { reply: { data } };
   await checkKeyName(call.state, key_name);
   return {
     facts: [{ type: 'keyRenamed', keyId: id, name: key_name }],
-    expects: [unchanged(call.state, authorityKeyKey(id))],
+    expects: [expectUnchanged(call.state, caKeyStateKey(id))],
     reply: { data },
   };
 }
 
 /** Deletes a key. Throws if an issuer still uses it. */
-export async function deleteKey(call: Call, { key_ref }: KeyInPath): Promise<Decision<PkiFact>> {
-  const before = await allAuthorities(call.state);
-  const known = before.keys.find(({ id, record }) => id === key_ref || record.name === key_ref);
-  if (known === undefined && key_ref !== 'default') return { reply: {} };
-  const { id } = known ?? (await findKey(call.state, key_ref));
-  const user = before.issuers.find(({ issuer }) => issuer.record.keyId === id);
-  if (user !== undefined)
-    throw new LockstepError('invalid-input', `Failed to Delete Key.  Key in Use by Issuer: ${user.id}`);
+export async function deleteKey(call: Call, { key_ref }: KeyPathParams): Promise<Decision<PkiFact>> {
+  const before = await loadIssuersAndKeys(call.state);
+  const existing = before.keys.find(({ id, record }) => id === key_ref || record.name === key_ref);
+  if (existing === undefined && key_ref !== 'default') return { reply: {} };
+  const { id } = existing ?? (await requireCaKey(call.state, key_ref));
+  const dependentIssuer = before.issuers.find(({ issuer }) => issuer.record.keyId === id);
+  if (dependentIssuer !== undefined)
+    throw new LockstepError('invalid-input', `Failed to Delete Key.  Key in Use by Issuer: ${dependentIssuer.id}`);
   return { facts: [{ type: 'keyDeleted', keyId: id }], expects: [before.unchanged], reply: {} };
 }
 
-type GenerateKeyValues = Omit<KeyValues, 'key_ref'>;
+type GenerateKeyValues = Omit<CaKeyValues, 'key_ref'>;
 const { key_ref: _, ...generateFields } = keyFields;
 export const generateKeyFields: { readonly [K in keyof GenerateKeyValues]: FieldSpec<GenerateKeyValues[K]> } =
   generateFields;
 
-export async function generateAuthorityKey(call: Call, values: GenerateKeyValues): Promise<Decision<PkiFact>> {
+export async function generateCaKey(call: Call, values: GenerateKeyValues): Promise<Decision<PkiFact>> {
   if (values.exported !== 'internal' && values.exported !== 'exported')
     throw new LockstepError(
       'invalid-input',
       `keys/generate/${values.exported} is not supported: use internal or exported`,
     );
-  const before = await allAuthorities(call.state);
-  refuseMoreThan(issuersMax - 1, before);
-  const key = await newKey(call, values);
-  const told =
-    key.told === undefined ? {} : { private_key: toldKey(key.told, { format: 'pem', private_key_format: '' }) };
+  const before = await loadIssuersAndKeys(call.state);
+  checkIssuerAndKeyLimit(issuersMax - 1, before);
+  const key = await createCaKey(call, values);
+  const exportedFields =
+    key.exportedKey === undefined
+      ? {}
+      : { private_key: formatPrivateKey(key.exportedKey, { format: 'pem', private_key_format: '' }) };
   return {
-    isSecret: key.told !== undefined,
+    isSecret: key.exportedKey !== undefined,
     facts: key.facts,
     expects: [before.unchanged],
-    reply: { data: { key_id: key.id, key_name: key.name, key_type: key.publicKey.type, ...told } },
+    reply: { data: { key_id: key.id, key_name: key.name, key_type: key.publicKey.type, ...exportedFields } },
   };
 }

@@ -2,37 +2,37 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
-import { writeCertificateBag } from '@lockstep/x509/pkcs12';
-import { colonSerial } from '@lockstep/x509/serials';
+import { writePkcs7Bundle } from '@lockstep/x509/pkcs12';
+import { formatSerial } from '@lockstep/x509/serials';
 import type { PkiFact } from '../facts.generated.ts';
-import { isoTime } from '../iso-time.ts';
-import { idOf } from '../apply.ts';
-import type { IssuerInPath } from '../certificates/issue-fields.ts';
+import { formatIsoTime } from '../iso-time.ts';
+import { decodeId } from '../apply.ts';
+import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { defaultIssuerKey, issuerPrefix } from '../keys.ts';
 import { issuersMax } from '../limits.ts';
-import { type FoundIssuer, findIssuer, issuerOfId, noDefaultIssuer } from './load-issuer.ts';
-import { derReply, emptyReply, pemReply } from '../certificates/read-certificates.ts';
+import { type ResolvedIssuer, findIssuer, findIssuerById, noDefaultIssuerError } from './load-issuer.ts';
+import { buildDerReply, emptyReply, buildPemReply } from '../certificates/read-certificates.ts';
 
 /** Returns the default issuer's certificate in DER, or an empty response if there is none. */
 export function readCaDer(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
-  return { reply: found === undefined ? emptyReply : derReply(found.issuer.record.certificate) };
+  return { reply: found === undefined ? emptyReply : buildDerReply(found.issuer.record.certificate) };
 }
 
 export function readCaPem(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
-  return { reply: found === undefined ? emptyReply : pemReply([found.issuer.record.certificate]) };
+  return { reply: found === undefined ? emptyReply : buildPemReply([found.issuer.record.certificate]) };
 }
 
 export function readCaChain(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
-  return { reply: found === undefined ? emptyReply : pemReply(found.issuer.chain.map(({ der }) => der)) };
+  return { reply: found === undefined ? emptyReply : buildPemReply(found.issuer.chain.map(({ der }) => der)) };
 }
 
 /** Returns the default issuer's certificate and chain as JSON, for `cert/ca` and `cert/ca_chain`. */
 export function readCaJson(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
-  if (found === undefined) throw noDefaultIssuer();
+  if (found === undefined) throw noDefaultIssuerError();
   const { issuer, id } = found;
   return {
     reply: {
@@ -50,30 +50,30 @@ export function readCaJson(call: Call): Decision<PkiFact> {
 export async function listIssuers(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
   const ids = await listPage(call.state, issuerPrefix, page, issuersMax);
   if (ids.length === 0) throw new LockstepError('not-found', '');
-  const chosen = call.state.get(defaultIssuerKey);
-  const defaultId = chosen === undefined ? '' : idOf(chosen);
+  const storedDefault = call.state.get(defaultIssuerKey);
+  const defaultId = storedDefault === undefined ? '' : decodeId(storedDefault);
   const info = ids.map((id): readonly [string, JsonObject] => {
-    const issuer = issuerOfId(call.state, id);
+    const issuer = findIssuerById(call.state, id);
     return [
       id,
       {
         issuer_name: issuer?.record.name ?? '',
         is_default: id === defaultId,
         key_id: issuer?.record.keyId ?? '',
-        serial_number: colonSerial(issuer?.certificate.serial ?? ''),
+        serial_number: formatSerial(issuer?.certificate.serial ?? ''),
       },
     ];
   });
   return { reply: { data: { keys: ids, key_info: Object.fromEntries(info) } } };
 }
 
-export function readIssuer(call: Call, { issuer_ref }: Required<IssuerInPath>): Decision<PkiFact> {
-  return { reply: { data: issuerReply(existingIssuer(call, issuer_ref)) } };
+export function readIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
+  return { reply: { data: formatIssuer(requireExistingIssuer(call, issuer_ref)) } };
 }
 
 /** Returns an issuer's public fields. Requires no token. */
-export function readIssuerJson(call: Call, { issuer_ref }: Required<IssuerInPath>): Decision<PkiFact> {
-  const { id, issuer } = existingIssuer(call, issuer_ref);
+export function readIssuerJson(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
+  const { id, issuer } = requireExistingIssuer(call, issuer_ref);
   return {
     reply: {
       data: {
@@ -86,28 +86,28 @@ export function readIssuerJson(call: Call, { issuer_ref }: Required<IssuerInPath
   };
 }
 
-export function readIssuerDer(call: Call, { issuer_ref }: Required<IssuerInPath>): Decision<PkiFact> {
-  return { reply: derReply(existingIssuer(call, issuer_ref).issuer.record.certificate) };
+export function readIssuerDer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
+  return { reply: buildDerReply(requireExistingIssuer(call, issuer_ref).issuer.record.certificate) };
 }
 
-export function readIssuerPem(call: Call, { issuer_ref }: Required<IssuerInPath>): Decision<PkiFact> {
-  return { reply: pemReply([existingIssuer(call, issuer_ref).issuer.record.certificate]) };
+export function readIssuerPem(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
+  return { reply: buildPemReply([requireExistingIssuer(call, issuer_ref).issuer.record.certificate]) };
 }
 
 /** Returns an issuer and its chain as a PKCS #7 bundle, for use at a caIssuers URL (RFC 5280 §4.2.2.1). */
-export function readIssuerP7c(call: Call, { issuer_ref }: Required<IssuerInPath>): Decision<PkiFact> {
-  const { issuer } = existingIssuer(call, issuer_ref);
-  const body = writeCertificateBag(issuer.chain.map(({ der }) => der));
+export function readIssuerP7c(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
+  const { issuer } = requireExistingIssuer(call, issuer_ref);
+  const body = writePkcs7Bundle(issuer.chain.map(({ der }) => der));
   return { reply: { raw: { contentType: 'application/pkcs7-mime', body } } };
 }
 
-export function existingIssuer(call: Call, ref: string): FoundIssuer {
+export function requireExistingIssuer(call: Call, ref: string): ResolvedIssuer {
   const found = findIssuer(call.state, ref);
   if (found === undefined) throw new LockstepError('not-found', '');
   return found;
 }
 
-export function issuerReply({ id, issuer }: Pick<FoundIssuer, 'id' | 'issuer'>): JsonObject {
+export function formatIssuer({ id, issuer }: Pick<ResolvedIssuer, 'id' | 'issuer'>): JsonObject {
   const { record } = issuer;
   return {
     issuer_id: id,
@@ -129,7 +129,7 @@ export function issuerReply({ id, issuer }: Pick<FoundIssuer, 'id' | 'issuer'>):
       ? {}
       : {
           revocation_time: Math.floor(record.revokedAtMs / 1000),
-          revocation_time_rfc3339: isoTime(record.revokedAtMs),
+          revocation_time_rfc3339: formatIsoTime(record.revokedAtMs),
         }),
     issuing_certificates: record.urls?.issuingCertificates ?? [],
     crl_distribution_points: record.urls?.crlDistributionPoints ?? [],

@@ -4,26 +4,26 @@ import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fiel
 import type { JsonObject } from '@lockstep/contract/json';
 import { csrTextMax } from '@lockstep/x509/limits';
 import { pem } from '@lockstep/x509/pem';
-import { keyIdentifier } from '@lockstep/x509/public-key';
-import { colonSerial, drawSerial } from '@lockstep/x509/serials';
-import { signatureAlgorithm } from '@lockstep/x509/sign-der';
+import { computeKeyIdentifier } from '@lockstep/x509/public-key';
+import { formatSerial, generateSerial } from '@lockstep/x509/serials';
+import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
-import type { FormatValues, IssuerInPath } from '../certificates/issue-fields.ts';
-import { signedValidity } from '../certificates/validity.ts';
+import type { FormatValues, IssuerPathParams } from '../certificates/issue-fields.ts';
+import { computeIntermediateValidity } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificateKey } from '../keys.ts';
+import { buildCaExtensions, type CaNames, buildCaNames, getAiaWarnings, buildReply } from './authority-certificate.ts';
+import { checkSignatureBits, type SignedCaValues, signedCaFields } from './authority-fields.ts';
 import {
-  authorityExtensions,
-  type AuthorityNames,
-  authorityNames,
-  urlWarnings,
-  replyWith,
-} from './authority-certificate.ts';
-import { refuseSignature, type SignedAuthorityValues, signedAuthorityFields } from './authority-fields.ts';
-import { type FoundIssuer, locationsFor, type ParsedIssuer, requireSigner, signingKeyOf } from './load-issuer.ts';
+  type ResolvedIssuer,
+  getIssuerUrlExtensions,
+  type ParsedIssuer,
+  requireSigningIssuer,
+  getIssuerSigningKey,
+} from './load-issuer.ts';
 
-export interface SignIntermediateValues extends SignedAuthorityValues {
+export interface SignIntermediateValues extends SignedCaValues {
   readonly csr: string;
   readonly use_csr_values: boolean;
   readonly skid: string;
@@ -31,56 +31,60 @@ export interface SignIntermediateValues extends SignedAuthorityValues {
 export const signIntermediateFields: {
   readonly [K in keyof SignIntermediateValues]: FieldSpec<SignIntermediateValues[K]>;
 } = {
-  ...signedAuthorityFields,
+  ...signedCaFields,
   csr: textField({ default: '', max: csrTextMax, description: 'PEM-encoded CSR (PKCS #10)' }),
   use_csr_values: booleanField({
     default: false,
     description: 'use the subject and SANs of the CSR instead of the request fields',
   }),
-  skid: textField({ default: '', max: 128, description: 'subject key identifier in hex; derived from the key by default' }),
+  skid: textField({
+    default: '',
+    max: 128,
+    description: 'subject key identifier in hex; derived from the key by default',
+  }),
 };
 
 /** Signs the CSR of an intermediate CA. */
-export function signIntermediate(call: Call, values: SignIntermediateValues & IssuerInPath): Decision<PkiFact> {
-  refuseSignature(values);
-  const found = requireSigner(call.state, values.issuer_ref ?? 'default');
+export function signIntermediate(call: Call, values: SignIntermediateValues & IssuerPathParams): Decision<PkiFact> {
+  checkSignatureBits(values);
+  const found = requireSigningIssuer(call.state, values.issuer_ref ?? 'default');
   const { id, issuer, expects } = found;
   const csr = verifyCsr(values.csr);
-  const named = values.use_csr_values ? namesOfCsr(csr, values) : authorityNames(withName(values, csr));
-  const validity = signedValidity(call, issuer, values);
-  const serialBytes = drawSerial(call.random);
-  const key = signingKeyOf(call.state, issuer);
+  const caNames = values.use_csr_values ? getCsrNames(csr, values) : buildCaNames(applyDefaultCommonName(values, csr));
+  const validity = computeIntermediateValidity(call, issuer, values);
+  const serialBytes = generateSerial(call.random);
+  const key = getIssuerSigningKey(call.state, issuer);
   const certificate = writeCertificate(
     {
       serial: serialBytes,
       issuer: issuer.certificate.subject,
-      subject: named.subject,
+      subject: caNames.subject,
       notBeforeMs: validity.notBeforeMs,
       notAfterMs: validity.notAfterMs,
       spki: csr.publicKey.spki,
       extensions: [
-        ...authorityExtensions(withinIssuer(values, issuer), keyIdOf(csr, values.skid), named.names),
+        ...buildCaExtensions(inheritPathLength(values, issuer), resolveSubjectKeyId(csr, values.skid), caNames.names),
         issuer.authorityKeyId,
-        locationsFor(call.state, found, serialBytes),
+        getIssuerUrlExtensions(call.state, found, serialBytes),
       ],
     },
     key,
-    signatureAlgorithm(key.record, { bits: values.signature_bits, isPss: values.use_pss }),
+    selectSignatureAlgorithm(key.record, { bits: values.signature_bits, isPss: values.use_pss }),
   );
   const serial = serialBytes.toString('hex');
   const notAfterSeconds = validity.notAfterMs / 1000;
-  const { commonName, alternatives } = named.names;
+  const { commonName, alternatives } = caNames.names;
   const names = [...new Set([...(commonName === undefined ? [] : [commonName]), ...alternatives.dns])];
   return {
     facts: [{ type: 'certificateIssued', serial, issuerId: id, notAfterSeconds, certificate, role: '-', names }],
     expects: [...expects, { kind: 'absent', key: certificateKey(serial) }],
-    reply: replyWith(
+    reply: buildReply(
       {
-        ...signedForms(certificate, found, values),
-        serial_number: colonSerial(serial),
+        ...formatCertificate(certificate, found, values),
+        serial_number: formatSerial(serial),
         expiration: notAfterSeconds,
       },
-      [...validity.warnings, ...urlWarnings(call)],
+      [...validity.warnings, ...getAiaWarnings(call)],
     ),
   };
 }
@@ -89,7 +93,7 @@ export function signIntermediate(call: Call, values: SignIntermediateValues & Is
  * Defaults the path length to one less than the issuer's limit, if any. Throws if that limit is zero (RFC 5280
  * §4.2.1.9).
  */
-function withinIssuer(values: SignIntermediateValues, { certificate }: ParsedIssuer): SignIntermediateValues {
+function inheritPathLength(values: SignIntermediateValues, { certificate }: ParsedIssuer): SignIntermediateValues {
   const { pathLength } = certificate;
   if (pathLength === undefined) return values;
   if (pathLength === 0)
@@ -101,14 +105,14 @@ function withinIssuer(values: SignIntermediateValues, { certificate }: ParsedIss
 }
 
 /** Uses the CSR's common name if the request gives none. */
-function withName<T extends SignIntermediateValues>(values: T, csr: VerifiedCsr): T {
+function applyDefaultCommonName<T extends SignIntermediateValues>(values: T, csr: VerifiedCsr): T {
   const isNamed = values.common_name !== undefined && values.common_name !== '';
   return isNamed ? values : { ...values, common_name: csr.commonName };
 }
 
 /** Returns the CSR's subject verbatim. Its names get the same validation as request fields. */
-function namesOfCsr(csr: VerifiedCsr, values: SignIntermediateValues): AuthorityNames {
-  const { names } = authorityNames({
+function getCsrNames(csr: VerifiedCsr, values: SignIntermediateValues): CaNames {
+  const { names } = buildCaNames({
     ...values,
     common_name: csr.commonName,
     alt_names: csr.names,
@@ -120,26 +124,26 @@ function namesOfCsr(csr: VerifiedCsr, values: SignIntermediateValues): Authority
   return { subject: Buffer.from(csr.subject), names: { ...names, alternatives } };
 }
 
-function keyIdOf(csr: VerifiedCsr, skid: string): Uint8Array {
-  if (skid === '') return keyIdentifier(csr.publicKey);
+function resolveSubjectKeyId(csr: VerifiedCsr, skid: string): Uint8Array {
+  if (skid === '') return computeKeyIdentifier(csr.publicKey);
   const hex = skid.replaceAll(/[:\s-]/g, '');
   if (!/^([0-9a-f]{2}){1,32}$/i.test(hex)) throw fieldError('skid', 'must be 1 to 32 bytes in hex');
   return Buffer.from(hex, 'hex');
 }
 
-function signedForms(
+function formatCertificate(
   certificate: Buffer,
-  { issuer }: FoundIssuer,
+  { issuer }: ResolvedIssuer,
   { format }: Pick<FormatValues, 'format'>,
 ): JsonObject {
   const chain = issuer.chain.map((link) => link.pem);
   if (format === 'der') {
     const base64 = (der: Uint8Array): string => Buffer.from(der).toString('base64');
-    const own = base64(certificate);
+    const encoded = base64(certificate);
     return {
-      certificate: own,
+      certificate: encoded,
       issuing_ca: base64(issuer.record.certificate),
-      ca_chain: [own, ...issuer.chain.map((link) => base64(link.der))],
+      ca_chain: [encoded, ...issuer.chain.map((link) => base64(link.der))],
     };
   }
   const own = pem('CERTIFICATE', certificate);

@@ -6,68 +6,80 @@ import { certificateBytesMax, certificateTextMax } from '@lockstep/x509/limits';
 import * as oids from '@lockstep/x509/oids';
 import { isIssuedBy, isSelfIssued, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { derFromPem, pem } from '@lockstep/x509/pem';
-import { drawSerial } from '@lockstep/x509/serials';
-import { signatureAlgorithm } from '@lockstep/x509/sign-der';
+import { generateSerial } from '@lockstep/x509/serials';
+import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
-import type { IssuerInPath } from '../certificates/issue-fields.ts';
+import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificateKey } from '../keys.ts';
-import { locationsFor, requireSigner, signingKeyOf } from './load-issuer.ts';
+import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from './load-issuer.ts';
 
 export interface SelfIssuedValues {
   readonly certificate: string;
   readonly require_matching_certificate_algorithms: boolean;
 }
 export const selfIssuedFields: { readonly [K in keyof SelfIssuedValues]: FieldSpec<SelfIssuedValues[K]> } = {
-  certificate: textField({ required: true, max: certificateTextMax, description: 'PEM-encoded self-signed CA certificate' }),
+  certificate: textField({
+    required: true,
+    max: certificateTextMax,
+    description: 'PEM-encoded self-signed CA certificate',
+  }),
   require_matching_certificate_algorithms: booleanField({
     default: false,
-    description: 'require the certificate\'s key type to match the issuer\'s',
+    description: "require the certificate's key type to match the issuer's",
   }),
 };
 
 /** Cross-signs another root's certificate, so that clients that trust this issuer also trust that root. */
-export function signSelfIssued(call: Call, values: SelfIssuedValues & IssuerInPath): Decision<PkiFact> {
-  const found = requireSigner(call.state, values.issuer_ref ?? 'default');
+export function signSelfIssued(call: Call, values: SelfIssuedValues & IssuerPathParams): Decision<PkiFact> {
+  const found = requireSigningIssuer(call.state, values.issuer_ref ?? 'default');
   const { id, issuer, expects } = found;
-  const theirs = selfIssued(values.certificate);
-  if (values.require_matching_certificate_algorithms && theirs.publicKey.type !== issuer.certificate.publicKey.type)
+  const original = parseSelfIssued(values.certificate);
+  if (values.require_matching_certificate_algorithms && original.publicKey.type !== issuer.certificate.publicKey.type)
     throw new LockstepError(
       'invalid-input',
       'the public key algorithm of the given certificate is not that of the issuer',
     );
-  const serialBytes = drawSerial(call.random);
-  const key = signingKeyOf(call.state, issuer);
+  const serialBytes = generateSerial(call.random);
+  const key = getIssuerSigningKey(call.state, issuer);
   const certificate = writeCertificate(
     {
       serial: serialBytes,
       issuer: issuer.certificate.subject,
-      subject: theirs.subject,
-      notBeforeMs: theirs.notBeforeMs,
-      notAfterMs: Math.min(theirs.notAfterMs, issuer.certificate.notAfterMs),
-      spki: theirs.publicKey.spki,
+      subject: original.subject,
+      notBeforeMs: original.notBeforeMs,
+      notAfterMs: Math.min(original.notAfterMs, issuer.certificate.notAfterMs),
+      spki: original.publicKey.spki,
       extensions: [
-        ...theirs.extensions.filter(({ id: kind }) => !isOwn(kind)).map((extension) => extension.der),
+        ...original.extensions.filter(({ id: kind }) => !isIssuerSpecific(kind)).map((extension) => extension.der),
         authorityKeyIdentifier(issuer.certificate.subjectKeyId),
-        locationsFor(call.state, found, serialBytes),
+        getIssuerUrlExtensions(call.state, found, serialBytes),
       ],
     },
     key,
-    signatureAlgorithm(key.record),
+    selectSignatureAlgorithm(key.record),
   );
   const serial = serialBytes.toString('hex');
-  const notAfterSeconds = Math.min(theirs.notAfterMs, issuer.certificate.notAfterMs) / 1000;
+  const notAfterSeconds = Math.min(original.notAfterMs, issuer.certificate.notAfterMs) / 1000;
   return {
     facts: [
-      { type: 'certificateIssued', serial, issuerId: id, notAfterSeconds, certificate, role: '-', names: theirs.names },
+      {
+        type: 'certificateIssued',
+        serial,
+        issuerId: id,
+        notAfterSeconds,
+        certificate,
+        role: '-',
+        names: original.names,
+      },
     ],
     expects: [...expects, { kind: 'absent', key: certificateKey(serial) }],
     reply: { data: { certificate: pem('CERTIFICATE', certificate), issuing_ca: issuer.pem } },
   };
 }
 
-function selfIssued(text: string): ParsedCertificate {
+function parseSelfIssued(text: string): ParsedCertificate {
   const der = derFromPem(text, { field: 'certificate', labels: ['CERTIFICATE'], bytesMax: certificateBytesMax });
   const certificate = parseCertificate(der, 'certificate');
   parseUntrustedPublicKey(certificate.publicKey.spki, 'certificate');
@@ -78,10 +90,10 @@ function selfIssued(text: string): ParsedCertificate {
 }
 
 /** Extensions that refer to the issuer and must not be copied from the original certificate. */
-const ownExtensions = [
+const issuerSpecificExtensions = [
   oids.authorityKeyIdentifier,
   oids.authorityInfoAccess,
   oids.crlDistributionPoints,
   oids.freshestCrl,
 ];
-const isOwn = (id: Uint8Array): boolean => ownExtensions.some((own) => own.equals(id));
+const isIssuerSpecific = (id: Uint8Array): boolean => issuerSpecificExtensions.some((own) => own.equals(id));

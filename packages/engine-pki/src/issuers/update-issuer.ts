@@ -1,16 +1,16 @@
-import { type Call, type Decision, type Expect, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField, textField } from '@lockstep/contract/fields';
-import { algorithmNamed } from '@lockstep/x509/sign-der';
-import type { IssuerInPath } from '../certificates/issue-fields.ts';
+import { findSignatureAlgorithmByName } from '@lockstep/x509/sign-der';
+import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { issuerKey } from '../keys.ts';
 import { chainLinksMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact, storedUrlsCodec } from '../facts.generated.ts';
-import { changedUrls, templatingField, type UrlValues, urlFields } from '../settings/urls.ts';
-import { allAuthorities, chainOf } from './all-authorities.ts';
-import { freeIssuerName } from './authority-certificate.ts';
-import { findIssuer, parseIssuerRecord, signingKeyOf } from './load-issuer.ts';
-import { existingIssuer, issuerReply } from './read-issuers.ts';
+import { mergeUrls, templatingField, type UrlValues, urlFields } from '../settings/urls.ts';
+import { loadIssuersAndKeys, buildIssuerChain } from './all-authorities.ts';
+import { reserveIssuerName } from './authority-certificate.ts';
+import { findIssuer, parseIssuerRecord, getIssuerSigningKey } from './load-issuer.ts';
+import { requireExistingIssuer, formatIssuer } from './read-issuers.ts';
 
 export interface IssuerUpdate extends UrlValues {
   readonly issuer_name: string | undefined;
@@ -33,7 +33,8 @@ export const issuerUpdateFields: { readonly [K in keyof IssuerUpdate]: FieldSpec
   }),
   revocation_signature_algorithm: textField({
     max: 64,
-    description: 'signature algorithm for CRLs and OCSP responses, such as SHA256WithRSAPSS; empty uses the default for the key',
+    description:
+      'signature algorithm for CRLs and OCSP responses, such as SHA256WithRSAPSS; empty uses the default for the key',
   }),
   enable_aia_url_templating: templatingField,
 };
@@ -41,62 +42,62 @@ export const issuerUpdateFields: { readonly [K in keyof IssuerUpdate]: FieldSpec
 const usages: readonly string[] = ['read-only', 'issuing-certificates', 'crl-signing', 'ocsp-signing'];
 
 type Settings = Omit<Issuer, 'keyId' | 'certificate' | 'chain' | 'revokedAtMs'>;
-const { keyId: _, certificate: __, chain: ___, revokedAtMs: ____, ...nothingSet } = issuerCodec.initial;
-const defaults: Settings = { ...nothingSet, leafNotAfterBehavior: 'err', mayIssue: true };
+const { keyId: _, certificate: __, chain: ___, revokedAtMs: ____, ...initialSettings } = issuerCodec.initial;
+const defaults: Settings = { ...initialSettings, leafNotAfterBehavior: 'err', mayIssue: true };
 
 /** Replaces an issuer's settings. Omitted fields are reset to their defaults, as in Vault. */
 export async function updateIssuer(
   call: Call,
-  values: IssuerUpdate & Required<IssuerInPath>,
+  values: IssuerUpdate & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
-  return await changed(call, values, defaults);
+  return await decideIssuerUpdate(call, values, defaults);
 }
 
 /** Updates only the fields present in the request. */
 export async function patchIssuer(
   call: Call,
-  values: IssuerUpdate & Required<IssuerInPath>,
+  values: IssuerUpdate & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
-  return await changed(call, values, existingIssuer(call, values.issuer_ref).issuer.record);
+  return await decideIssuerUpdate(call, values, requireExistingIssuer(call, values.issuer_ref).issuer.record);
 }
 
-async function changed(
+async function decideIssuerUpdate(
   call: Call,
-  values: IssuerUpdate & Required<IssuerInPath>,
+  values: IssuerUpdate & Required<IssuerPathParams>,
   before: Settings,
 ): Promise<Decision<PkiFact>> {
-  const { id, issuer } = existingIssuer(call, values.issuer_ref);
-  const expects: Expect[] = [unchanged(call.state, issuerKey(id))];
+  const { id, issuer } = requireExistingIssuer(call, values.issuer_ref);
+  const expects: Expectation[] = [expectUnchanged(call.state, issuerKey(id))];
   const name = values.issuer_name ?? before.name;
-  if (name !== issuer.record.name) expects.push(...freeIssuerName(call.state, name));
-  const urls = changedUrls(before.urls ?? storedUrlsCodec.initial, values, values.enable_aia_url_templating);
+  if (name !== issuer.record.name) expects.push(...reserveIssuerName(call.state, name));
+  const urls = mergeUrls(before.urls ?? storedUrlsCodec.initial, values, values.enable_aia_url_templating);
   const { isTemplated, ...lists } = urls;
-  const isAny = isTemplated || Object.values(lists).some((list) => list.length > 0);
-  const settled: Issuer = {
+  const hasUrls = isTemplated || Object.values(lists).some((list) => list.length > 0);
+  const updated: Issuer = {
     ...issuer.record,
-    ...usageOf(values.usage, before),
+    ...parseUsage(values.usage, before),
     name,
     leafNotAfterBehavior: values.leaf_not_after_behavior ?? before.leafNotAfterBehavior,
-    urls: isAny ? urls : undefined,
-    manualChain: chainIds(call, id, values.manual_chain) ?? before.manualChain,
+    urls: hasUrls ? urls : undefined,
+    manualChain: resolveChainIds(call, id, values.manual_chain) ?? before.manualChain,
     revocationSignatureAlgorithm: values.revocation_signature_algorithm ?? before.revocationSignatureAlgorithm,
   };
-  checkSignatureAlgorithm(call, settled);
-  if (settled.revokedAtMs !== undefined && settled.mayIssue && !issuer.record.mayIssue)
+  checkSignatureAlgorithm(call, updated);
+  if (updated.revokedAtMs !== undefined && updated.mayIssue && !issuer.record.mayIssue)
     throw new LockstepError('invalid-input', 'usage must not have issuing-certificates: the issuer is revoked');
-  const authorities = await allAuthorities(call.state);
-  const chain = await chainOf({ id, issuer: parseIssuerRecord(settled) }, authorities.issuers);
-  const record = { ...settled, chain };
+  const existing = await loadIssuersAndKeys(call.state);
+  const chain = await buildIssuerChain({ id, issuer: parseIssuerRecord(updated) }, existing.issuers);
+  const record = { ...updated, chain };
   return {
     facts: [{ type: 'issuerUpdated', issuerId: id, issuer: record }],
-    expects: [...expects, authorities.unchanged],
-    reply: { data: issuerReply({ id, issuer: parseIssuerRecord(record) }) },
+    expects: [...expects, existing.unchanged],
+    reply: { data: formatIssuer({ id, issuer: parseIssuerRecord(record) }) },
   };
 }
 
 type Usage = Pick<Issuer, 'mayIssue' | 'mayNotSignCrls' | 'mayNotSignOcsp'>;
 
-function usageOf(asked: readonly string[] | undefined, before: Usage): Usage {
+function parseUsage(asked: readonly string[] | undefined, before: Usage): Usage {
   if (asked === undefined) {
     const { mayIssue, mayNotSignCrls, mayNotSignOcsp } = before;
     return { mayIssue, mayNotSignCrls, mayNotSignOcsp };
@@ -115,7 +116,7 @@ function usageOf(asked: readonly string[] | undefined, before: Usage): Usage {
   };
 }
 
-function chainIds(call: Call, id: string, refs: readonly string[] | undefined): readonly string[] | undefined {
+function resolveChainIds(call: Call, id: string, refs: readonly string[] | undefined): readonly string[] | undefined {
   if (refs === undefined || refs.length === 0) return refs;
   if (refs.length > chainLinksMax)
     throw new LockstepError('invalid-input', `manual_chain must have at most ${chainLinksMax} issuers`);
@@ -135,7 +136,10 @@ function chainIds(call: Call, id: string, refs: readonly string[] | undefined): 
 function checkSignatureAlgorithm(call: Call, record: Issuer): void {
   const { revocationSignatureAlgorithm: name, keyId } = record;
   if (name === '' || keyId === '') return;
-  const key = signingKeyOf(call.state, parseIssuerRecord(record)).record;
-  if (algorithmNamed(name, key) === undefined)
-    throw new LockstepError('invalid-input', `revocation_signature_algorithm "${name}" is not supported by the issuer's key`);
+  const key = getIssuerSigningKey(call.state, parseIssuerRecord(record)).record;
+  if (findSignatureAlgorithmByName(name, key) === undefined)
+    throw new LockstepError(
+      'invalid-input',
+      `revocation_signature_algorithm "${name}" is not supported by the issuer's key`,
+    );
 }

@@ -1,41 +1,48 @@
 import { hash } from 'node:crypto';
-import { derNull, encode, integer, integerOfBytes, octetString, sequence } from '@lockstep/x509/der';
-import { ocspQuestionsMax, ocspRequestBytesMax } from '@lockstep/x509/limits';
+import { derNull, encode, integer, integerFromBytes, octetString, sequence } from '@lockstep/x509/der';
+import { ocspCertIdsMax, ocspRequestBytesMax } from '@lockstep/x509/limits';
 import * as oids from '@lockstep/x509/oids';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { hasCerttool, hasOpenssl, openssl, runWith } from '@lockstep/x509/trial-csr.fixture';
+import { hasCerttool, hasOpenssl, openssl, runWithFiles } from '@lockstep/x509/trial-csr.fixture';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { issue, type Raw, type TrialPki, textOf, trialPki, webRole } from '../trial-pki.fixture.ts';
-import { answerOcspInBody } from './answer-ocsp.ts';
+import {
+  issue,
+  type RawFields,
+  type TestPkiMount,
+  getString,
+  createTestPkiMount,
+  webRole,
+} from '../trial-pki.fixture.ts';
+import { handleOcspPost } from './answer-ocsp.ts';
 
-let mount: TrialPki;
+let mount: TestPkiMount;
 beforeEach(async () => {
   // Start at the real time, because the tools that verify responses use the system clock.
-  mount = await trialPki({ root: { ttl: '700h' }, startMs: Date.now() });
+  mount = await createTestPkiMount({ root: { ttl: '700h' }, startMs: Date.now() });
 });
 
-interface Answer {
+interface HttpResponse {
   readonly status: number;
   readonly body: Buffer;
 }
 
-async function post(body: Uint8Array, engine = mount): Promise<Answer> {
-  const { reply } = await answerOcspInBody(engine.call({ body }));
+async function post(body: Uint8Array, engine = mount): Promise<HttpResponse> {
+  const { reply } = await handleOcspPost(engine.call({ body }));
   if (typeof reply === 'function') throw new Error('the reply depends on facts');
   expect(reply.raw?.contentType).toBe('application/ocsp-response');
   return { status: reply.http?.status ?? 200, body: Buffer.from(reply.raw?.body ?? []) };
 }
 
-async function get(body: Uint8Array): Promise<Answer> {
+async function get(body: Uint8Array): Promise<HttpResponse> {
   const reply = await mount.request('read', `ocsp/${Buffer.from(body).toString('base64')}`);
   return { status: reply.http?.status ?? 200, body: Buffer.from(reply.raw?.body ?? []) };
 }
 
 /** Sends an OCSP request built by OpenSSL, and returns OpenSSL's output for the response. */
-async function checked(leaf: Raw, ask = post): Promise<string> {
-  const files = { 'r.pem': textOf(leaf, 'issuing_ca'), 'l.pem': textOf(leaf, 'certificate') };
-  const request = openssl(['ocsp', '-issuer', 'r.pem', '-cert', 'l.pem', '-reqout', 'made'], files).made;
-  const { body } = await ask(request);
+async function queryWithOpenssl(leaf: RawFields, send = post): Promise<string> {
+  const files = { 'r.pem': getString(leaf, 'issuing_ca'), 'l.pem': getString(leaf, 'certificate') };
+  const request = openssl(['ocsp', '-issuer', 'r.pem', '-cert', 'l.pem', '-reqout', 'made'], files).outputFile;
+  const { body } = await send(request);
   const read = openssl(
     ['ocsp', '-reqin', 'q.der', '-respin', 'a.der', '-CAfile', 'r.pem', '-verify_other', 'r.pem', '-resp_text'],
     {
@@ -54,18 +61,18 @@ describe('openssl', () => {
 
   test('sees the status good, then revoked immediately after revocation', async () => {
     const leaf = await issue(mount, { common_name: 'a.example.com' });
-    expect(await checked(leaf)).toMatch(/Cert Status: good[^]*Response verify OK/);
+    expect(await queryWithOpenssl(leaf)).toMatch(/Cert Status: good[^]*Response verify OK/);
     await mount.request('write', 'revoke', { serial_number: leaf['serial_number'] });
-    const revoked = await checked(leaf, get);
+    const revoked = await queryWithOpenssl(leaf, get);
     expect(revoked).toContain('Response verify OK');
     expect(revoked).toMatch(/Cert Status: revoked\s+Revocation Time:/);
     expect(revoked).toContain('OCSP Nonce');
   });
 
   test.each(['rsa', 'ec', 'ed25519'])('accepts responses signed with a key of type %s', async (key_type) => {
-    const own = await trialPki({ root: { key_type, ttl: '700h' }, startMs: Date.now() });
-    const leaf = await issue(own, { common_name: 'a.example.com' });
-    expect(await checked(leaf, async (body) => await post(body, own))).toMatch(
+    const freshMount = await createTestPkiMount({ root: { key_type, ttl: '700h' }, startMs: Date.now() });
+    const leaf = await issue(freshMount, { common_name: 'a.example.com' });
+    expect(await queryWithOpenssl(leaf, async (body) => await post(body, freshMount))).toMatch(
       /Cert Status: good[^]*Response verify OK/,
     );
   });
@@ -78,21 +85,23 @@ describe('openssl', () => {
     });
     await mount.request('write', 'roles/other', webRole({ issuer_ref: 'other' }));
     const leaf = await issue(mount, { common_name: 'a.example.com' }, 'issue/other');
-    expect(await checked(leaf)).toMatch(/Cert Status: good[^]*Response verify OK/);
+    expect(await queryWithOpenssl(leaf)).toMatch(/Cert Status: good[^]*Response verify OK/);
   });
 });
 
 test('GnuTLS verifies the response', async ({ skip }) => {
   if (!hasOpenssl || !hasCerttool) skip('openssl or certtool is not installed');
   const leaf = await issue(mount, { common_name: 'a.example.com' });
-  const files = { 'r.pem': textOf(leaf, 'issuing_ca'), 'l.pem': textOf(leaf, 'certificate') };
-  const request = openssl(['ocsp', '-issuer', 'r.pem', '-cert', 'l.pem', '-reqout', 'made'], files).made;
+  const files = { 'r.pem': getString(leaf, 'issuing_ca'), 'l.pem': getString(leaf, 'certificate') };
+  const request = openssl(['ocsp', '-issuer', 'r.pem', '-cert', 'l.pem', '-reqout', 'made'], files).outputFile;
   const { body } = await post(request);
   const args = ['--verify-response', '--load-signer', 'r.pem', '--load-response', 'a.der'];
-  expect(runWith('ocsptool', args, { ...files, 'a.der': body }).output).toContain('Verifying OCSP Response: Success');
+  expect(runWithFiles('ocsptool', args, { ...files, 'a.der': body }).output).toContain(
+    'Verifying OCSP Response: Success',
+  );
 });
 
-const question = (serial = 1): ReturnType<typeof sequence> =>
+const singleRequest = (serial = 1): ReturnType<typeof sequence> =>
   sequence(
     sequence(
       sequence(oids.sha1, derNull),
@@ -101,24 +110,24 @@ const question = (serial = 1): ReturnType<typeof sequence> =>
       integer(serial),
     ),
   );
-const requestOf = (questions: number): Buffer =>
-  encode(sequence(sequence(sequence(...Array.from({ length: questions }, (_, at) => question(at + 1))))));
+const buildRequest = (count: number): Buffer =>
+  encode(sequence(sequence(sequence(...Array.from({ length: count }, (_, at) => singleRequest(at + 1))))));
 
 test('accepts a GET request whose double slash was collapsed', async () => {
   const ca = parseCertificate((await mount.request('read', 'ca')).raw?.body ?? new Uint8Array(0), 'ca');
-  const hashOf = (bytes: Uint8Array): ReturnType<typeof octetString> => octetString(hash('sha1', bytes, 'buffer'));
+  const sha1Octets = (bytes: Uint8Array): ReturnType<typeof octetString> => octetString(hash('sha1', bytes, 'buffer'));
   const requestFor = (at: number): string => {
-    const serial = integerOfBytes(hash('sha1', `serial ${at}`, 'buffer'));
-    const id = sequence(sequence(oids.sha1, derNull), hashOf(ca.subject), hashOf(ca.publicKey.raw), serial);
+    const serial = integerFromBytes(hash('sha1', `serial ${at}`, 'buffer'));
+    const id = sequence(sequence(oids.sha1, derNull), sha1Octets(ca.subject), sha1Octets(ca.publicKey.raw), serial);
     return encode(sequence(sequence(sequence(sequence(id))))).toString('base64');
   };
   const requests = Array.from({ length: 10_000 }, (_, at) => requestFor(at));
   const base64 = requests.find((text) => text.split('//').length === 2 && !text.includes('///')) ?? '';
-  const lost = base64.replace('//', '/');
-  expect(lost.length).toBe(base64.length - 1);
+  const collapsed = base64.replace('//', '/');
+  expect(collapsed.length).toBe(base64.length - 1);
   const whole = await mount.request('read', `ocsp/${base64.replaceAll('/', '_')}`);
   expect(whole.http).toBeUndefined();
-  expect((await mount.request('read', `ocsp/${lost}`)).http).toBeUndefined();
+  expect((await mount.request('read', `ocsp/${collapsed}`)).http).toBeUndefined();
 });
 
 describe('rejects an OCSP request', () => {
@@ -128,19 +137,19 @@ describe('rejects an OCSP request', () => {
   test('as malformed', async () => {
     expect(await post(Buffer.from('hello'))).toEqual(malformed);
     expect(await post(new Uint8Array(0))).toEqual(malformed);
-    expect(await post(requestOf(0))).toEqual(malformed);
-    expect(await post(requestOf(ocspQuestionsMax + 1))).toEqual(malformed);
-    expect(await post(Buffer.alloc(ocspRequestBytesMax + 1, requestOf(1)))).toEqual(malformed);
+    expect(await post(buildRequest(0))).toEqual(malformed);
+    expect(await post(buildRequest(ocspCertIdsMax + 1))).toEqual(malformed);
+    expect(await post(Buffer.alloc(ocspRequestBytesMax + 1, buildRequest(1)))).toEqual(malformed);
     expect(await get(Buffer.from('hello'))).toEqual(malformed);
     expect((await mount.request('read', 'ocsp/!')).http?.status).toBe(400);
   });
 
   test('as unauthorized if no issuer may respond', async () => {
-    expect(await post(requestOf(ocspQuestionsMax))).toEqual(unauthorized);
+    expect(await post(buildRequest(ocspCertIdsMax))).toEqual(unauthorized);
     const leaf = await issue(mount, { common_name: 'a.example.com' });
     await mount.request('patch', 'issuer/default', { usage: 'issuing-certificates,crl-signing' });
-    if (hasOpenssl) expect(await checked(leaf)).toContain('unauthorized');
+    if (hasOpenssl) expect(await queryWithOpenssl(leaf)).toContain('unauthorized');
     await mount.request('write', 'config/crl', { ocsp_disable: true });
-    expect(await post(requestOf(1))).toEqual(unauthorized);
+    expect(await post(buildRequest(1))).toEqual(unauthorized);
   });
 });

@@ -7,85 +7,88 @@ import { ocspRequestBytesMax } from '@lockstep/x509/limits';
 import {
   type CertificateId,
   isIssuerOf,
-  type OcspAnswer,
-  ocspRefusal,
+  type OcspSingleResponse,
+  writeOcspErrorResponse,
   type OcspRequest,
   readOcspRequest,
   writeOcspResponse,
 } from '@lockstep/x509/ocsp';
-import { crlConfigOf } from '../apply.ts';
-import { findIssuer, issuerOfId, type ParsedIssuer, signingKeyOf } from '../issuers/load-issuer.ts';
+import { decodeCrlConfig } from '../apply.ts';
+import { findIssuer, findIssuerById, type ParsedIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
 import { certificateKey, crlConfigKey, issuerPrefix } from '../keys.ts';
 import { issuersMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
-import { settingsOf } from '../settings/crl-config.ts';
-import { revocationAlgorithm } from './revocation-algorithm.ts';
+import { getCrlSettings } from '../settings/crl-config.ts';
+import { getRevocationAlgorithm } from './revocation-algorithm.ts';
 
-export interface OcspInPath {
+export interface OcspPathParams {
   readonly req: string;
 }
-export const ocspInPath: { readonly [K in keyof OcspInPath]: FieldSpec<OcspInPath[K]> } = {
+export const ocspPathFields: { readonly [K in keyof OcspPathParams]: FieldSpec<OcspPathParams[K]> } = {
   req: textField({ required: true, max: ocspRequestBytesMax * 2, description: 'base64-encoded OCSP request' }),
 };
 
-export async function answerOcspInPath(call: Call, { req }: OcspInPath): Promise<Decision<PkiFact>> {
+export async function handleOcspGet(call: Call, { req }: OcspPathParams): Promise<Decision<PkiFact>> {
   // Clients send standard, percent-encoded or URL-safe base64.
   const base64 = req.replaceAll('-', '+').replaceAll('_', '/').replaceAll(' ', '+');
-  for (const text of spellings(base64)) {
-    const answer = await answerOcsp(call, Buffer.from(text, 'base64'));
-    if (typeof answer.reply === 'function' || answer.reply.http === undefined) return answer;
+  for (const text of listSlashRepairs(base64)) {
+    const decision = await respondToOcsp(call, Buffer.from(text, 'base64'));
+    if (typeof decision.reply === 'function' || decision.reply.http === undefined) return decision;
   }
-  return await answerOcsp(call, /^[A-Za-z0-9+/]+={0,2}$/.test(base64) ? Buffer.from(base64, 'base64') : undefined);
+  return await respondToOcsp(call, /^[A-Za-z0-9+/]+={0,2}$/.test(base64) ? Buffer.from(base64, 'base64') : undefined);
 }
 
 /**
  * Returns the possible originals of base64 that is one character short. Path normalization drops a doubled or trailing
  * slash in about one request in 40.
  */
-function spellings(base64: string): readonly string[] {
+function listSlashRepairs(base64: string): readonly string[] {
   if (base64.length % 4 !== 3) return [];
-  const places = [...base64.matchAll(/\//g)].map(({ index }) => index).slice(0, slashesMax);
-  return [...places, base64.length].map((at) => `${base64.slice(0, at)}/${base64.slice(at)}`);
+  const positions = [...base64.matchAll(/\//g)].map(({ index }) => index).slice(0, slashesMax);
+  return [...positions, base64.length].map((at) => `${base64.slice(0, at)}/${base64.slice(at)}`);
 }
 /** Maximum slash positions to try. A typical request has two or three slashes. */
 const slashesMax = 16;
 
-export async function answerOcspInBody(call: Call): Promise<Decision<PkiFact>> {
-  return await answerOcsp(call, call.body);
+export async function handleOcspPost(call: Call): Promise<Decision<PkiFact>> {
+  return await respondToOcsp(call, call.body);
 }
 
-async function answerOcsp(call: Call, der: Uint8Array | undefined): Promise<Decision<PkiFact>> {
-  const config = crlConfigOf(call.state.get(crlConfigKey));
-  const settings = settingsOf(config);
-  if (settings.isOcspDisabled) return refused(401, 'unauthorized');
-  const request = der === undefined || der.length > ocspRequestBytesMax ? undefined : parsed(der);
-  const [first] = request?.questions ?? [];
-  if (request === undefined || first === undefined) return refused(400, 'malformed');
-  const responder = await responderFor(call.state, first);
-  if (responder === undefined) return refused(401, 'unauthorized');
-  const key = signingKeyOf(call.state, responder);
+async function respondToOcsp(call: Call, der: Uint8Array | undefined): Promise<Decision<PkiFact>> {
+  const config = decodeCrlConfig(call.state.get(crlConfigKey));
+  const settings = getCrlSettings(config);
+  if (settings.isOcspDisabled) return buildErrorResponse(401, 'unauthorized');
+  const request = der === undefined || der.length > ocspRequestBytesMax ? undefined : tryParseRequest(der);
+  const [first] = request?.certIds ?? [];
+  if (request === undefined || first === undefined) return buildErrorResponse(400, 'malformed');
+  const responder = await findResponder(call.state, first);
+  if (responder === undefined) return buildErrorResponse(401, 'unauthorized');
+  const key = getIssuerSigningKey(call.state, responder);
   const nowMs = Math.floor(call.now / 1000) * 1000;
   const body = writeOcspResponse(
     {
       responder: responder.certificate,
-      answers: request.questions.map((asked) => ({ asked, status: statusOf(call.state, responder, asked) })),
+      responses: request.certIds.map((certId) => ({
+        asked: certId,
+        status: getCertificateStatus(call.state, responder, certId),
+      })),
       nowMs,
       untilMs: settings.ocspExpirySeconds === 0 ? undefined : nowMs + settings.ocspExpirySeconds * 1000,
       nonce: request.nonce,
     },
     key,
-    revocationAlgorithm(responder, key),
+    getRevocationAlgorithm(responder, key),
   );
   return { reply: { raw: { contentType, body } } };
 }
 
 const contentType = 'application/ocsp-response';
 
-function refused(status: number, reason: Parameters<typeof ocspRefusal>[0]): Decision<PkiFact> {
-  return { reply: { raw: { contentType, body: ocspRefusal(reason) }, http: { status, headers: {} } } };
+function buildErrorResponse(status: number, reason: Parameters<typeof writeOcspErrorResponse>[0]): Decision<PkiFact> {
+  return { reply: { raw: { contentType, body: writeOcspErrorResponse(reason) }, http: { status, headers: {} } } };
 }
 
-function parsed(der: Uint8Array): OcspRequest | undefined {
+function tryParseRequest(der: Uint8Array): OcspRequest | undefined {
   try {
     return readOcspRequest(der);
   } catch (cause) {
@@ -99,30 +102,34 @@ function parsed(der: Uint8Array): OcspRequest | undefined {
  * Finds the issuer named in the request, if it may sign OCSP responses. Tries the default issuer first, as the common
  * case.
  */
-async function responderFor(state: ReadableState, asked: CertificateId): Promise<ParsedIssuer | undefined> {
-  const usual = findIssuer(state, 'default')?.issuer;
-  if (usual !== undefined && canAnswer(usual, asked)) return usual;
+async function findResponder(state: ReadableState, certId: CertificateId): Promise<ParsedIssuer | undefined> {
+  const defaultIssuer = findIssuer(state, 'default')?.issuer;
+  if (defaultIssuer !== undefined && canRespond(defaultIssuer, certId)) return defaultIssuer;
   const keys = await state.keys({ prefix: issuerPrefix, limit: issuersMax });
   for (const key of keys) {
-    const issuer = issuerOfId(state, key.slice(issuerPrefix.length));
-    if (issuer !== undefined && canAnswer(issuer, asked)) return issuer;
+    const issuer = findIssuerById(state, key.slice(issuerPrefix.length));
+    if (issuer !== undefined && canRespond(issuer, certId)) return issuer;
   }
   return undefined;
 }
 
-const canAnswer = (issuer: ParsedIssuer, asked: CertificateId): boolean =>
-  issuer.record.keyId !== '' && !issuer.record.mayNotSignOcsp && isIssuerOf(issuer.certificate, asked);
+const canRespond = (issuer: ParsedIssuer, certId: CertificateId): boolean =>
+  issuer.record.keyId !== '' && !issuer.record.mayNotSignOcsp && isIssuerOf(issuer.certificate, certId);
 
 /**
  * Returns a certificate's OCSP status. As in Vault, an unknown serial number is `good`, because its role may set
  * `no_store`. Issuers with the same name and key, such as a reissued root, respond for each other.
  */
-function statusOf(state: ReadableState, responder: ParsedIssuer, asked: CertificateId): OcspAnswer['status'] {
-  if (!isIssuerOf(responder.certificate, asked)) return 'unknown';
-  const bytes = state.get(certificateKey(asked.serial));
+function getCertificateStatus(
+  state: ReadableState,
+  responder: ParsedIssuer,
+  certId: CertificateId,
+): OcspSingleResponse['status'] {
+  if (!isIssuerOf(responder.certificate, certId)) return 'unknown';
+  const bytes = state.get(certificateKey(certId.serial));
   if (bytes === undefined) return 'good';
   const { issuerId, revokedAtMs } = certificateCodec.decode(bytes);
-  const issuer = issuerOfId(state, issuerId);
-  const isAsked = issuer === undefined || isIssuerOf(issuer.certificate, asked);
-  return revokedAtMs !== undefined && isAsked ? { revokedAtMs } : 'good';
+  const issuer = findIssuerById(state, issuerId);
+  const isSameIssuer = issuer === undefined || isIssuerOf(issuer.certificate, certId);
+  return revokedAtMs !== undefined && isSameIssuer ? { revokedAtMs } : 'good';
 }

@@ -1,13 +1,13 @@
 // Derives the current CRL version from the state and the log's time, so that every node builds the same CRL.
-import { integerOfBytes, type Der } from '@lockstep/x509/der';
+import { integerFromBytes, type Der } from '@lockstep/x509/der';
 import { crlEpochSeconds } from '../limits.ts';
 import type { CrlConfig } from '../facts.generated.ts';
-import { settingsOf } from '../settings/crl-config.ts';
-import type { RevokedEntries } from './revoked-entries.ts';
+import { getCrlSettings } from '../settings/crl-config.ts';
+import type { CrlEntryCache } from './revoked-entries.ts';
 
-export interface Edition {
+export interface CrlVersion {
   /** Ordinal of the last revocation included in the CRL. */
-  readonly through: number;
+  readonly lastOrdinal: number;
   /** Nominal build time of the CRL, in Unix seconds. */
   readonly atSeconds: number;
   /** Count of configuration changes and rotations, which also increase the CRL number. */
@@ -19,36 +19,36 @@ export interface Edition {
  * minute, which limits re-signing. With `auto_rebuild` it is unchanged until the grace period begins or `crl/rotate` is
  * called.
  */
-export function completeEdition(config: CrlConfig, entries: RevokedEntries, nowMs: number): Edition {
-  const settings = settingsOf(config);
-  if (!settings.autoRebuild) return everything(config, entries, nowMs);
-  const lifeSeconds = Math.max(config.expirySeconds - settings.graceSeconds, crlEpochSeconds);
-  return upTo(config, entries, since(config, nowMs, lifeSeconds));
+export function getCompleteCrlVersion(config: CrlConfig, entries: CrlEntryCache, nowMs: number): CrlVersion {
+  const settings = getCrlSettings(config);
+  if (!settings.autoRebuild) return getLatestVersion(config, entries, nowMs);
+  const intervalSeconds = Math.max(config.expirySeconds - settings.graceSeconds, crlEpochSeconds);
+  return getVersionAt(config, entries, getLastRebuildSeconds(config, nowMs, intervalSeconds));
 }
 
 /** Returns the version of the delta CRL. */
-export function deltaEdition(config: CrlConfig, entries: RevokedEntries, nowMs: number): Edition {
-  const settings = settingsOf(config);
-  if (!settings.hasDeltas) return everything(config, entries, nowMs);
-  return upTo(config, entries, since(config, nowMs, settings.deltaSeconds));
+export function getDeltaCrlVersion(config: CrlConfig, entries: CrlEntryCache, nowMs: number): CrlVersion {
+  const settings = getCrlSettings(config);
+  if (!settings.hasDeltas) return getLatestVersion(config, entries, nowMs);
+  return getVersionAt(config, entries, getLastRebuildSeconds(config, nowMs, settings.deltaSeconds));
 }
 
-function everything(config: CrlConfig, entries: RevokedEntries, nowMs: number): Edition {
+function getLatestVersion(config: CrlConfig, entries: CrlEntryCache, nowMs: number): CrlVersion {
   return {
-    through: entries.through,
+    lastOrdinal: entries.lastOrdinal,
     atSeconds: Math.floor(nowMs / 1000 / crlEpochSeconds) * crlEpochSeconds,
     generation: config.generation,
   };
 }
 
-function upTo(config: CrlConfig, entries: RevokedEntries, atSeconds: number): Edition {
-  return { through: entries.throughTime(atSeconds), atSeconds, generation: config.generation };
+function getVersionAt(config: CrlConfig, entries: CrlEntryCache, atSeconds: number): CrlVersion {
+  return { lastOrdinal: entries.getLastOrdinalAt(atSeconds), atSeconds, generation: config.generation };
 }
 
 /** Returns the start of the current interval or the time of the last forced rebuild, whichever is later. */
-function since({ changedAtMs }: CrlConfig, nowMs: number, intervalSeconds: number): number {
-  const begun = Math.floor(nowMs / 1000 / intervalSeconds) * intervalSeconds;
-  return Math.max(begun, Math.floor(changedAtMs / 1000));
+function getLastRebuildSeconds({ changedAtMs }: CrlConfig, nowMs: number, intervalSeconds: number): number {
+  const intervalStart = Math.floor(nowMs / 1000 / intervalSeconds) * intervalSeconds;
+  return Math.max(intervalStart, Math.floor(changedAtMs / 1000));
 }
 
 /**
@@ -56,10 +56,10 @@ function since({ changedAtMs }: CrlConfig, nowMs: number, intervalSeconds: numbe
  * with the same number differ only in their signature. A restore or recovery can decrease the counters, so its time,
  * `rollbackMs`, forms the most significant bytes.
  */
-export function editionNumber({ through, generation, atSeconds }: Edition, rollbackMs: number): Der {
+export function encodeCrlNumber({ lastOrdinal: through, generation, atSeconds }: CrlVersion, rollbackMs: number): Der {
   const bytes = Buffer.alloc(18);
   bytes.writeUIntBE(rollbackMs, 0, 6);
   bytes.writeBigUInt64BE(BigInt(through + generation), 6);
   bytes.writeUInt32BE(Math.floor(atSeconds / crlEpochSeconds), 14);
-  return integerOfBytes(bytes);
+  return integerFromBytes(bytes);
 }

@@ -7,69 +7,75 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField } from '@lockstep/contract/fields';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { writeCrl } from '@lockstep/x509/crl';
 import { crlNumber, deltaCrlIndicator, issuingDistributionPoint } from '@lockstep/x509/extensions';
 import { pem } from '@lockstep/x509/pem';
-import { crlConfigOf } from '../apply.ts';
-import { type FoundIssuer, findIssuer, noDefaultIssuer, signingKeyOf, urlsOf } from '../issuers/load-issuer.ts';
-import type { IssuerInPath } from '../certificates/issue-fields.ts';
+import { decodeCrlConfig } from '../apply.ts';
+import {
+  type ResolvedIssuer,
+  findIssuer,
+  noDefaultIssuerError,
+  getIssuerSigningKey,
+  resolveIssuerUrls,
+} from '../issuers/load-issuer.ts';
+import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { emptyReply } from '../certificates/read-certificates.ts';
 import { crlConfigKey, issuerKey } from '../keys.ts';
-import { crlShards } from '../limits.ts';
+import { crlShardCount } from '../limits.ts';
 import type { CrlConfig, PkiFact } from '../facts.generated.ts';
-import { settingsOf } from '../settings/crl-config.ts';
-import { completeEdition, deltaEdition, type Edition, editionNumber } from './crl-edition.ts';
-import { revocationAlgorithm } from './revocation-algorithm.ts';
-import { RevokedEntries, revocationCount } from './revoked-entries.ts';
-import { RevokedShards } from './revoked-shards.ts';
+import { getCrlSettings } from '../settings/crl-config.ts';
+import { getCompleteCrlVersion, getDeltaCrlVersion, type CrlVersion, encodeCrlNumber } from './crl-edition.ts';
+import { getRevocationAlgorithm } from './revocation-algorithm.ts';
+import { CrlEntryCache, getRevocationCount } from './revoked-entries.ts';
+import { CrlShardCache } from './revoked-shards.ts';
 
 type Kind = 'complete' | 'delta';
 /** A CRL kind or a shard number. A shard's CRL is complete for the certificates that refer to it. */
-type Scope = Kind | ShardInPath['shard'];
-type Read = (call: Call, values: IssuerInPath) => Promise<Decision<PkiFact>>;
+type Scope = Kind | ShardPathParams['shard'];
+type Read = (call: Call, values: IssuerPathParams) => Promise<Decision<PkiFact>>;
 
-export interface ShardInPath {
+export interface ShardPathParams {
   readonly shard: number;
 }
-export const shardInPath: { readonly shard: FieldSpec<number> } = {
-  shard: integerField({ required: true, max: crlShards - 1, description: 'CRL shard number' }),
+export const shardPathFields: { readonly shard: FieldSpec<number> } = {
+  shard: integerField({ required: true, max: crlShardCount - 1, description: 'CRL shard number' }),
 };
 
 export const readCrlDer = (kind: Kind): Read => {
   return async (call, { issuer_ref }) => {
-    const crl = await currentCrl(call, kind, issuer_ref ?? 'default');
-    return crl === undefined ? { reply: emptyReply } : derOf(crl);
+    const crl = await getCurrentCrl(call, kind, issuer_ref ?? 'default');
+    return crl === undefined ? { reply: emptyReply } : toDerResponse(crl);
   };
 };
 
 export const readCrlPem = (kind: Kind): Read => {
   return async (call, { issuer_ref }) => {
-    const crl = await currentCrl(call, kind, issuer_ref ?? 'default');
-    return crl === undefined ? { reply: emptyReply } : pemOf(crl);
+    const crl = await getCurrentCrl(call, kind, issuer_ref ?? 'default');
+    return crl === undefined ? { reply: emptyReply } : toPemResponse(crl);
   };
 };
 
-export async function readShardDer(call: Call, { issuer_ref, shard }: ShardValues): Promise<Decision<PkiFact>> {
-  return derOf(await shardCrl(call, issuer_ref, shard));
+export async function readCrlShardDer(call: Call, { issuer_ref, shard }: ShardValues): Promise<Decision<PkiFact>> {
+  return toDerResponse(await requireShardCrl(call, issuer_ref, shard));
 }
 
-export async function readShardPem(call: Call, { issuer_ref, shard }: ShardValues): Promise<Decision<PkiFact>> {
-  return pemOf(await shardCrl(call, issuer_ref, shard));
+export async function readCrlShardPem(call: Call, { issuer_ref, shard }: ShardValues): Promise<Decision<PkiFact>> {
+  return toPemResponse(await requireShardCrl(call, issuer_ref, shard));
 }
 
-type ShardValues = Required<IssuerInPath> & ShardInPath;
+type ShardValues = Required<IssuerPathParams> & ShardPathParams;
 
-async function shardCrl(call: Call, ref: string, shard: number): Promise<Crl> {
-  const crl = await currentCrl(call, shard, ref);
-  if (crl === undefined) throw noDefaultIssuer();
+async function requireShardCrl(call: Call, ref: string, shard: number): Promise<Crl> {
+  const crl = await getCurrentCrl(call, shard, ref);
+  if (crl === undefined) throw noDefaultIssuerError();
   return crl;
 }
 
-const derOf = ({ der }: Crl): Decision<PkiFact> => ({
+const toDerResponse = ({ der }: Crl): Decision<PkiFact> => ({
   reply: { raw: { contentType: 'application/pkix-crl', body: der } },
 });
-const pemOf = (crl: Crl): Decision<PkiFact> => ({
+const toPemResponse = (crl: Crl): Decision<PkiFact> => ({
   reply: { raw: { contentType: 'application/x-pem-file', body: crl.pem } },
 });
 
@@ -91,8 +97,8 @@ class Crl {
 /** Creates a handler that returns the default issuer's CRL as JSON, as `cert/crl` does. */
 export const readCrlJson = (kind: Kind): Read => {
   return async (call) => {
-    const crl = await currentCrl(call, kind, 'default');
-    if (crl === undefined) throw noDefaultIssuer();
+    const crl = await getCurrentCrl(call, kind, 'default');
+    if (crl === undefined) throw noDefaultIssuerError();
     const certificate = crl.pem.toString();
     return { reply: { data: { certificate, revocation_time: 0, revocation_time_rfc3339: '', issuer_id: '' } } };
   };
@@ -101,7 +107,7 @@ export const readCrlJson = (kind: Kind): Read => {
 /** Creates a handler that returns an issuer's CRL as JSON, as `issuer/:issuer_ref/crl` does. */
 export const readIssuerCrl = (kind: Kind): Read => {
   return async (call, { issuer_ref = 'default' }) => {
-    const crl = await currentCrl(call, kind, issuer_ref);
+    const crl = await getCurrentCrl(call, kind, issuer_ref);
     const found = findIssuer(call.state, issuer_ref);
     if (crl === undefined || found === undefined) throw new LockstepError('not-found', '');
     const { id, issuer } = found;
@@ -115,16 +121,16 @@ export function rotateCrl(_call: Call): Decision<PkiFact> {
 }
 
 /** A node's CRL cache for one issuer, valid until the issuer's record changes. */
-interface Kept {
-  readonly entries: RevokedEntries;
-  readonly shards: RevokedShards;
+interface CrlCache {
+  readonly entries: CrlEntryCache;
+  readonly shards: CrlShardCache;
   /** Latest signed CRL for each scope: complete, delta and each shard. */
-  readonly last: Map<Scope, { readonly edition: string; readonly crl: Promise<Crl> }>;
+  readonly last: Map<Scope, { readonly version: string; readonly crl: Promise<Crl> }>;
 }
-const noneKept = (): Kept => ({ entries: new RevokedEntries(), shards: new RevokedShards(), last: new Map() });
-const keptOf = memoise(() => ({ kept: noneKept(), rollbackMs: 0 }));
+const createCache = (): CrlCache => ({ entries: new CrlEntryCache(), shards: new CrlShardCache(), last: new Map() });
+const getCache = memoizeParser(() => ({ kept: createCache(), rollbackMs: 0 }));
 
-async function currentCrl(call: Call, scope: Scope, ref: string): Promise<Crl | undefined> {
+async function getCurrentCrl(call: Call, scope: Scope, ref: string): Promise<Crl | undefined> {
   const { state } = call;
   const found = findIssuer(state, ref);
   if (found === undefined && ref === 'default') return undefined;
@@ -133,43 +139,46 @@ async function currentCrl(call: Call, scope: Scope, ref: string): Promise<Crl | 
     throw new LockstepError('not-found', '');
   if (found.issuer.record.mayNotSignCrls)
     throw new LockstepError('failed-precondition', `issuer ${found.id} may not sign CRLs: its usage lacks crl-signing`);
-  const known = keptOf(bytes);
-  const count = revocationCount(state, found.id);
+  const cached = getCache(bytes);
+  const count = getRevocationCount(state, found.id);
   const isShard = typeof scope === 'number';
   const rollbackMs = call.cluster.rollback().timeMs;
   // Sequence numbers are reused after a rollback, so the cached entries are invalid even if the count has caught up.
-  if (known.rollbackMs !== rollbackMs || Math.max(known.kept.entries.through, known.kept.shards.through) > count) {
-    known.kept = noneKept();
-    known.rollbackMs = rollbackMs;
+  if (
+    cached.rollbackMs !== rollbackMs ||
+    Math.max(cached.kept.entries.lastOrdinal, cached.kept.shards.lastOrdinal) > count
+  ) {
+    cached.kept = createCache();
+    cached.rollbackMs = rollbackMs;
   }
-  const { kept } = known;
-  await (isShard ? kept.shards : kept.entries).catchUp(state, found.id, count);
-  const entries = isShard ? kept.shards.of(scope) : kept.entries;
+  const { kept: cache } = cached;
+  await (isShard ? cache.shards : cache.entries).catchUp(state, found.id, count);
+  const entries = isShard ? cache.shards.getShard(scope) : cache.entries;
   assert(entries !== undefined, 'the shard number must be in range');
-  return await makeCrl(call, found, { scope, entries, last: kept.last });
+  return await getOrSignCrl(call, found, { scope, entries, last: cache.last });
 }
 
 /** Returns the cached CRL or signs a new one. Concurrent readers share one signing operation. */
-function makeCrl(
+function getOrSignCrl(
   call: Call,
-  found: FoundIssuer,
-  { scope, entries, last }: Pick<Kept, 'entries' | 'last'> & { readonly scope: Scope },
+  found: ResolvedIssuer,
+  { scope, entries, last }: Pick<CrlCache, 'entries' | 'last'> & { readonly scope: Scope },
 ): Promise<Crl> {
   // Earlier builds ignore rollbacks, and all nodes must produce the same numbers.
   const rollbackMs = call.factVersion >= 4 ? call.cluster.rollback().timeMs : 0;
-  const stored = crlConfigOf(call.state.get(crlConfigKey));
+  const stored = decodeCrlConfig(call.state.get(crlConfigKey));
   // A rollback rebuilds the CRLs, so that thisUpdate does not go backwards either.
   const config = { ...stored, changedAtMs: Math.max(stored.changedAtMs, rollbackMs) };
-  const base = completeEdition(config, entries, call.now);
-  const delta = scope === 'delta' ? deltaEdition(config, entries, call.now) : undefined;
-  const places = typeof scope === 'number' ? placesOf(call.state, found, scope) : [];
-  const name = JSON.stringify([base, delta, places, rollbackMs]);
-  const known = last.get(scope);
-  if (known?.edition === name) return known.crl;
-  const crl = signList(call.state, found, { entries, config, base, delta, places, rollbackMs }).then(
+  const base = getCompleteCrlVersion(config, entries, call.now);
+  const delta = scope === 'delta' ? getDeltaCrlVersion(config, entries, call.now) : undefined;
+  const distributionPoints = typeof scope === 'number' ? getShardUrls(call.state, found, scope) : [];
+  const name = JSON.stringify([base, delta, distributionPoints, rollbackMs]);
+  const cached = last.get(scope);
+  if (cached?.version === name) return cached.crl;
+  const crl = signCrl(call.state, found, { entries, config, base, delta, distributionPoints, rollbackMs }).then(
     (der) => new Crl(der),
   );
-  last.set(scope, { edition: name, crl });
+  last.set(scope, { version: name, crl });
   crl.catch(() => last.delete(scope));
   return crl;
 }
@@ -178,25 +187,25 @@ function makeCrl(
  * Returns the distribution point URLs specific to a shard. They scope its CRL, so that another shard's CRL cannot be
  * substituted.
  */
-function placesOf(state: ReadableState, found: FoundIssuer, shard: number): readonly string[] {
-  const places = urlsOf(state, found, shard).crlDistributionPoints;
-  const others = new Set(urlsOf(state, found, (shard + 1) % crlShards).crlDistributionPoints);
-  const own = places.filter((place) => !others.has(place));
-  if (own.length > 0) return own;
+function getShardUrls(state: ReadableState, found: ResolvedIssuer, shard: number): readonly string[] {
+  const distributionPoints = resolveIssuerUrls(state, found, shard).crlDistributionPoints;
+  const others = new Set(resolveIssuerUrls(state, found, (shard + 1) % crlShardCount).crlDistributionPoints);
+  const shardUrls = distributionPoints.filter((url) => !others.has(url));
+  if (shardUrls.length > 0) return shardUrls;
   throw new LockstepError(
     'failed-precondition',
     `the CRL of issuer ${found.id} is not sharded: no crl_distribution_points with {{crl_shard}} are set for it`,
   );
 }
 
-interface List {
-  readonly entries: RevokedEntries;
+interface CrlParams {
+  readonly entries: CrlEntryCache;
   readonly config: CrlConfig;
-  readonly base: Edition;
+  readonly base: CrlVersion;
   /** Version of the delta CRL; undefined for a complete CRL. */
-  readonly delta: Edition | undefined;
+  readonly delta: CrlVersion | undefined;
   /** URLs of the shard; empty for an unsharded CRL. */
-  readonly places: readonly string[];
+  readonly distributionPoints: readonly string[];
   readonly rollbackMs: number;
 }
 
@@ -204,25 +213,25 @@ interface List {
  * Signs a CRL. An entry is dropped only after it has appeared in a CRL issued after the certificate's expiry (RFC 5280
  * §3.3).
  */
-async function signList(
+async function signCrl(
   state: ReadableState,
-  { issuer }: FoundIssuer,
-  { entries, config, base, delta, places, rollbackMs }: List,
+  { issuer }: ResolvedIssuer,
+  { entries, config, base, delta, distributionPoints, rollbackMs }: CrlParams,
 ): Promise<Buffer> {
-  const key = signingKeyOf(state, issuer);
-  const algorithm = revocationAlgorithm(issuer, key);
-  const edition = delta ?? base;
-  const endingFrom = edition.atSeconds - config.expirySeconds;
-  const after = delta === undefined ? 0 : base.through;
-  const listed = entries.slice({ after, through: edition.through, endingFrom });
-  const der = settingsOf(config).isDisabled ? Buffer.alloc(0) : listed.der;
+  const key = getIssuerSigningKey(state, issuer);
+  const algorithm = getRevocationAlgorithm(issuer, key);
+  const version = delta ?? base;
+  const notAfterSecondsMin = version.atSeconds - config.expirySeconds;
+  const after = delta === undefined ? 0 : base.lastOrdinal;
+  const listed = entries.slice({ after, lastOrdinal: version.lastOrdinal, notAfterSecondsMin });
+  const der = getCrlSettings(config).isDisabled ? Buffer.alloc(0) : listed.der;
   const thisUpdate = Math.max(
-    edition.atSeconds,
+    version.atSeconds,
     listed.lastRevokedAtSeconds,
     Math.floor(config.changedAtMs / 1000),
     issuer.certificate.notBeforeMs / 1000,
   );
-  entries.forgetEnded(endingFrom);
+  entries.compactExpired(notAfterSecondsMin);
   return await writeCrl(
     {
       issuer: issuer.certificate.subject,
@@ -231,9 +240,9 @@ async function signList(
       entries: der,
       extensions: [
         issuer.authorityKeyId,
-        crlNumber(editionNumber(edition, rollbackMs)),
-        ...(delta === undefined ? [] : [deltaCrlIndicator(editionNumber(base, rollbackMs))]),
-        ...(places.length === 0 ? [] : [issuingDistributionPoint(places)]),
+        crlNumber(encodeCrlNumber(version, rollbackMs)),
+        ...(delta === undefined ? [] : [deltaCrlIndicator(encodeCrlNumber(base, rollbackMs))]),
+        ...(distributionPoints.length === 0 ? [] : [issuingDistributionPoint(distributionPoints)]),
       ],
     },
     key,

@@ -1,15 +1,22 @@
 import { X509Certificate } from 'node:crypto';
-import type { TriedEngine } from '@lockstep/contract/try-engine';
+import type { EngineHarness } from '@lockstep/contract/try-engine';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { issue, type Raw, type TrialPki, textOf, trialPki, webRole } from '../trial-pki.fixture.ts';
+import {
+  issue,
+  type RawFields,
+  type TestPkiMount,
+  getString,
+  createTestPkiMount,
+  webRole,
+} from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
+let mount: TestPkiMount;
 beforeEach(async () => {
-  mount = await trialPki();
+  mount = await createTestPkiMount();
 });
 
-const serialOf = (values: Raw): string => textOf(values, 'serial_number');
-async function revocation(engine: TriedEngine, serial: string): Promise<unknown> {
+const getSerial = (values: RawFields): string => getString(values, 'serial_number');
+async function readRevocationTime(engine: EngineHarness, serial: string): Promise<unknown> {
   return (await engine.request('read', `cert/${serial}`)).data?.['revocation_time'];
 }
 
@@ -39,14 +46,14 @@ describe('rejects a revocation', () => {
   });
 
   test('of the issuer itself', async () => {
-    await expect(mount.request('write', 'revoke', { serial_number: serialOf(mount.root) })).rejects.toThrow(
+    await expect(mount.request('write', 'revoke', { serial_number: getSerial(mount.root) })).rejects.toThrow(
       /^adding issuer \(id: .*\) to its own CRL is not allowed$/,
     );
   });
 
   test('of a certificate from another CA with the same name', async () => {
-    const twin = await trialPki();
-    const { certificate } = await issue(twin, { common_name: 'a.example.com' });
+    const otherMount = await createTestPkiMount();
+    const { certificate } = await issue(otherMount, { common_name: 'a.example.com' });
     await expect(mount.request('write', 'revoke', { certificate })).rejects.toThrow(
       'no issuer of this mount has signed it',
     );
@@ -64,19 +71,19 @@ describe('rejects a revocation', () => {
 describe('a revocation', () => {
   test('uses the log’s time and is idempotent', async () => {
     const made = await issue(mount, { common_name: 'a.example.com' });
-    expect(await revocation(mount, serialOf(made))).toBe(0);
+    expect(await readRevocationTime(mount, getSerial(made))).toBe(0);
     mount.advance(90_500);
     const seconds = Math.floor(mount.nowMs() / 1000);
-    const first = await mount.request('write', 'revoke', { serial_number: serialOf(made) });
+    const first = await mount.request('write', 'revoke', { serial_number: getSerial(made) });
     expect(first.data).toEqual({
       revocation_time: seconds,
       revocation_time_rfc3339: '2026-01-01T00:01:30Z',
       state: 'revoked',
     });
     mount.advance(60_000);
-    expect(await mount.request('write', 'revoke', { serial_number: serialOf(made) })).toEqual(first);
-    expect(await revocation(mount, serialOf(made))).toBe(seconds);
-    expect((await mount.request('list', 'certs/revoked')).data?.['keys']).toEqual([serialOf(made)]);
+    expect(await mount.request('write', 'revoke', { serial_number: getSerial(made) })).toEqual(first);
+    expect(await readRevocationTime(mount, getSerial(made))).toBe(seconds);
+    expect((await mount.request('list', 'certs/revoked')).data?.['keys']).toEqual([getSerial(made)]);
   });
 
   test.each([
@@ -85,25 +92,27 @@ describe('a revocation', () => {
     ['no separators', (serial: string) => serial.replaceAll(':', '')],
   ])('accepts a serial with %s', async (_, form) => {
     const made = await issue(mount, { common_name: 'a.example.com' });
-    await mount.request('write', 'revoke', { serial_number: form(serialOf(made)) });
-    expect(await revocation(mount, form(serialOf(made)))).not.toBe(0);
+    await mount.request('write', 'revoke', { serial_number: form(getSerial(made)) });
+    expect(await readRevocationTime(mount, form(getSerial(made)))).not.toBe(0);
   });
 
   test('accepts the certificate instead of its serial', async () => {
     const made = await issue(mount, { common_name: 'a.example.com' });
     await mount.request('write', 'revoke', { certificate: made['certificate'] });
-    expect(await revocation(mount, serialOf(made))).not.toBe(0);
+    expect(await readRevocationTime(mount, getSerial(made))).not.toBe(0);
   });
 
   test.each(['ec', 'ed25519', 'rsa'])(
     'accepts and stores an unstored certificate from an issuer of type %s',
     async (key_type) => {
-      const own = await trialPki({ root: { key_type }, role: webRole({ no_store: true }) });
-      const made = await issue(own, { common_name: 'a.example.com' });
-      await expect(own.request('read', `cert/${serialOf(made)}`)).rejects.toMatchObject({ code: 'not-found' });
-      await own.request('write', 'revoke', { certificate: made['certificate'] });
-      expect((await own.request('read', `cert/${serialOf(made)}`)).data?.['certificate']).toBe(made['certificate']);
-      expect(await revocation(own, serialOf(made))).not.toBe(0);
+      const freshMount = await createTestPkiMount({ root: { key_type }, role: webRole({ no_store: true }) });
+      const made = await issue(freshMount, { common_name: 'a.example.com' });
+      await expect(freshMount.request('read', `cert/${getSerial(made)}`)).rejects.toMatchObject({ code: 'not-found' });
+      await freshMount.request('write', 'revoke', { certificate: made['certificate'] });
+      expect((await freshMount.request('read', `cert/${getSerial(made)}`)).data?.['certificate']).toBe(
+        made['certificate'],
+      );
+      expect(await readRevocationTime(freshMount, getSerial(made))).not.toBe(0);
     },
   );
 });
@@ -111,7 +120,7 @@ describe('a revocation', () => {
 describe('certificates are read', () => {
   test('as JSON, DER and PEM', async () => {
     const made = await issue(mount, { common_name: 'a.example.com' });
-    const serial = serialOf(made).replaceAll(':', '-');
+    const serial = getSerial(made).replaceAll(':', '-');
     const der = await mount.request('read', `cert/${serial}/raw`);
     const pem = await mount.request('read', `cert/${serial}/raw/pem`);
     expect(der.raw?.contentType).toBe('application/pkix-cert');
@@ -130,8 +139,8 @@ describe('certificates are read', () => {
   });
 
   test('as a paginated list', async () => {
-    const serials = [serialOf(mount.root)];
-    for (let i = 0; i < 4; i++) serials.push(serialOf(await issue(mount, { common_name: 'a.example.com' })));
+    const serials = [getSerial(mount.root)];
+    for (let i = 0; i < 4; i++) serials.push(getSerial(await issue(mount, { common_name: 'a.example.com' })));
     serials.sort();
     expect((await mount.request('list', 'certs')).data?.['keys']).toEqual(serials);
     const first = await mount.request('list', 'certs', { limit: 2 });

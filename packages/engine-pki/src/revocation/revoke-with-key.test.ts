@@ -1,18 +1,25 @@
 import { createPublicKey } from 'node:crypto';
 import { dsaPrivateKey, forgePrivateKey } from '@lockstep/x509/hostile-keys.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { issue, type Raw, textOf, type TrialPki, trialPki, webRole } from '../trial-pki.fixture.ts';
+import {
+  issue,
+  type RawFields,
+  getString,
+  type TestPkiMount,
+  createTestPkiMount,
+  webRole,
+} from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
-let leaf: Raw;
-let other: Raw;
+let mount: TestPkiMount;
+let leaf: RawFields;
+let other: RawFields;
 beforeAll(async () => {
-  mount = await trialPki({ role: { key_type: 'ec' } });
+  mount = await createTestPkiMount({ role: { key_type: 'ec' } });
   leaf = await issue(mount, { common_name: 'a.example.com' });
   other = await issue(mount, { common_name: 'b.example.com' });
 });
 
-const revoke = async (fields: Raw): Promise<Raw> =>
+const revoke = async (fields: RawFields): Promise<RawFields> =>
   (await mount.request('write', 'revoke-with-key', fields)).data ?? {};
 
 describe('revoke-with-key', () => {
@@ -34,10 +41,10 @@ describe('revoke-with-key', () => {
   test('reports an invalid key without echoing it', async () => {
     const { serial_number } = other;
     await expect(revoke({ serial_number })).rejects.toThrow('private_key is required');
-    const private_key = textOf(other, 'private_key').replace('MHc', 'MHd');
-    const refusal = await revoke({ serial_number, private_key }).catch((error: unknown) => String(error));
-    expect(refusal).toContain('unable to parse provided private key');
-    expect(refusal).not.toContain(private_key.slice(40, 60));
+    const private_key = getString(other, 'private_key').replace('MHc', 'MHd');
+    const message = await revoke({ serial_number, private_key }).catch((error: unknown) => String(error));
+    expect(message).toContain('unable to parse provided private key');
+    expect(message).not.toContain(private_key.slice(40, 60));
   });
 });
 

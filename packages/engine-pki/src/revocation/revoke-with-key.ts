@@ -7,7 +7,7 @@ import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import { certificateKey } from '../keys.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
-import { revocation, revokedBy, revokeFields, type RevokeValues } from './revoke-certificate.ts';
+import { decideRevocation, resolveRevocationRequest, revokeFields, type RevokeValues } from './revoke-certificate.ts';
 
 export interface RevokeWithKeyValues extends RevokeValues {
   readonly private_key: string;
@@ -17,7 +17,7 @@ export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyValues]: F
   private_key: textField({
     required: true,
     max: certificateTextMax,
-    description: 'the certificate\'s PEM-encoded private key, as proof of possession',
+    description: "the certificate's PEM-encoded private key, as proof of possession",
   }),
 };
 
@@ -26,19 +26,19 @@ export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyValues]: F
  * `revoke`.
  */
 export async function revokeWithKey(call: Call, values: RevokeWithKeyValues): Promise<Decision<PkiFact>> {
-  const revoked = await revokedBy(call, values);
+  const revoked = await resolveRevocationRequest(call, values);
   const stored = call.state.get(certificateKey(revoked.serial));
   const der = revoked.certificate ?? (stored === undefined ? undefined : certificateCodec.decode(stored).certificate);
-  if (der === undefined || !isKeyOf(values.private_key, der))
+  if (der === undefined || !isMatchingKey(values.private_key, der))
     throw new LockstepError('invalid-input', 'provided private key does not match the certificate to revoke');
-  return revocation(call, revoked);
+  return decideRevocation(call, revoked);
 }
 
-function isKeyOf(pem: string, certificate: Uint8Array): boolean {
+function isMatchingKey(pem: string, certificate: Uint8Array): boolean {
   const { spki } = parseCertificate(certificate, 'certificate').publicKey;
   try {
-    const proven = extractPublicKey(parseUntrustedPrivateKey(pem, 'private_key'));
-    return proven.export({ type: 'spki', format: 'der' }).equals(spki);
+    const publicKey = extractPublicKey(parseUntrustedPrivateKey(pem, 'private_key'));
+    return publicKey.export({ type: 'spki', format: 'der' }).equals(spki);
   } catch (cause) {
     if (!(cause instanceof LockstepError)) throw cause;
     throw new LockstepError('invalid-input', `unable to parse provided private key: ${cause.message}`, { cause });

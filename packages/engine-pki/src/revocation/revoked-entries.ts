@@ -1,37 +1,43 @@
 import { readCounter } from '@lockstep/contract/counter';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
-import { encode, integerOfBytes, sequence, time } from '@lockstep/x509/der';
-import { type Revocation, revocationOf, revocationsKey, revokedFrom, revokedOfIssuer } from '../keys.ts';
-import { crlEntriesMax, crlPage, scanPage } from '../limits.ts';
+import { encode, integerFromBytes, sequence, time } from '@lockstep/x509/der';
+import {
+  type Revocation,
+  parseRevocationKey,
+  revocationCountKey,
+  revocationStartKey,
+  issuerRevocationsPrefix,
+} from '../keys.ts';
+import { crlEntriesMax, crlPageSize, crlCompactionEntriesMin } from '../limits.ts';
 
 /**
  * Caches an issuer's encoded CRL entries, so that a read scans only new revocations. Ordinals follow log order and
  * track progress, which stops concurrent readers from adding an entry twice. Tidy leaves gaps in the ordinals.
  */
-export class RevokedEntries {
+export class CrlEntryCache {
   #bytes: Buffer = Buffer.alloc(4096);
   #length = 0;
   #entries: Entry[] = [];
   #firstNotAfter = Number.POSITIVE_INFINITY;
   readonly #entriesMax: number;
   /** Highest revocation ordinal scanned so far. */
-  #through = 0;
+  #lastOrdinal = 0;
 
   constructor(entriesMax: number = crlEntriesMax) {
     this.#entriesMax = entriesMax;
   }
 
-  get through(): number {
-    return this.#through;
+  get lastOrdinal(): number {
+    return this.#lastOrdinal;
   }
 
   /** Loads revocations up to ordinal `count`. Throws if they exceed the CRL entry limit. */
   async catchUp(state: ReadableState, issuerId: string, count: number): Promise<void> {
-    while (this.#through < count) {
-      const found = await revocationsFrom(state, issuerId, this.#through + 1);
-      for (const revocation of found) this.fold(revocation, count);
-      if (found.length < crlPage) this.reach(count);
+    while (this.#lastOrdinal < count) {
+      const found = await readRevocationPage(state, issuerId, this.#lastOrdinal + 1);
+      for (const revocation of found) this.add(revocation, count);
+      if (found.length < crlPageSize) this.advanceTo(count);
       if (this.#entries.length > this.#entriesMax)
         throw new LockstepError(
           'failed-precondition',
@@ -41,21 +47,21 @@ export class RevokedEntries {
   }
 
   /** Marks all revocations up to ordinal `count` as loaded. */
-  reach(count: number): void {
-    this.#through = Math.max(this.#through, count);
+  advanceTo(count: number): void {
+    this.#lastOrdinal = Math.max(this.#lastOrdinal, count);
   }
 
   /** Adds a revocation unless it is already cached or beyond ordinal `count`. Calls must be in ordinal order. */
-  fold(revocation: Revocation, count: number): void {
+  add(revocation: Revocation, count: number): void {
     const { ordinal, revokedAtSeconds, notAfterSeconds } = revocation;
-    if (ordinal <= this.#through || ordinal > count) return;
+    if (ordinal <= this.#lastOrdinal || ordinal > count) return;
     const last = this.#entries.at(-1);
     assert(last === undefined || last.revokedAtSeconds <= revokedAtSeconds, "the log's time never goes back");
-    const serial = integerOfBytes(Buffer.from(revocation.serial, 'hex'));
+    const serial = integerFromBytes(Buffer.from(revocation.serial, 'hex'));
     this.#append(encode(sequence(serial, time(revokedAtSeconds * 1000))));
     this.#entries.push({ end: this.#length, ordinal, revokedAtSeconds, notAfterSeconds });
     this.#firstNotAfter = Math.min(this.#firstNotAfter, notAfterSeconds);
-    this.#through = ordinal;
+    this.#lastOrdinal = ordinal;
   }
 
   #append(entry: Buffer): void {
@@ -69,7 +75,7 @@ export class RevokedEntries {
   }
 
   /** Returns the ordinal of the last revocation at or before `seconds`, or 0 if there is none. */
-  throughTime(seconds: number): number {
+  getLastOrdinalAt(seconds: number): number {
     const count = this.#countWhile((entry) => entry.revokedAtSeconds <= seconds);
     return this.#entries[count - 1]?.ordinal ?? 0;
   }
@@ -78,12 +84,12 @@ export class RevokedEntries {
    * Counts the leading entries that satisfy the predicate, by binary search. Entries are sorted by both ordinal and
    * time.
    */
-  #countWhile(isSo: (entry: Entry) => boolean): number {
+  #countWhile(predicate: (entry: Entry) => boolean): number {
     let [low, high] = [0, this.#entries.length];
     while (low < high) {
       const middle = (low + high) >> 1;
       const entry = this.#entries[middle];
-      if (entry !== undefined && isSo(entry)) low = middle + 1;
+      if (entry !== undefined && predicate(entry)) low = middle + 1;
       else high = middle;
     }
     return low;
@@ -93,7 +99,10 @@ export class RevokedEntries {
    * Returns the concatenated DER of entries with ordinals in (`after`, `lastOrdinal`], omitting certificates that
    * expire before `notAfterSecondsMin`.
    */
-  slice({ after, through, endingFrom }: EntryRange): { readonly der: Buffer; readonly lastRevokedAtSeconds: number } {
+  slice({ after, lastOrdinal: through, notAfterSecondsMin: endingFrom }: CrlEntryRange): {
+    readonly der: Buffer;
+    readonly lastRevokedAtSeconds: number;
+  } {
     const first = this.#countWhile(({ ordinal }) => ordinal <= after);
     const end = this.#countWhile(({ ordinal }) => ordinal <= through);
     const lastRevokedAtSeconds = end > first ? (this.#entries[end - 1]?.revokedAtSeconds ?? 0) : 0;
@@ -111,8 +120,8 @@ export class RevokedEntries {
   }
 
   /** Drops entries that expire before `seconds`, once they make up at least half of the cache. */
-  forgetEnded(seconds: number): void {
-    if (this.#firstNotAfter >= seconds || this.#entries.length < scanPage) return;
+  compactExpired(seconds: number): void {
+    if (this.#firstNotAfter >= seconds || this.#entries.length < crlCompactionEntriesMin) return;
     const isKept = ({ notAfterSeconds }: Entry): boolean => notAfterSeconds >= seconds;
     const keptCount = this.#entries.reduce((sum, entry) => sum + Number(isKept(entry)), 0);
     if (keptCount * 2 > this.#entries.length) return;
@@ -141,23 +150,27 @@ interface Entry {
   readonly notAfterSeconds: number;
 }
 
-export interface EntryRange {
+export interface CrlEntryRange {
   readonly after: number;
-  readonly through: number;
-  readonly endingFrom: number;
+  readonly lastOrdinal: number;
+  readonly notAfterSecondsMin: number;
 }
 
 /** Reads one page of an issuer's revocations, starting at `ordinal`. */
-export async function revocationsFrom(
+export async function readRevocationPage(
   state: ReadableState,
   issuerId: string,
   ordinal: number,
 ): Promise<readonly Revocation[]> {
-  const range = { prefix: revokedOfIssuer(issuerId), from: revokedFrom(issuerId, ordinal), limit: crlPage };
-  return (await state.keys(range)).map(revocationOf);
+  const range = {
+    prefix: issuerRevocationsPrefix(issuerId),
+    from: revocationStartKey(issuerId, ordinal),
+    limit: crlPageSize,
+  };
+  return (await state.keys(range)).map(parseRevocationKey);
 }
 
 /** Returns the total number of revocations ever recorded for an issuer. */
-export function revocationCount(state: ReadableState, issuerId: string): number {
-  return readCounter(state.get(revocationsKey(issuerId)));
+export function getRevocationCount(state: ReadableState, issuerId: string): number {
+  return readCounter(state.get(revocationCountKey(issuerId)));
 }

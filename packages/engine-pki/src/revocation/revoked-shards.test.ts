@@ -2,63 +2,64 @@ import '@lockstep/x509/reflect.fixture';
 import { hasOpenssl, openssl } from '@lockstep/x509/trial-csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeEach, expect, test } from 'vitest';
-import { crlShards } from '../limits.ts';
-import { issue, type TrialPki, textOf, trialPki } from '../trial-pki.fixture.ts';
-import { shardOf } from './revoked-shards.ts';
+import { crlShardCount } from '../limits.ts';
+import { issue, type TestPkiMount, getString, createTestPkiMount } from '../trial-pki.fixture.ts';
+import { getCrlShard } from './revoked-shards.ts';
 
-const place = 'http://crl.example.com/issuer/{{issuer_id}}/crl/shard/{{crl_shard}}/der';
+const urlTemplate = 'http://crl.example.com/issuer/{{issuer_id}}/crl/shard/{{crl_shard}}/der';
 
-let mount: TrialPki;
+let mount: TestPkiMount;
 beforeEach(async () => {
-  mount = await trialPki({ startMs: Date.now() });
-  await mount.request('write', 'config/urls', { enable_templating: true, crl_distribution_points: place });
+  mount = await createTestPkiMount({ startMs: Date.now() });
+  await mount.request('write', 'config/urls', { enable_templating: true, crl_distribution_points: urlTemplate });
 });
 
-async function leaf(): Promise<{ readonly pem: string; readonly serial: string; readonly shard: number }> {
+async function issueLeaf(): Promise<{ readonly pem: string; readonly serial: string; readonly shard: number }> {
   const issued = await issue(mount, { common_name: 'a.example.com' });
-  const serial = textOf(issued, 'serial_number');
-  return { pem: textOf(issued, 'certificate'), serial, shard: shardOf(serial.replaceAll(':', '')) };
+  const serial = getString(issued, 'serial_number');
+  return { pem: getString(issued, 'certificate'), serial, shard: getCrlShard(serial.replaceAll(':', '')) };
 }
 
-async function listOf(shard: number): Promise<string> {
+async function readShard(shard: number): Promise<string> {
   const { raw } = await mount.request('read', `issuer/default/crl/shard/${shard}/pem`);
   return Buffer.from(raw?.body ?? []).toString();
 }
 
-const entriesOf = (crl: string): readonly string[] => new x509.X509Crl(crl).entries.map((entry) => entry.serialNumber);
+const listSerials = (crl: string): readonly string[] =>
+  new x509.X509Crl(crl).entries.map((entry) => entry.serialNumber);
 
 test('a revoked certificate appears only in the shard that its distribution point names', async () => {
-  const { pem, serial, shard } = await leaf();
+  const { pem, serial, shard } = await issueLeaf();
   const points = new x509.X509Certificate(pem).getExtension(x509.CRLDistributionPointsExtension);
   const id = String(mount.root['issuer_id']);
   expect(points?.distributionPoints[0]?.distributionPoint?.fullName?.[0]?.uniformResourceIdentifier).toBe(
     `http://crl.example.com/issuer/${id}/crl/shard/${shard}/der`,
   );
-  expect(entriesOf(await listOf(shard))).toEqual([]);
+  expect(listSerials(await readShard(shard))).toEqual([]);
   await mount.request('write', 'revoke', { serial_number: serial });
-  const lists = await Promise.all(Array.from({ length: crlShards }, (_, at) => listOf(at)));
-  expect(lists.map((crl) => entriesOf(crl).length).reduce((sum, count) => sum + count, 0)).toBe(1);
-  expect(entriesOf(lists[shard] ?? '')).toEqual([serial.replaceAll(':', '')]);
+  const crls = await Promise.all(Array.from({ length: crlShardCount }, (_, at) => readShard(at)));
+  expect(crls.map((crl) => listSerials(crl).length).reduce((sum, count) => sum + count, 0)).toBe(1);
+  expect(listSerials(crls[shard] ?? '')).toEqual([serial.replaceAll(':', '')]);
 });
 
 test('OpenSSL accepts only the certificate’s own shard', async ({ skip }) => {
   if (!hasOpenssl) skip('openssl is not installed');
-  const [good, bad] = [await leaf(), await leaf()];
+  const [good, bad] = [await issueLeaf(), await issueLeaf()];
   await mount.request('write', 'revoke', { serial_number: bad.serial });
-  const root = textOf(mount.root, 'certificate');
-  const verify = async (of: typeof good, shard: number): Promise<string> => {
-    const files = { 'r.pem': root, 'l.pem': of.pem, 'c.pem': await listOf(shard) };
+  const root = getString(mount.root, 'certificate');
+  const verify = async (certificate: typeof good, shard: number): Promise<string> => {
+    const files = { 'r.pem': root, 'l.pem': certificate.pem, 'c.pem': await readShard(shard) };
     return openssl(['verify', '-crl_check', '-CAfile', 'r.pem', '-CRLfile', 'c.pem', 'l.pem'], files).output;
   };
   expect(await verify(good, good.shard)).toContain('l.pem: OK');
   expect(await verify(bad, bad.shard)).toContain('certificate revoked');
-  expect(await verify(bad, (bad.shard + 1) % crlShards)).toContain('different CRL scope');
+  expect(await verify(bad, (bad.shard + 1) % crlShardCount)).toContain('different CRL scope');
 });
 
 test('rejects a shard that is out of range or not configured', async () => {
-  await expect(listOf(crlShards)).rejects.toThrow(`shard must be from 0 to ${crlShards - 1}`);
+  await expect(readShard(crlShardCount)).rejects.toThrow(`shard must be from 0 to ${crlShardCount - 1}`);
   await mount.request('write', 'config/urls', { crl_distribution_points: 'http://crl.example.com/all' });
-  await expect(listOf(1)).rejects.toThrow('no crl_distribution_points with {{crl_shard}} are set');
-  const delta = { delta_crl_distribution_points: place };
+  await expect(readShard(1)).rejects.toThrow('no crl_distribution_points with {{crl_shard}} are set');
+  const delta = { delta_crl_distribution_points: urlTemplate };
   await expect(mount.request('write', 'config/urls', delta)).rejects.toThrow('{{crl_shard}}, which is not known');
 });

@@ -5,27 +5,27 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, integerField, isObject, textField } from '@lockstep/contract/fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { type CrlEntry, readCrl, writeCrl } from '@lockstep/x509/crl';
-import { encode, integer, integerOfBytes, sequence, time } from '@lockstep/x509/der';
+import { encode, integer, integerFromBytes, sequence, time } from '@lockstep/x509/der';
 import { crlNumber, deltaCrlIndicator } from '@lockstep/x509/extensions';
-import { publicKeyOf } from '@lockstep/x509/parse-certificate';
+import { getCertificatePublicKey } from '@lockstep/x509/parse-certificate';
 import { derFromPem, pem } from '@lockstep/x509/pem';
 import { parseSerial } from '@lockstep/x509/serials';
-import { algorithmOf, isSignature } from '@lockstep/x509/sign-der';
-import { existingIssuer } from '../issuers/read-issuers.ts';
-import { type FoundIssuer, signingKeyOf } from '../issuers/load-issuer.ts';
-import type { IssuerInPath } from '../certificates/issue-fields.ts';
+import { findSignatureAlgorithm, verifySignature } from '@lockstep/x509/sign-der';
+import { requireExistingIssuer } from '../issuers/read-issuers.ts';
+import { type ResolvedIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
+import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { parseTime } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
-import { crlExpirySecondsDefault, joinedCrlBytesMax, joinedCrlsMax, signedEntriesMax } from '../limits.ts';
-import { revocationAlgorithm } from './revocation-algorithm.ts';
+import { crlExpirySecondsDefault, mergedCrlBytesMax, mergedCrlsMax, signedCrlEntriesMax } from '../limits.ts';
+import { getRevocationAlgorithm } from './revocation-algorithm.ts';
 
-interface ListValues {
+interface CrlValues {
   readonly crl_number: number;
   readonly delta_crl_base_number: number;
   readonly next_update: number;
   readonly format: string;
 }
-const listFields: { readonly [K in keyof ListValues]: FieldSpec<ListValues[K]> } = {
+const crlFields: { readonly [K in keyof CrlValues]: FieldSpec<CrlValues[K]> } = {
   crl_number: integerField({ default: 0, description: 'CRL number, which should exceed all earlier ones' }),
   delta_crl_base_number: integerField({
     default: -1,
@@ -37,7 +37,7 @@ const listFields: { readonly [K in keyof ListValues]: FieldSpec<ListValues[K]> }
 };
 
 type Objects = readonly { readonly [name: string]: unknown }[];
-const texts = (description: string, max: number): FieldSpec<readonly string[]> => ({
+const stringListField = (description: string, max: number): FieldSpec<readonly string[]> => ({
   type: 'list',
   description,
   isRequired: true,
@@ -51,50 +51,51 @@ const texts = (description: string, max: number): FieldSpec<readonly string[]> =
   },
 });
 
-export interface ResignValues extends ListValues {
+export interface ResignCrlsValues extends CrlValues {
   readonly crls: readonly string[];
 }
-export const resignFields: { readonly [K in keyof ResignValues]: FieldSpec<ResignValues[K]> } = {
-  ...listFields,
-  crls: texts('PEM-encoded CRLs signed by this issuer', joinedCrlsMax),
+export const resignCrlsFields: { readonly [K in keyof ResignCrlsValues]: FieldSpec<ResignCrlsValues[K]> } = {
+  ...crlFields,
+  crls: stringListField('PEM-encoded CRLs signed by this issuer', mergedCrlsMax),
 };
 
 /** Merges CRLs and signs the result. A duplicate entry keeps its earliest revocation time. */
 export async function resignCrls(
   call: Call,
-  values: ResignValues & Required<IssuerInPath>,
+  values: ResignCrlsValues & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
-  const found = existingIssuer(call, values.issuer_ref);
+  const found = requireExistingIssuer(call, values.issuer_ref);
   const entries = new Map<string, CrlEntry>();
-  for (const listed of await mapYielding(values.crls, (text) => entriesOf(text, found))) {
+  for (const listed of await mapYielding(values.crls, (text) => parseVerifiedEntries(text, found))) {
     for (const entry of listed) {
-      const known = entries.get(entry.serial);
-      if (known === undefined || entry.revokedAtMs < known.revokedAtMs) entries.set(entry.serial, entry);
+      const existing = entries.get(entry.serial);
+      if (existing === undefined || entry.revokedAtMs < existing.revokedAtMs) entries.set(entry.serial, entry);
     }
   }
-  return await signedList(call, found, values, Buffer.concat([...entries.values()].map(({ der }) => der)));
+  return await signCrl(call, found, values, Buffer.concat([...entries.values()].map(({ der }) => der)));
 }
 
 /** Returns the entries of a PEM CRL. Throws unless this issuer signed it. */
-function entriesOf(text: string, { issuer }: FoundIssuer): readonly CrlEntry[] {
-  const der = derFromPem(text, { field: 'crls', labels: ['X509 CRL'], bytesMax: joinedCrlBytesMax });
+function parseVerifiedEntries(text: string, { issuer }: ResolvedIssuer): readonly CrlEntry[] {
+  const der = derFromPem(text, { field: 'crls', labels: ['X509 CRL'], bytesMax: mergedCrlBytesMax });
   const crl = readCrl(der, 'crls');
-  const algorithm = algorithmOf(crl.algorithm);
-  const key = publicKeyOf(issuer.certificate, 'issuer');
-  const isOurs =
+  const algorithm = findSignatureAlgorithm(crl.algorithm);
+  const key = getCertificatePublicKey(issuer.certificate, 'issuer');
+  const isSignedByIssuer =
     Buffer.compare(crl.issuer, issuer.certificate.subject) === 0 &&
     algorithm?.type === issuer.certificate.publicKey.type &&
-    isSignature(crl.signature, { over: crl.tbs, key, algorithm });
-  if (!isOurs) throw new LockstepError('invalid-input', 'crls contains a CRL that this issuer has not signed');
+    verifySignature(crl.signature, { message: crl.tbs, key, algorithm });
+  if (!isSignedByIssuer)
+    throw new LockstepError('invalid-input', 'crls contains a CRL that this issuer has not signed');
   return crl.entries;
 }
 
-export interface SignListValues extends ListValues {
+export interface SignCrlValues extends CrlValues {
   readonly revoked_certs: Objects;
   readonly extensions: Objects;
 }
-export const signListFields: { readonly [K in keyof SignListValues]: FieldSpec<SignListValues[K]> } = {
-  ...listFields,
+export const signCrlFields: { readonly [K in keyof SignCrlValues]: FieldSpec<SignCrlValues[K]> } = {
+  ...crlFields,
   extensions: {
     type: 'list',
     description: 'not supported: must be empty',
@@ -111,8 +112,8 @@ export const signListFields: { readonly [K in keyof SignListValues]: FieldSpec<S
     isRequired: false,
     initial: [],
     parse: (name, raw) => {
-      if (!Array.isArray(raw) || raw.length > signedEntriesMax || !raw.every(isObject))
-        throw fieldError(name, `must be a list of at most ${signedEntriesMax} objects`);
+      if (!Array.isArray(raw) || raw.length > signedCrlEntriesMax || !raw.every(isObject))
+        throw fieldError(name, `must be a list of at most ${signedCrlEntriesMax} objects`);
       return raw;
     },
   },
@@ -124,33 +125,38 @@ export const signListFields: { readonly [K in keyof SignListValues]: FieldSpec<S
  */
 export async function signRevocationList(
   call: Call,
-  values: SignListValues & Required<IssuerInPath>,
+  values: SignCrlValues & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
-  const found = existingIssuer(call, values.issuer_ref);
-  const entries = await mapYielding(values.revoked_certs.entries(), ([place, entry]) => {
+  const found = requireExistingIssuer(call, values.issuer_ref);
+  const entries = await mapYielding(values.revoked_certs.entries(), ([index, entry]) => {
     const { serial_number: serial, revocation_time: at } = entry;
-    const what = (field: string): string => `${field} from entry ${place}`;
-    if (typeof serial !== 'string') throw fieldError('revoked_certs', `lacks the ${what('serial_number')}`);
+    const label = (field: string): string => `${field} from entry ${index}`;
+    if (typeof serial !== 'string') throw fieldError('revoked_certs', `lacks the ${label('serial_number')}`);
     if (typeof at !== 'string' && typeof at !== 'number')
-      throw fieldError('revoked_certs', `lacks the ${what('revocation_time')}`);
+      throw fieldError('revoked_certs', `lacks the ${label('revocation_time')}`);
     const ms =
       typeof at === 'number'
-        ? parseDuration(what('revocation_time'), at) * 1000
-        : parseTime(what('revocation_time'), at);
-    return encode(sequence(integerOfBytes(Buffer.from(parseSerial(what('serial_number'), serial), 'hex')), time(ms)));
+        ? parseDuration(label('revocation_time'), at) * 1000
+        : parseTime(label('revocation_time'), at);
+    return encode(
+      sequence(integerFromBytes(Buffer.from(parseSerial(label('serial_number'), serial), 'hex')), time(ms)),
+    );
   });
-  return await signedList(call, found, values, Buffer.concat(entries));
+  return await signCrl(call, found, values, Buffer.concat(entries));
 }
 
-async function signedList(
+async function signCrl(
   call: Call,
-  { issuer, expects }: FoundIssuer,
-  values: ListValues,
+  { issuer, expects }: ResolvedIssuer,
+  values: CrlValues,
   entries: Uint8Array,
 ): Promise<Decision<PkiFact>> {
   if (issuer.record.keyId === '' || issuer.record.mayNotSignCrls)
-    throw new LockstepError('failed-precondition', 'the issuer has no key in this mount, or its usage lacks crl-signing');
-  const key = signingKeyOf(call.state, issuer);
+    throw new LockstepError(
+      'failed-precondition',
+      'the issuer has no key in this mount, or its usage lacks crl-signing',
+    );
+  const key = getIssuerSigningKey(call.state, issuer);
   const nowMs = Math.floor(call.now / 1000) * 1000;
   const base = values.delta_crl_base_number;
   const crl = await writeCrl(
@@ -166,7 +172,7 @@ async function signedList(
       ],
     },
     key,
-    revocationAlgorithm(issuer, key),
+    getRevocationAlgorithm(issuer, key),
   );
   return { expects, reply: { data: { crl: values.format === 'der' ? crl.toString('base64') : pem('X509 CRL', crl) } } };
 }

@@ -1,14 +1,14 @@
 import { listLengthMax } from '@lockstep/contract/fields';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { uriLengthMax } from '../limits.ts';
-import { issue, type TrialPki, trialPki, webRole } from '../trial-pki.fixture.ts';
+import { issue, type TestPkiMount, createTestPkiMount, webRole } from '../trial-pki.fixture.ts';
 
 /** Maximum time that name matching may block the event loop, with a margin for busy machines. */
-const heldMsMax = 1_000;
+const blockedMsMax = 1_000;
 
-let mount: TrialPki;
+let mount: TestPkiMount;
 beforeAll(async () => {
-  mount = await trialPki();
+  mount = await createTestPkiMount();
 });
 
 describe('name matching takes bounded time', () => {
@@ -22,7 +22,7 @@ describe('name matching takes bounded time', () => {
     await expect(issue(mount, { common_name: 'a.example.com', uri_sans }, 'issue/slow')).rejects.toThrow(
       /is not valid for this role/,
     );
-    expect(performance.now() - start).toBeLessThan(heldMsMax);
+    expect(performance.now() - start).toBeLessThan(blockedMsMax);
   });
 
   test('by rejecting larger inputs before matching', async () => {
@@ -34,6 +34,6 @@ describe('name matching takes bounded time', () => {
       code: 'invalid-input',
       message: expect.stringContaining('too many or too long to match against the allowed patterns'),
     });
-    expect(performance.now() - start).toBeLessThan(heldMsMax);
+    expect(performance.now() - start).toBeLessThan(blockedMsMax);
   });
 });

@@ -1,18 +1,18 @@
 // Validates canonicalized names against a role, applying Vault's rules in Vault's order.
 import { LockstepError } from '@lockstep/contract/errors';
-import { matchesGlob, requireMatchable } from '@lockstep/contract/glob';
-import { oidOf } from '@lockstep/x509/der';
+import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
+import { tryEncodeOid } from '@lockstep/x509/der';
 import {
-  isWithin,
-  ipBytes,
-  ipText,
+  isIpInNetwork,
+  parseIpAddress,
+  formatIpAddress,
   type AlternativeNames,
-  type Network,
+  type IpNetwork,
   type OtherName,
-  nameCount,
-  networkOf,
+  countNames,
+  parseIpNetwork,
 } from '@lockstep/x509/general-names';
-import { hostnameOf, type ParsedName, parseName } from '@lockstep/x509/hostnames';
+import { normalizeHostname, type ParsedName, parseName } from '@lockstep/x509/hostnames';
 import { namesMax } from '@lockstep/x509/limits';
 import { hasControlCharacter } from '@lockstep/x509/subject';
 import { commonNameLengthMax, otherNameLengthMax, uriLengthMax } from '../limits.ts';
@@ -23,11 +23,11 @@ export interface NameRules {
   readonly role: Role;
   /** Canonical allowed domains. Entries with a `*` match only as globs or bare domains. */
   readonly domains: readonly string[];
-  readonly networks: readonly Network[];
+  readonly networks: readonly IpNetwork[];
 }
 
 /** Unvalidated names from request fields or a CSR. */
-export interface AskedNames {
+export interface RequestedNames {
   readonly commonName: string | undefined;
   /** Hostnames, wildcards and email addresses, in any order. */
   readonly names: readonly string[];
@@ -38,17 +38,17 @@ export interface AskedNames {
 }
 
 /** Names that passed the role's checks and go into the certificate. */
-export interface CheckedNames {
+export interface ValidatedNames {
   readonly commonName: string | undefined;
   readonly alternatives: AlternativeNames;
 }
 
-export function nameRules(role: Role): NameRules {
+export function parseNameRules(role: Role): NameRules {
   return {
     role,
-    domains: role.allowed_domains.map(finalDomain),
+    domains: role.allowed_domains.map(canonicalizeDomain),
     networks: role.allowed_ip_sans_cidr.map((cidr) => {
-      const network = networkOf(cidr);
+      const network = parseIpNetwork(cidr);
       if (network === undefined)
         throw new LockstepError(
           'invalid-input',
@@ -60,12 +60,12 @@ export function nameRules(role: Role): NameRules {
 }
 
 /** Canonicalizes a hostname. Patterns and email addresses are only lower-cased. */
-function finalDomain(domain: string): string {
-  return hostnameOf(domain) ?? domain.toLowerCase();
+function canonicalizeDomain(domain: string): string {
+  return normalizeHostname(domain) ?? domain.toLowerCase();
 }
 
 /** Validates a certificate's names against a role. Throws `invalid-input` with the name and the violated rule. */
-export function checkNames(asked: AskedNames, rules: NameRules): CheckedNames {
+export function checkNames(asked: RequestedNames, rules: NameRules): ValidatedNames {
   const commonName = checkCommonName(asked.commonName, rules);
   const dns: string[] = [];
   const emails: string[] = [];
@@ -75,23 +75,23 @@ export function checkNames(asked: AskedNames, rules: NameRules): CheckedNames {
   };
   if (commonName?.parsed !== undefined && !asked.excludesCommonName) {
     // Even if common name validation is disabled, the name becomes a SAN only if the role allows it.
-    if (commonName.isChecked || rule(commonName.parsed, rules) === undefined) add(commonName.parsed);
+    if (commonName.isChecked || findViolation(commonName.parsed, rules) === undefined) add(commonName.parsed);
   }
-  if (asked.names.length + asked.ips.length + asked.uris.length + asked.others.length > namesMax) refuseCount();
-  requireMatchable('alt_names', { patterns: rules.domains, texts: asked.names });
-  for (const name of asked.names) add(checkAlternative(name, rules));
+  if (asked.names.length + asked.ips.length + asked.uris.length + asked.others.length > namesMax) rejectTooManyNames();
+  checkGlobCost('alt_names', { patterns: rules.domains, texts: asked.names });
+  for (const name of asked.names) add(checkSan(name, rules));
   const alternatives = {
     dns,
     emails,
     ips: checkIps(asked.ips, rules),
     uris: checkUris(asked.uris, rules),
-    others: checkOthers(asked.others, rules),
+    others: checkOtherNames(asked.others, rules),
   };
-  if (nameCount(alternatives) > namesMax) refuseCount();
+  if (countNames(alternatives) > namesMax) rejectTooManyNames();
   return { commonName: commonName?.name, alternatives };
 }
 
-function refuseCount(): never {
+function rejectTooManyNames(): never {
   throw new LockstepError('invalid-input', `a certificate must have at most ${namesMax} names`);
 }
 
@@ -120,19 +120,19 @@ function checkCommonName(name: string | undefined, rules: NameRules): CommonName
   const parsed = parseName(name);
   if (role.cn_validations.includes('disabled')) return { name, parsed, isChecked: false };
   const form = name.includes('@') ? 'email' : 'hostname';
-  const broken = role.cn_validations.includes(form)
-    ? ruleForText(name, parsed, rules)
+  const violation = role.cn_validations.includes(form)
+    ? findCommonNameViolation(name, parsed, rules)
     : `its cn_validations do not include ${form}`;
-  if (broken !== undefined)
-    throw new LockstepError('invalid-input', `common name ${name} not allowed by this role: ${broken}`);
+  if (violation !== undefined)
+    throw new LockstepError('invalid-input', `common name ${name} not allowed by this role: ${violation}`);
   return { name, parsed, isChecked: true };
 }
 
 /**
  * Returns the reason that a common name is forbidden, if any. A non-hostname requires `enforce_hostnames` to be off.
  */
-function ruleForText(name: string, parsed: ParsedName | undefined, rules: NameRules): string | undefined {
-  if (parsed !== undefined) return rule(parsed, rules);
+function findCommonNameViolation(name: string, parsed: ParsedName | undefined, rules: NameRules): string | undefined {
+  if (parsed !== undefined) return findViolation(parsed, rules);
   const { role } = rules;
   if (name.includes('*') && !role.allow_wildcard_certificates) return 'wildcards are not allowed';
   if (role.enforce_hostnames) return 'it is not a hostname';
@@ -146,25 +146,25 @@ function ruleForText(name: string, parsed: ParsedName | undefined, rules: NameRu
   return isListed ? undefined : 'it is not among the allowed domains';
 }
 
-function checkAlternative(name: string, rules: NameRules): ParsedName {
+function checkSan(name: string, rules: NameRules): ParsedName {
   const kind = name.includes('@') ? 'email address' : 'subject alternate name';
   if (hasControlCharacter(name))
     throw new LockstepError('invalid-input', `a ${kind} must not contain control characters`);
   const parsed = parseName(name);
-  const broken = parsed === undefined ? whyNoName(name) : rule(parsed, rules);
-  if (parsed === undefined || broken !== undefined)
-    throw new LockstepError('invalid-input', `${kind} ${name} not allowed by this role: ${broken}`);
+  const violation = parsed === undefined ? explainInvalidName(name) : findViolation(parsed, rules);
+  if (parsed === undefined || violation !== undefined)
+    throw new LockstepError('invalid-input', `${kind} ${name} not allowed by this role: ${violation}`);
   return parsed;
 }
 
-function whyNoName(name: string): string {
-  if (ipBytes(name) !== undefined) return 'it is an IP address, which belongs in ip_sans';
+function explainInvalidName(name: string): string {
+  if (parseIpAddress(name) !== undefined) return 'it is an IP address, which belongs in ip_sans';
   if (name.includes('@')) return 'it is not a mailbox at a hostname';
   return name.includes('*') ? 'a wildcard must be the whole leftmost label of a hostname' : 'it is not a hostname';
 }
 
 /** Returns the reason that the role forbids a name, or undefined if it is allowed. */
-function rule({ name, kind, host }: ParsedName, rules: NameRules): string | undefined {
+function findViolation({ name, kind, host }: ParsedName, rules: NameRules): string | undefined {
   const { role } = rules;
   if (kind === 'wildcard' && !role.allow_wildcard_certificates) return 'wildcards are not allowed';
   if (role.allow_any_name) return undefined;
@@ -191,11 +191,11 @@ function checkIps(ips: readonly Uint8Array[], { role, networks }: NameRules): re
   if (ips.length > 0 && !role.allow_ip_sans)
     throw new LockstepError(
       'invalid-input',
-      `IP Subject Alternative Names are not allowed in this role, but was provided ${ips.map(ipText).join(', ')}`,
+      `IP Subject Alternative Names are not allowed in this role, but was provided ${ips.map(formatIpAddress).join(', ')}`,
     );
   for (const ip of ips) {
-    if (networks.length > 0 && !networks.some((network) => isWithin(ip, network)))
-      throw new LockstepError('invalid-input', `the IP address "${ipText(ip)}" is not allowed in this role`);
+    if (networks.length > 0 && !networks.some((network) => isIpInNetwork(ip, network)))
+      throw new LockstepError('invalid-input', `the IP address "${formatIpAddress(ip)}" is not allowed in this role`);
   }
   return ips.filter((ip, at) => ips.findIndex((other) => Buffer.compare(ip, other) === 0) === at);
 }
@@ -203,7 +203,7 @@ function checkIps(ips: readonly Uint8Array[], { role, networks }: NameRules): re
 function checkUris(uris: readonly string[], { role }: NameRules): readonly string[] {
   if (uris.length > 0 && role.allowed_uri_sans.length === 0)
     throw new LockstepError('invalid-input', 'URI Subject Alternative Names are not allowed in this role');
-  requireMatchable('uri_sans', { patterns: role.allowed_uri_sans, texts: uris });
+  checkGlobCost('uri_sans', { patterns: role.allowed_uri_sans, texts: uris });
   for (const uri of uris) {
     if (uri.length > uriLengthMax || !/^[\x21-\x7e]+$/.test(uri) || !URL.canParse(uri))
       throw new LockstepError(
@@ -216,12 +216,12 @@ function checkUris(uris: readonly string[], { role }: NameRules): readonly strin
   return [...new Set(uris)];
 }
 
-function checkOthers(others: readonly OtherName[], { role }: NameRules): readonly OtherName[] {
-  requireMatchable('other_sans', { patterns: role.allowed_other_sans, texts: others.map(({ value }) => value) });
+function checkOtherNames(others: readonly OtherName[], { role }: NameRules): readonly OtherName[] {
+  checkGlobCost('other_sans', { patterns: role.allowed_other_sans, texts: others.map(({ value }) => value) });
   for (const { oid, value } of others) {
     const isAllowed = role.allowed_other_sans.some((allowed) => {
       if (allowed === '*') return true;
-      const [allowedOid, pattern] = splitOther(allowed);
+      const [allowedOid, pattern] = splitOtherName(allowed);
       return allowedOid === oid && matchesGlob(pattern, value);
     });
     if (!isAllowed) throw new LockstepError('invalid-input', `other SAN OID ${oid} not allowed by this role`);
@@ -229,15 +229,15 @@ function checkOthers(others: readonly OtherName[], { role }: NameRules): readonl
   return others;
 }
 
-function splitOther(text: string): readonly [string, string] {
+function splitOtherName(text: string): readonly [string, string] {
   const found = /^([0-9.]+);(?:UTF8|UTF-8):(.*)$/i.exec(text);
   return [found?.[1] ?? '', found?.[2] ?? ''];
 }
 
 /** Parses an `<oid>;UTF8:<text>` entry of `other_sans` or `allowed_other_sans`. */
 export function parseOtherName(field: string, text: string): OtherName {
-  const [oid, value] = splitOther(text);
-  const oidDer = oidOf(oid);
+  const [oid, value] = splitOtherName(text);
+  const oidDer = tryEncodeOid(oid);
   if (oidDer === undefined || value === '' || value.length > otherNameLengthMax || hasControlCharacter(value))
     throw new LockstepError('invalid-input', `${field} must hold elements of the form <oid>;UTF8:<text>`);
   return { oid, oidDer, value };
@@ -245,7 +245,7 @@ export function parseOtherName(field: string, text: string): OtherName {
 
 export function parseIps(field: string, texts: readonly string[]): readonly Uint8Array[] {
   return texts.map((text) => {
-    const ip = ipBytes(text);
+    const ip = parseIpAddress(text);
     if (ip === undefined)
       throw new LockstepError('invalid-input', `${field}: the value "${text}" is not a valid IP address`);
     return ip;

@@ -5,7 +5,7 @@ import { nameLengthMax } from '../limits.ts';
  * Validates a role, issuer or key name by Vault's rule: letters, digits and `_`, with `-` and `.` allowed except at
  * either end.
  */
-export function checkName(field: string, name: string): string {
+export function checkResourceName(field: string, name: string): string {
   if (name.length > nameLengthMax || !/^\w(?:[\w.-]*\w)?$/.test(name))
     throw fieldError(
       field,

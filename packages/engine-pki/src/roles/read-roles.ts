@@ -1,14 +1,14 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { roleKey, rolePrefix } from '../keys.ts';
-import { listReply, type PageValues, pageOf } from '../certificates/list-page.ts';
+import { buildListReply, type PageValues, readKeyPage } from '../certificates/list-page.ts';
 import { type PkiFact, roleCodec } from '../facts.generated.ts';
-import { roleReply } from './write-role.ts';
+import { formatRole } from './write-role.ts';
 
 export function readRole(call: Call, { name }: { readonly name: string }): Decision<PkiFact> {
   const bytes = call.state.get(roleKey(name));
   if (bytes === undefined) throw new LockstepError('not-found', '');
-  return { reply: { data: roleReply(roleCodec.decode(bytes)) } };
+  return { reply: { data: formatRole(roleCodec.decode(bytes)) } };
 }
 
 /** Deletes a role and keeps its certificates. Succeeds if the role does not exist. */
@@ -17,5 +17,5 @@ export function deleteRole(call: Call, { name }: { readonly name: string }): Dec
 }
 
 export async function listRoles(call: Call, page: PageValues): Promise<Decision<PkiFact>> {
-  return listReply(await pageOf(call.state, rolePrefix, page), (rest) => rest);
+  return buildListReply(await readKeyPage(call.state, rolePrefix, page), (rest) => rest);
 }

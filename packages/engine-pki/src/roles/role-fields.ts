@@ -16,8 +16,8 @@ import type { Role } from '../facts.generated.ts';
 import { canonicalKeyUsage, canonicalName } from '../canonical-forms.ts';
 
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });
-const no = (description: string): FieldSpec<boolean> => booleanField({ default: false, description });
-const yes = (description: string): FieldSpec<boolean> => booleanField({ default: true, description });
+const offByDefault = (description: string): FieldSpec<boolean> => booleanField({ default: false, description });
+const onByDefault = (description: string): FieldSpec<boolean> => booleanField({ default: true, description });
 const seconds = (description: string): FieldSpec<number> => durationField({ default: 0, description });
 
 /** Specifications of all supported role fields. */
@@ -27,26 +27,29 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
     max: nameLengthMax,
     description: 'the issuer that signs: a name, an id, or "default"',
   }),
-  ttl: seconds('default certificate TTL; 0 uses the mount\'s default'),
-  max_ttl: seconds('maximum certificate TTL; 0 uses the mount\'s maximum, which always applies'),
-  allow_localhost: yes('allow localhost and localdomain'),
-  allowed_domains: withCanonicalForm(list('domains used by allow_bare_domains, allow_subdomains and allow_glob_domains'), canonicalName),
-  allow_bare_domains: no('allow exact matches of allowed_domains'),
-  allow_subdomains: no('allow subdomains of allowed_domains, including wildcards'),
-  allow_glob_domains: no('treat * in allowed_domains as a glob'),
-  allow_wildcard_certificates: yes('allow names such as *.example.com, subject to the other rules'),
-  allow_any_name: no('allow any hostname'),
-  enforce_hostnames: yes('require the common name to be a hostname, wildcard or email address'),
-  allow_ip_sans: yes('allow IP SANs'),
+  ttl: seconds("default certificate TTL; 0 uses the mount's default"),
+  max_ttl: seconds("maximum certificate TTL; 0 uses the mount's maximum, which always applies"),
+  allow_localhost: onByDefault('allow localhost and localdomain'),
+  allowed_domains: withCanonicalForm(
+    list('domains used by allow_bare_domains, allow_subdomains and allow_glob_domains'),
+    canonicalName,
+  ),
+  allow_bare_domains: offByDefault('allow exact matches of allowed_domains'),
+  allow_subdomains: offByDefault('allow subdomains of allowed_domains, including wildcards'),
+  allow_glob_domains: offByDefault('treat * in allowed_domains as a glob'),
+  allow_wildcard_certificates: onByDefault('allow names such as *.example.com, subject to the other rules'),
+  allow_any_name: offByDefault('allow any hostname'),
+  enforce_hostnames: onByDefault('require the common name to be a hostname, wildcard or email address'),
+  allow_ip_sans: onByDefault('allow IP SANs'),
   allowed_ip_sans_cidr: list('allowed networks for IP SANs; empty allows all'),
   allowed_uri_sans: list('glob patterns of allowed URI SANs; empty allows none'),
   allowed_other_sans: list('<oid>;UTF8:<pattern>, or * for all; empty allows none'),
   allowed_serial_numbers: list("patterns of the subject's serialNumber; empty allows none"),
   allowed_user_ids: list("patterns of the subject's userId; empty allows none"),
-  server_flag: yes('extended key usage: TLS servers'),
-  client_flag: yes('extended key usage: TLS clients'),
-  code_signing_flag: no('extended key usage: code signing'),
-  email_protection_flag: no('extended key usage: email'),
+  server_flag: onByDefault('extended key usage: TLS servers'),
+  client_flag: onByDefault('extended key usage: TLS clients'),
+  code_signing_flag: offByDefault('extended key usage: code signing'),
+  email_protection_flag: offByDefault('extended key usage: email'),
   key_type: textField({
     default: 'rsa',
     oneOf: ['rsa', 'ec', 'ed25519', 'any'],
@@ -73,8 +76,8 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   ),
   ext_key_usage: withCanonicalForm(list('extended key usages by name, such as ServerAuth'), canonicalKeyUsage),
   ext_key_usage_oids: list('extended key usages by object identifier'),
-  use_csr_common_name: yes('use the CSR\'s common name instead of the request\'s'),
-  use_csr_sans: yes('use the CSR\'s SANs instead of the request\'s'),
+  use_csr_common_name: onByDefault("use the CSR's common name instead of the request's"),
+  use_csr_sans: onByDefault("use the CSR's SANs instead of the request's"),
   ou: list('organizational units of the subject'),
   organization: list('organizations of the subject'),
   country: list('countries of the subject, two letters each'),
@@ -82,26 +85,30 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   province: list('provinces of the subject'),
   street_address: list('street addresses of the subject'),
   postal_code: list('postal codes of the subject'),
-  no_store: no('do not store certificates; revocation then requires the certificate itself'),
-  require_cn: yes('require a common name'),
+  no_store: offByDefault('do not store certificates; revocation then requires the certificate itself'),
+  require_cn: onByDefault('require a common name'),
   cn_validations: listField({
     default: ['email', 'hostname'],
     description: 'allowed common name formats: email, hostname; or disabled to skip validation',
   }),
   policy_identifiers: list('object identifiers of certificate policies'),
-  basic_constraints_valid_for_non_ca: no('add a basic constraints extension with CA:FALSE'),
+  basic_constraints_valid_for_non_ca: offByDefault('add a basic constraints extension with CA:FALSE'),
   not_before_duration: durationField({
     default: notBeforeSecondsDefault,
     description: 'duration by which to backdate notBefore, to allow for clock skew',
   }),
-  not_after: textField({ default: '', max: 64, description: 'fixed expiry time (RFC 3339), used if the request specifies none' }),
+  not_after: textField({
+    default: '',
+    max: 64,
+    description: 'fixed expiry time (RFC 3339), used if the request specifies none',
+  }),
   not_after_bound: textField({
     default: 'ttl-limited',
     max: 64,
     description:
-      'limit on a request\'s not_after: permit, ttl-limited (within the maximum TTL), forbid, or a latest time (RFC 3339). Vault defaults to permit, which lets requests bypass max_ttl',
+      "limit on a request's not_after: permit, ttl-limited (within the maximum TTL), forbid, or a latest time (RFC 3339). Vault defaults to permit, which lets requests bypass max_ttl",
   }),
-  use_pss: no('sign with RSASSA-PSS if the issuer has an RSA key'),
+  use_pss: offByDefault('sign with RSASSA-PSS if the issuer has an RSA key'),
   not_before: textField({
     default: '',
     max: 64,
@@ -110,14 +117,15 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   not_before_bound: textField({
     default: 'permit',
     oneOf: ['permit', 'duration', 'forbid'],
-    description: 'limit on a request\'s not_before: permit, duration (no earlier than not_before_duration ago), or forbid',
+    description:
+      "limit on a request's not_before: permit, duration (no earlier than not_before_duration ago), or forbid",
   }),
-  generate_lease: no('attach a lease to each certificate; revoking the lease revokes the certificate'),
-  allowed_domains_template: no(
+  generate_lease: offByDefault('attach a lease to each certificate; revoking the lease revokes the certificate'),
+  allowed_domains_template: offByDefault(
     'expand identity templates such as {{identity.entity.name}} in allowed_domains',
   ),
-  allowed_uri_sans_template: no('expand identity templates in allowed_uri_sans'),
-  allow_globs_in_identity_templates: no(
+  allowed_uri_sans_template: offByDefault('expand identity templates in allowed_uri_sans'),
+  allow_globs_in_identity_templates: offByDefault(
     'treat * in an identity value as a glob; otherwise a template with such a value matches nothing',
   ),
 };
@@ -128,17 +136,17 @@ const unsupportedFlags = {
 } as const;
 
 export const unsupportedRoleFields: Fields = Object.fromEntries(
-  Object.entries(unsupportedFlags).map(([name, what]) => [
+  Object.entries(unsupportedFlags).map(([name, feature]) => [
     name,
-    booleanField({ default: false, description: `must be false: ${what} are not supported` }),
+    booleanField({ default: false, description: `must be false: ${feature} are not supported` }),
   ]),
 );
 
 /** Throws `invalid-input` if an unsupported flag is enabled. */
-export function refuseUnsupported(values: FieldValues<Fields>): void {
-  for (const [name, what] of Object.entries(unsupportedFlags)) {
+export function rejectUnsupportedFields(values: FieldValues<Fields>): void {
+  for (const [name, feature] of Object.entries(unsupportedFlags)) {
     if (values[name] === true)
-      throw new LockstepError('invalid-input', `${name} must be false: ${what} are not supported`);
+      throw new LockstepError('invalid-input', `${name} must be false: ${feature} are not supported`);
   }
 }
 
@@ -147,7 +155,7 @@ type Optional<S extends Fields> = {
 };
 
 /** Removes the defaults from field specifications, so that a patch leaves omitted fields unchanged. */
-export function optional<S extends Fields>(fields: S): Optional<S> {
+export function makeFieldsOptional<S extends Fields>(fields: S): Optional<S> {
   return Object.fromEntries(
     Object.entries(fields).map(([name, spec]) => [name, { ...spec, isRequired: false, initial: undefined }]),
   ) as Optional<S>;

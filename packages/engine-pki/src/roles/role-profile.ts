@@ -1,19 +1,19 @@
 // A role prepared for issuance: parsed once, with the certificate parts that depend only on the role pre-encoded.
-import { type Expect, unchanged } from '@lockstep/contract/engine';
+import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Der, encode } from '@lockstep/x509/der';
 import {
   certificatePolicies,
   extendedKeyUsage,
   keyUsage,
-  leafConstraints,
-  leafUsageBits,
+  leafBasicConstraints,
+  parseLeafKeyUsage,
 } from '@lockstep/x509/extensions';
 import type { KeyType } from '@lockstep/x509/public-key';
-import { organisationAttributes } from '@lockstep/x509/subject';
+import { encodeOrganisationAttributes } from '@lockstep/x509/subject';
 import { roleKey } from '../keys.ts';
-import { type NameRules, nameRules } from './name-rules.ts';
+import { type NameRules, parseNameRules } from './name-rules.ts';
 import { type Role, roleCodec } from '../facts.generated.ts';
 
 export interface RoleProfile {
@@ -29,36 +29,36 @@ export interface RoleProfile {
  * Builds a role's profile, and throws if a setting cannot be encoded. It also runs on write, so a stored role is always
  * valid.
  */
-export function roleProfile(role: Role): RoleProfile {
-  const usage = leafUsageBits(role.key_usage);
+export function buildRoleProfile(role: Role): RoleProfile {
+  const usage = parseLeafKeyUsage(role.key_usage);
   const rest: Der[] = [];
   const purposes = extendedKeyUsage(role);
   if (purposes !== undefined) rest.push(purposes);
-  if (role.basic_constraints_valid_for_non_ca) rest.push(leafConstraints);
+  if (role.basic_constraints_valid_for_non_ca) rest.push(leafBasicConstraints);
   if (role.policy_identifiers.length > 0) rest.push(certificatePolicies(role.policy_identifiers));
   const extensionsFor = (type: KeyType): Buffer => {
-    const own = keyUsage(usage, type);
-    return Buffer.concat([...(own === undefined ? [] : [own]), ...rest].map(encode));
+    const usageExtension = keyUsage(usage, type);
+    return Buffer.concat([...(usageExtension === undefined ? [] : [usageExtension]), ...rest].map(encode));
   };
   return {
     role,
-    names: nameRules(role),
-    organisation: organisationAttributes(role).map(encode),
+    names: parseNameRules(role),
+    organisation: encodeOrganisationAttributes(role).map(encode),
     extensions: { rsa: extensionsFor('rsa'), ec: extensionsFor('ec'), ed25519: extensionsFor('ed25519') },
   };
 }
 
-const profileOf = memoise((bytes): RoleProfile => roleProfile(roleCodec.decode(bytes)));
+const decodeProfile = memoizeParser((bytes): RoleProfile => buildRoleProfile(roleCodec.decode(bytes)));
 
-export interface FoundRole {
+export interface ResolvedRole {
   readonly name: string;
   readonly profile: RoleProfile;
-  readonly expect: Expect;
+  readonly expect: Expectation;
 }
 
 /** Loads a role. Throws Vault's `unknown role` error if it does not exist. */
-export function requireRole(state: ReadableState, name: string): FoundRole {
+export function requireRole(state: ReadableState, name: string): ResolvedRole {
   const bytes = state.get(roleKey(name));
   if (bytes === undefined) throw new LockstepError('invalid-input', `unknown role: ${name}`);
-  return { name, profile: profileOf(bytes), expect: unchanged(state, roleKey(name)) };
+  return { name, profile: decodeProfile(bytes), expect: expectUnchanged(state, roleKey(name)) };
 }

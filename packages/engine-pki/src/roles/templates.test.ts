@@ -1,7 +1,13 @@
-import { nobody, type TemplateIdentity } from '@lockstep/contract/identity-template';
-import { trialCaller } from '@lockstep/contract/try-engine';
+import { emptyIdentity, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import { harnessCaller } from '@lockstep/contract/try-engine';
 import { describe, expect, test } from 'vitest';
-import { issue, parsed, type Raw, type TrialPki, trialPki } from '../trial-pki.fixture.ts';
+import {
+  issue,
+  parseIssuedCertificate,
+  type RawFields,
+  type TestPkiMount,
+  createTestPkiMount,
+} from '../trial-pki.fixture.ts';
 
 const anna: TemplateIdentity = {
   entity: {
@@ -17,9 +23,9 @@ const anna: TemplateIdentity = {
   groups: [],
 };
 
-async function mountFor(identity: TemplateIdentity, role: Raw): Promise<TrialPki> {
-  const caller = { ...trialCaller, identity };
-  return await trialPki({
+async function createMount(identity: TemplateIdentity, role: RawFields): Promise<TestPkiMount> {
+  const caller = { ...harnessCaller, identity };
+  return await createTestPkiMount({
     caller,
     role: { allowed_domains_template: true, allow_bare_domains: true, allow_subdomains: false, ...role },
   });
@@ -27,12 +33,18 @@ async function mountFor(identity: TemplateIdentity, role: Raw): Promise<TrialPki
 
 test('a domain template allows only the caller’s own value', async () => {
   const role = { allowed_domains: ['{{identity.entity.metadata.host}}.example.com', 'all.example.com'] };
-  const own = await mountFor(anna, role);
-  expect(parsed(await issue(own, { common_name: 'web-7.example.com' })).subject).toBe('CN=web-7.example.com');
-  await expect(issue(own, { common_name: 'web-8.example.com' })).rejects.toThrow('not allowed by this role');
-  const stranger = await mountFor(nobody, role);
-  await expect(issue(stranger, { common_name: 'web-7.example.com' })).rejects.toThrow('not allowed by this role');
-  expect(parsed(await issue(stranger, { common_name: 'all.example.com' })).subject).toBe('CN=all.example.com');
+  const withIdentity = await createMount(anna, role);
+  expect(parseIssuedCertificate(await issue(withIdentity, { common_name: 'web-7.example.com' })).subject).toBe(
+    'CN=web-7.example.com',
+  );
+  await expect(issue(withIdentity, { common_name: 'web-8.example.com' })).rejects.toThrow('not allowed by this role');
+  const withoutIdentity = await createMount(emptyIdentity, role);
+  await expect(issue(withoutIdentity, { common_name: 'web-7.example.com' })).rejects.toThrow(
+    'not allowed by this role',
+  );
+  expect(parseIssuedCertificate(await issue(withoutIdentity, { common_name: 'all.example.com' })).subject).toBe(
+    'CN=all.example.com',
+  );
 });
 
 test('URI SANs support identity templates', async () => {
@@ -41,11 +53,13 @@ test('URI SANs support identity templates', async () => {
     allowed_uri_sans_template: true,
     allowed_uri_sans: 'spiffe://example.com/{{identity.entity.name}}/*',
   };
-  const mount = await mountFor(anna, role);
-  const asked = { common_name: 'a.example.com' };
-  const certificate = parsed(await issue(mount, { ...asked, uri_sans: 'spiffe://example.com/anna/x' }));
+  const mount = await createMount(anna, role);
+  const fields = { common_name: 'a.example.com' };
+  const certificate = parseIssuedCertificate(
+    await issue(mount, { ...fields, uri_sans: 'spiffe://example.com/anna/x' }),
+  );
   expect(certificate.subjectAltName).toContain('URI:spiffe://example.com/anna/x');
-  await expect(issue(mount, { ...asked, uri_sans: 'spiffe://example.com/bob/x' })).rejects.toThrow('not valid');
+  await expect(issue(mount, { ...fields, uri_sans: 'spiffe://example.com/bob/x' })).rejects.toThrow('not valid');
 });
 
 describe('a template matches nothing', () => {
@@ -54,13 +68,15 @@ describe('a template matches nothing', () => {
     ['if the identity value is missing', '{{identity.entity.metadata.none}}example.com', 'example.com'],
     ['if the identity value contains a glob', '{{identity.entity.metadata.wide}}.example.com', 'b.example.com'],
   ])('%s', async (_, allowed_domains, common_name) => {
-    const mount = await mountFor(anna, { allowed_domains, allow_glob_domains: true, allow_subdomains: true });
+    const mount = await createMount(anna, { allowed_domains, allow_glob_domains: true, allow_subdomains: true });
     await expect(issue(mount, { common_name })).rejects.toThrow('not allowed by this role');
   });
 
   test('except for a glob with allow_globs_in_identity_templates', async () => {
     const role = { allowed_domains: '{{identity.entity.metadata.wide}}.example.com', allow_glob_domains: true };
-    const mount = await mountFor(anna, { ...role, allow_globs_in_identity_templates: true });
-    expect(parsed(await issue(mount, { common_name: 'b.example.com' })).subject).toBe('CN=b.example.com');
+    const mount = await createMount(anna, { ...role, allow_globs_in_identity_templates: true });
+    expect(parseIssuedCertificate(await issue(mount, { common_name: 'b.example.com' })).subject).toBe(
+      'CN=b.example.com',
+    );
   });
 });

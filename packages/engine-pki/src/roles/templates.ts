@@ -1,9 +1,9 @@
 // Identity templates in a role's allowed domains and URIs, such as `{{identity.entity.name}}.example.com`.
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { nobody, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import { emptyIdentity, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Role } from '../facts.generated.ts';
-import { type NameRules, nameRules } from './name-rules.ts';
+import { type NameRules, parseNameRules } from './name-rules.ts';
 import type { RoleProfile } from './role-profile.ts';
 
 /** Throws `invalid-input` if a template is malformed or refers to an unknown identity field. */
@@ -13,19 +13,21 @@ export function checkTemplates(role: Role): void {
 }
 
 /** Expands a role's name rules for the caller. Drops templates for which the caller's identity has no value. */
-export function rulesFor({ caller }: Call, { role, names }: RoleProfile): NameRules {
+export function resolveNameRules({ caller }: Call, { role, names }: RoleProfile): NameRules {
   if (!role.allowed_domains_template && !role.allowed_uri_sans_template) return names;
-  const identity = caller?.identity ?? nobody;
-  const filled = (field: string, texts: readonly string[]): readonly string[] =>
-    texts.flatMap((text) => fillIn(field, text, { identity, role }) ?? []);
-  return nameRules({
+  const identity = caller?.identity ?? emptyIdentity;
+  const expandAll = (field: string, texts: readonly string[]): readonly string[] =>
+    texts.flatMap((text) => expandTemplate(field, text, { identity, role }) ?? []);
+  return parseNameRules({
     ...role,
-    ...(role.allowed_domains_template ? { allowed_domains: filled('allowed_domains', role.allowed_domains) } : {}),
-    ...(role.allowed_uri_sans_template ? { allowed_uri_sans: filled('allowed_uri_sans', role.allowed_uri_sans) } : {}),
+    ...(role.allowed_domains_template ? { allowed_domains: expandAll('allowed_domains', role.allowed_domains) } : {}),
+    ...(role.allowed_uri_sans_template
+      ? { allowed_uri_sans: expandAll('allowed_uri_sans', role.allowed_uri_sans) }
+      : {}),
   });
 }
 
-function fillIn(
+function expandTemplate(
   field: string,
   text: string,
   { identity, role }: { readonly identity: TemplateIdentity; readonly role: Role },
@@ -35,7 +37,7 @@ function fillIn(
   let result = '';
   for (const part of template) {
     const value = typeof part === 'string' ? part : part(identity);
-    if (typeof part !== 'string' && !isPlain(value, role)) return undefined;
+    if (typeof part !== 'string' && !isSafeValue(value, role)) return undefined;
     result += value;
   }
   return result;
@@ -45,7 +47,7 @@ function fillIn(
  * Reports whether an identity value is safe to substitute. An empty value could allow the parent domain, and a `*`
  * could allow every name.
  */
-function isPlain(value: string | undefined, role: Role): boolean {
+function isSafeValue(value: string | undefined, role: Role): boolean {
   if (value === undefined || value === '') return false;
   return !value.includes('*') || role.allow_globs_in_identity_templates;
 }

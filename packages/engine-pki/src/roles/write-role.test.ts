@@ -1,13 +1,13 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { type Raw, type TrialPki, trialPki } from '../trial-pki.fixture.ts';
+import { type RawFields, type TestPkiMount, createTestPkiMount } from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
+let mount: TestPkiMount;
 beforeAll(async () => {
-  mount = await trialPki();
+  mount = await createTestPkiMount();
 });
 
 describe('rejects a role', () => {
-  const refused: readonly (readonly [string, Raw, string])[] = [
+  const cases: readonly (readonly [string, RawFields, string])[] = [
     ['with ttl above max_ttl', { ttl: '2h', max_ttl: '1h' }, '"ttl" value must be less than "max_ttl" value'],
     ['with names from token display names', { allow_token_displayname: true }, 'allow_token_displayname must be false'],
     [
@@ -38,17 +38,17 @@ describe('rejects a role', () => {
     ['with a size and no type', { key_type: 'any', key_bits: 2048 }, 'key_bits must be 0 if key_type is "any"'],
     ['with unsupported signature_bits', { signature_bits: 224 }, 'signature_bits must be 0, 256, 384 or 512'],
     ['with an unknown usage', { key_usage: 'DigitalSignature,Sign' }, 'key_usage "Sign" is not known'],
-    [
-      'with a CA key usage',
-      { key_usage: 'CertSign' },
-      'key_usage "CertSign" is for certificate authorities only',
-    ],
+    ['with a CA key usage', { key_usage: 'CertSign' }, 'key_usage "CertSign" is for certificate authorities only'],
     ['with an unknown extended key usage', { ext_key_usage: 'Servers' }, 'ext_key_usage "Servers" is not known'],
     ['with an invalid extended key usage OID', { ext_key_usage_oids: '1.2.x' }, 'ext_key_usage_oids holds "1.2.x"'],
     ['with an invalid policy OID', { policy_identifiers: '{"oid":"1.2.3"}' }, 'policy_identifiers holds'],
     ['with an unknown cn_validations value', { cn_validations: 'dns' }, 'cn_validations "dns" is not one of'],
     ['with empty cn_validations', { cn_validations: [] }, 'cn_validations must name a form'],
-    ['with cn_validations both enabled and disabled', { cn_validations: 'disabled,email' }, 'cn_validations must be "disabled" alone'],
+    [
+      'with cn_validations both enabled and disabled',
+      { cn_validations: 'disabled,email' },
+      'cn_validations must be "disabled" alone',
+    ],
     ['with an invalid CIDR', { allowed_ip_sans_cidr: '10.0.0.1/8' }, 'allowed_ip_sans_cidr contains "10.0.0.1/8"'],
     ['with malformed allowed_other_sans', { allowed_other_sans: 'x' }, 'allowed_other_sans must hold'],
     ['with a country of three letters', { country: 'DEU' }, 'country must be at most 2 characters long'],
@@ -63,7 +63,7 @@ describe('rejects a role', () => {
     ['with an unknown not_after_bound', { not_after_bound: 'maybe' }, 'not_after_bound must be a time such as'],
     ['with an invalid issuer_ref', { issuer_ref: 'a/b' }, 'issuer_ref must be letters, digits and _'],
   ];
-  test.each(refused)('%s', async (_, fields, message) => {
+  test.each(cases)('%s', async (_, fields, message) => {
     await expect(mount.request('write', 'roles/bad', fields)).rejects.toThrow(message);
     await expect(mount.request('read', 'roles/bad')).rejects.toMatchObject({ code: 'not-found' });
   });
@@ -157,14 +157,15 @@ describe('a role', () => {
   });
 
   test('appears in the paginated list until it is deleted', async () => {
-    const own = await trialPki();
-    for (const name of ['c', 'a', 'b']) await own.request('write', `roles/${name}`, {});
-    expect((await own.request('list', 'roles')).data?.['keys']).toEqual(['a', 'b', 'c', 'web']);
-    const page = await own.request('list', 'roles', { after: 'a', limit: 2 });
+    const freshMount = await createTestPkiMount();
+    for (const name of ['c', 'a', 'b']) await freshMount.request('write', `roles/${name}`, {});
+    expect((await freshMount.request('list', 'roles')).data?.['keys']).toEqual(['a', 'b', 'c', 'web']);
+    const page = await freshMount.request('list', 'roles', { after: 'a', limit: 2 });
     expect(page.data?.['keys']).toEqual(['b', 'c']);
     expect(page.warnings).toEqual(['the list was truncated after 2 keys; continue with after=c']);
-    for (const name of ['a', 'b', 'c', 'web', 'web']) expect(await own.request('delete', `roles/${name}`)).toEqual({});
-    await expect(own.request('list', 'roles')).rejects.toMatchObject({ code: 'not-found' });
+    for (const name of ['a', 'b', 'c', 'web', 'web'])
+      expect(await freshMount.request('delete', `roles/${name}`)).toEqual({});
+    await expect(freshMount.request('list', 'roles')).rejects.toMatchObject({ code: 'not-found' });
   });
 });
 

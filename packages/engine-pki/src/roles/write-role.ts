@@ -1,17 +1,17 @@
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { keySpec } from '@lockstep/x509/generate-key';
+import { resolveKeySpec } from '@lockstep/x509/generate-key';
 import { rsaBitsMax } from '@lockstep/x509/limits';
 import { signatureBitsAllowed } from '@lockstep/x509/sign-der';
 import { findIssuer } from '../issuers/load-issuer.ts';
-import { typeOf } from '../certificates/issue-certificate.ts';
+import { parseKeyType } from '../certificates/issue-certificate.ts';
 import { roleKey } from '../keys.ts';
 import { parseOtherName } from './name-rules.ts';
-import { checkName } from './names-in-paths.ts';
+import { checkResourceName } from './names-in-paths.ts';
 import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
-import { refuseUnsupported, roleFields } from './role-fields.ts';
-import { roleProfile } from './role-profile.ts';
+import { rejectUnsupportedFields, roleFields } from './role-fields.ts';
+import { buildRoleProfile } from './role-profile.ts';
 import { checkTemplates } from './templates.ts';
 import { parseTime } from '../certificates/validity.ts';
 
@@ -20,8 +20,8 @@ export type RoleValues = Role & { readonly name: string; readonly [unsupported: 
 
 /** Creates or replaces a role. Omitted fields are reset to their defaults, as in Vault. */
 export function writeRole(call: Call, values: RoleValues): Decision<PkiFact> {
-  refuseUnsupported(values);
-  return writtenRole(call, checkName('name', values.name), roleOf(values));
+  rejectUnsupportedFields(values);
+  return saveRole(call, checkResourceName('name', values.name), toRole(values));
 }
 
 export type RolePatch = { readonly [K in keyof Role]: Role[K] | undefined } & {
@@ -31,25 +31,27 @@ export type RolePatch = { readonly [K in keyof Role]: Role[K] | undefined } & {
 
 /** Updates only the fields present in the request. */
 export function patchRole(call: Call, values: RolePatch): Decision<PkiFact> {
-  refuseUnsupported(values);
+  rejectUnsupportedFields(values);
   const before = call.state.get(roleKey(values.name));
   if (before === undefined) throw new LockstepError('not-found', '');
-  const role = { ...roleCodec.decode(before), ...given(values) };
-  return { ...writtenRole(call, values.name, role), expects: [unchanged(call.state, roleKey(values.name))] };
+  const role = { ...roleCodec.decode(before), ...pickProvidedFields(values) };
+  return { ...saveRole(call, values.name, role), expects: [expectUnchanged(call.state, roleKey(values.name))] };
 }
 
-const roleNames = Object.keys(roleFields);
+const roleFieldNames = Object.keys(roleFields);
 
 /** Extracts the role's settings, dropping the name and unsupported flags. */
-function roleOf(values: RoleValues): Role {
-  return { ...roleCodec.initial, ...given(values) };
+function toRole(values: RoleValues): Role {
+  return { ...roleCodec.initial, ...pickProvidedFields(values) };
 }
 
-function given(values: { readonly [name: string]: unknown }): Partial<Role> {
-  return Object.fromEntries(roleNames.filter((name) => values[name] !== undefined).map((name) => [name, values[name]]));
+function pickProvidedFields(values: { readonly [name: string]: unknown }): Partial<Role> {
+  return Object.fromEntries(
+    roleFieldNames.filter((name) => values[name] !== undefined).map((name) => [name, values[name]]),
+  );
 }
 
-function writtenRole({ state }: Call, name: string, asked: Role): Decision<PkiFact> {
+function saveRole({ state }: Call, name: string, asked: Role): Decision<PkiFact> {
   // A lease cannot revoke a certificate that is not stored.
   const role = { ...checkRole(asked), generate_lease: asked.generate_lease && !asked.no_store };
   const warnings = [
@@ -59,13 +61,15 @@ function writtenRole({ state }: Call, name: string, asked: Role): Decision<PkiFa
         ]
       : []),
     ...(asked.generate_lease && asked.no_store
-      ? ['mutually exclusive values no_store=true and generate_lease=true were both specified; no_store=true takes priority']
+      ? [
+          'mutually exclusive values no_store=true and generate_lease=true were both specified; no_store=true takes priority',
+        ]
       : []),
     ...(role.issuer_ref !== 'default' && findIssuer(state, role.issuer_ref) === undefined
       ? [`issuer ${role.issuer_ref} does not exist yet: create it before using this role`]
       : []),
   ];
-  const reply = { data: roleReply(role) };
+  const reply = { data: formatRole(role) };
   return {
     facts: [{ type: 'roleWritten', name, role }],
     reply: warnings.length === 0 ? reply : { ...reply, warnings },
@@ -74,32 +78,32 @@ function writtenRole({ state }: Call, name: string, asked: Role): Decision<PkiFa
 
 /** Validates a role on write, so that errors surface before the first issuance. */
 function checkRole(role: Role): Role {
-  const refuse = (rule: string): never => {
+  const reject = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  if (role.max_ttl !== 0 && role.ttl > role.max_ttl) refuse('"ttl" value must be less than "max_ttl" value');
-  if (!signatureBitsAllowed.includes(role.signature_bits)) refuse('signature_bits must be 0, 256, 384 or 512');
+  if (role.max_ttl !== 0 && role.ttl > role.max_ttl) reject('"ttl" value must be less than "max_ttl" value');
+  if (!signatureBitsAllowed.includes(role.signature_bits)) reject('signature_bits must be 0, 256, 384 or 512');
   for (const form of role.cn_validations) {
     if (form !== 'email' && form !== 'hostname' && form !== 'disabled')
-      refuse(`cn_validations "${form}" is not one of email, hostname, disabled`);
+      reject(`cn_validations "${form}" is not one of email, hostname, disabled`);
   }
-  if (role.cn_validations.length === 0) refuse('cn_validations must name a form, or "disabled"');
+  if (role.cn_validations.length === 0) reject('cn_validations must name a form, or "disabled"');
   if (role.cn_validations.includes('disabled') && role.cn_validations.length > 1)
-    refuse('cn_validations must be "disabled" alone, or not have it');
+    reject('cn_validations must be "disabled" alone, or not have it');
   for (const allowed of role.allowed_other_sans) if (allowed !== '*') parseOtherName('allowed_other_sans', allowed);
   if (role.not_before !== '') parseTime('not_before', role.not_before);
   if (role.not_after !== '') parseTime('not_after', role.not_after);
   if (!['permit', 'ttl-limited', 'forbid'].includes(role.not_after_bound))
     parseTime('not_after_bound', role.not_after_bound);
-  checkName('issuer_ref', role.issuer_ref);
+  checkResourceName('issuer_ref', role.issuer_ref);
   checkTemplates(role);
-  roleProfile(role);
-  return { ...role, key_bits: keyBits(role) };
+  buildRoleProfile(role);
+  return { ...role, key_bits: resolveKeyBits(role) };
 }
 
 /** Resolves a `key_bits` of 0 to the key type's default size. It must remain 0 for key type `any`. */
-function keyBits(role: Role): number {
-  if (role.key_type !== 'any') return keySpec(typeOf(role.key_type), role.key_bits).bits;
+function resolveKeyBits(role: Role): number {
+  if (role.key_type !== 'any') return resolveKeySpec(parseKeyType(role.key_type), role.key_bits).bits;
   if (role.key_bits > rsaBitsMax || role.key_bits !== 0)
     throw new LockstepError('invalid-input', 'key_bits must be 0 if key_type is "any"');
   return 0;
@@ -109,7 +113,7 @@ function keyBits(role: Role): number {
  * Formats a role with durations in seconds. Includes the unsupported flag, because clients compare the response with
  * the values they wrote.
  */
-export function roleReply(role: Role): JsonObject {
+export function formatRole(role: Role): JsonObject {
   return {
     ...role,
     allow_token_displayname: false,

@@ -1,15 +1,23 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
 import { urlsMax } from '../limits.ts';
-import { issue, parsed, type Raw, type TrialPki, textOf, trialPki, valuesOf } from '../trial-pki.fixture.ts';
+import {
+  issue,
+  parseIssuedCertificate,
+  type RawFields,
+  type TestPkiMount,
+  getString,
+  createTestPkiMount,
+  getReplyData,
+} from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
+let mount: TestPkiMount;
 beforeEach(async () => {
-  mount = await trialPki({ root: { issuer_name: 'first' } });
+  mount = await createTestPkiMount({ root: { issuer_name: 'first' } });
 });
 
 describe('configuration rejects', () => {
-  const refused: readonly (readonly [string, string, Raw, string])[] = [
+  const cases: readonly (readonly [string, string, RawFields, string])[] = [
     [
       'an unknown default issuer',
       'config/issuers',
@@ -64,16 +72,26 @@ describe('configuration rejects', () => {
       'leaf_not_after_behavior must be one of err, truncate, permit',
     ],
     ['an unknown usage', 'issuer/first', { usage: 'everything' }, 'usage "everything" is not one of'],
-    ['an unknown issuer in manual_chain', 'issuer/first', { manual_chain: 'x' }, 'unable to find PKI issuer for reference: x'],
+    [
+      'an unknown issuer in manual_chain',
+      'issuer/first',
+      { manual_chain: 'x' },
+      'unable to find PKI issuer for reference: x',
+    ],
     [
       'a signature algorithm that does not match the key',
       'issuer/first',
       { revocation_signature_algorithm: 'SHA256WithRSA' },
       'revocation_signature_algorithm "SHA256WithRSA" is not supported by the issuer',
     ],
-    ['the reserved issuer name "default"', 'issuer/first', { issuer_name: 'default' }, 'issuer_name must not be "default"'],
+    [
+      'the reserved issuer name "default"',
+      'issuer/first',
+      { issuer_name: 'default' },
+      'issuer_name must not be "default"',
+    ],
   ];
-  test.each(refused)('%s', async (_, path, fields, message) => {
+  test.each(cases)('%s', async (_, path, fields, message) => {
     await expect(mount.request('write', path, fields)).rejects.toThrow(message);
   });
 
@@ -122,11 +140,11 @@ describe('settings', () => {
     });
     await mount.request('write', 'config/issuers', { default: 'second' });
     expect((await mount.request('read', 'config/issuers')).data?.['default']).toBe(second.data?.['issuer_id']);
-    expect(parsed(await issue(mount, { common_name: 'a.example.com' })).issuer).toBe('CN=Second');
+    expect(parseIssuedCertificate(await issue(mount, { common_name: 'a.example.com' })).issuer).toBe('CN=Second');
     const listed = await mount.request('list', 'issuers');
     expect(listed.data?.['keys']).toHaveLength(2);
     expect(listed.data?.['key_info']).toMatchObject({
-      [textOf(valuesOf(second), 'issuer_id')]: { issuer_name: 'second', is_default: true },
+      [getString(getReplyData(second), 'issuer_id')]: { issuer_name: 'second', is_default: true },
     });
   });
 
@@ -164,9 +182,9 @@ describe('URLs with templates', () => {
   test('expand to the mount’s URL and the issuer ID', async () => {
     await mount.request('write', 'config/urls', cdp);
     await mount.request('write', 'config/cluster', { aia_path: 'http://pki.example.com/v1/pki/' });
-    const { raw } = parsed(await issue(mount, { common_name: 'a.example.com' }));
+    const { raw } = parseIssuedCertificate(await issue(mount, { common_name: 'a.example.com' }));
     expect(raw.toString('latin1')).toContain(
-      `http://pki.example.com/v1/pki/issuer/${textOf(mount.root, 'issuer_id')}/crl/der`,
+      `http://pki.example.com/v1/pki/issuer/${getString(mount.root, 'issuer_id')}/crl/der`,
     );
   });
 });
@@ -175,15 +193,15 @@ describe('without a token', () => {
   const isAcme = (path: string): boolean => /(^|\/)acme\//.test(path);
 
   test('all ACME routes except new-eab are accessible', () => {
-    const closed = pki.routes.filter(({ path, isPublic }) => isAcme(path) && !isPublic).map(({ path }) => path);
-    expect(closed.every((path) => path.endsWith('acme/new-eab'))).toBe(true);
+    const protectedPaths = pki.routes.filter(({ path, isPublic }) => isAcme(path) && !isPublic).map(({ path }) => path);
+    expect(protectedPaths.every((path) => path.endsWith('acme/new-eab'))).toBe(true);
   });
 
   test('only certificate, chain, CRL and OCSP routes are accessible outside ACME', () => {
-    const open = pki.routes
+    const publicRoutes = pki.routes
       .filter(({ isPublic, path }) => isPublic && !isAcme(path))
       .map(({ operation, path }) => `${operation} ${path}`);
-    expect(open.sort()).toEqual([
+    expect(publicRoutes.sort()).toEqual([
       'list issuers',
       'read ca',
       'read ca/pem',

@@ -1,15 +1,15 @@
 // Mount configuration: default issuer and key, certificate URLs, and the mount's external address.
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { idOf } from '../apply.ts';
-import { defaultKeyId, findKey } from '../issuers/authority-key.ts';
-import { mountUrls, requireIssuer } from '../issuers/load-issuer.ts';
-import { authorityKeyKey, clusterKey, defaultIssuerKey, followsLatestKey, urlsKey } from '../keys.ts';
+import { decodeId } from '../apply.ts';
+import { getDefaultKeyId, requireCaKey } from '../issuers/authority-key.ts';
+import { getMountUrls, requireIssuer } from '../issuers/load-issuer.ts';
+import { caKeyStateKey, clusterKey, defaultIssuerKey, followsLatestIssuerKey, urlsKey } from '../keys.ts';
 import { nameLengthMax, uriLengthMax } from '../limits.ts';
 import { type ClusterAddress, clusterAddressCodec, type PkiFact, type StoredUrls } from '../facts.generated.ts';
-import { changedUrls, templatingField, type UrlValues, urlFields } from './urls.ts';
+import { mergeUrls, templatingField, type UrlValues, urlFields } from './urls.ts';
 
 export interface IssuersConfig {
   readonly default: string | undefined;
@@ -23,19 +23,19 @@ export const issuersConfigFields: { readonly [K in keyof IssuersConfig]: FieldSp
 };
 
 export function readIssuersConfig(call: Call): Decision<PkiFact> {
-  const chosen = call.state.get(defaultIssuerKey);
-  return { reply: { data: issuersReply(call, chosen === undefined ? '' : idOf(chosen)) } };
+  const storedDefault = call.state.get(defaultIssuerKey);
+  return { reply: { data: formatIssuersConfig(call, storedDefault === undefined ? '' : decodeId(storedDefault)) } };
 }
 
-const issuersReply = (call: Call, id: string): JsonObject => ({
+const formatIssuersConfig = (call: Call, id: string): JsonObject => ({
   default: id,
-  default_follows_latest_issuer: call.state.get(followsLatestKey) !== undefined,
+  default_follows_latest_issuer: call.state.get(followsLatestIssuerKey) !== undefined,
 });
 
 export function writeIssuersConfig(call: Call, values: IssuersConfig): Decision<PkiFact> {
   if (values.default === undefined || values.default === '')
     throw new LockstepError('invalid-input', 'Invalid issuer specification; must be non-empty and can\'t be "default"');
-  return chooseIssuer(call, values.default, values.default_follows_latest_issuer);
+  return setDefaultIssuer(call, values.default, values.default_follows_latest_issuer);
 }
 
 export interface ReplaceRootValues {
@@ -47,12 +47,12 @@ export const replaceRootFields: { readonly [K in keyof ReplaceRootValues]: Field
 
 /** Completes a root rotation by making the new root the default issuer. */
 export function replaceRoot(call: Call, values: ReplaceRootValues): Decision<PkiFact> {
-  return chooseIssuer(call, values.default, undefined);
+  return setDefaultIssuer(call, values.default, undefined);
 }
 
-function chooseIssuer(call: Call, ref: string, follows: boolean | undefined): Decision<PkiFact> {
+function setDefaultIssuer(call: Call, ref: string, follows: boolean | undefined): Decision<PkiFact> {
   const { id, issuer, expects } = requireIssuer(call.state, ref);
-  const data = issuersReply(call, id);
+  const data = formatIssuersConfig(call, id);
   const warning = `the issuer ${id} has no key in this mount: nothing can be issued by default`;
   return {
     facts: [
@@ -75,14 +75,14 @@ export const keysConfigFields: { readonly [K in keyof KeysConfig]: FieldSpec<Key
 };
 
 export function readKeysConfig(call: Call): Decision<PkiFact> {
-  return { reply: { data: { default: defaultKeyId(call.state) ?? '' } } };
+  return { reply: { data: { default: getDefaultKeyId(call.state) ?? '' } } };
 }
 
 export async function writeKeysConfig(call: Call, values: KeysConfig): Promise<Decision<PkiFact>> {
-  const { id } = await findKey(call.state, values.default);
+  const { id } = await requireCaKey(call.state, values.default);
   return {
     facts: [{ type: 'defaultKeySet', keyId: id }],
-    expects: [unchanged(call.state, authorityKeyKey(id))],
+    expects: [expectUnchanged(call.state, caKeyStateKey(id))],
     reply: { data: { default: id } },
   };
 }
@@ -96,20 +96,20 @@ export const urlsConfigFields: { readonly [K in keyof UrlsConfig]: FieldSpec<Url
 };
 
 export function readUrlsConfig(call: Call): Decision<PkiFact> {
-  return { reply: { data: urlsReply(mountUrls(call.state)) } };
+  return { reply: { data: formatUrls(getMountUrls(call.state)) } };
 }
 
 /** Updates the URL lists present in the request. The change affects only new certificates. */
 export function writeUrlsConfig(call: Call, values: UrlsConfig): Decision<PkiFact> {
-  const urls = changedUrls(mountUrls(call.state), values, values.enable_templating);
+  const urls = mergeUrls(getMountUrls(call.state), values, values.enable_templating);
   return {
     facts: [{ type: 'urlsConfigured', urls }],
-    expects: [unchanged(call.state, urlsKey)],
-    reply: { data: urlsReply(urls) },
+    expects: [expectUnchanged(call.state, urlsKey)],
+    reply: { data: formatUrls(urls) },
   };
 }
 
-function urlsReply(urls: StoredUrls): JsonObject {
+function formatUrls(urls: StoredUrls): JsonObject {
   return {
     issuing_certificates: urls.issuingCertificates,
     crl_distribution_points: urls.crlDistributionPoints,
@@ -128,34 +128,37 @@ export const clusterConfigFields: { readonly [K in keyof ClusterConfig]: FieldSp
     max: uriLengthMax,
     description: 'the URL of this mount, such as https://vault.example.com/v1/pki',
   }),
-  aia_path: textField({ max: uriLengthMax, description: 'the non-TLS URL of this mount, for CRLs, OCSP and issuer certificates' }),
+  aia_path: textField({
+    max: uriLengthMax,
+    description: 'the non-TLS URL of this mount, for CRLs, OCSP and issuer certificates',
+  }),
 };
 
-export function addressOf(call: Pick<Call, 'state'>): ClusterAddress {
+export function getClusterAddress(call: Pick<Call, 'state'>): ClusterAddress {
   const stored = call.state.get(clusterKey);
   return stored === undefined ? clusterAddressCodec.initial : clusterAddressCodec.decode(stored);
 }
 
-const clusterReply = ({ path, aiaPath }: ClusterAddress): JsonObject => ({ path, aia_path: aiaPath });
+const formatClusterConfig = ({ path, aiaPath }: ClusterAddress): JsonObject => ({ path, aia_path: aiaPath });
 
 export function readClusterConfig(call: Call): Decision<PkiFact> {
-  return { reply: { data: clusterReply(addressOf(call)) } };
+  return { reply: { data: formatClusterConfig(getClusterAddress(call)) } };
 }
 
 export function writeClusterConfig(call: Call, values: ClusterConfig): Decision<PkiFact> {
-  const before = addressOf(call);
+  const before = getClusterAddress(call);
   const address = {
-    path: clusterUrl('path', values.path) ?? before.path,
-    aiaPath: clusterUrl('aia_path', values.aia_path) ?? before.aiaPath,
+    path: parseClusterUrl('path', values.path) ?? before.path,
+    aiaPath: parseClusterUrl('aia_path', values.aia_path) ?? before.aiaPath,
   };
   return {
     facts: [{ type: 'clusterConfigured', address }],
-    expects: [unchanged(call.state, clusterKey)],
-    reply: { data: clusterReply(address) },
+    expects: [expectUnchanged(call.state, clusterKey)],
+    reply: { data: formatClusterConfig(address) },
   };
 }
 
-function clusterUrl(field: string, url: string | undefined): string | undefined {
+function parseClusterUrl(field: string, url: string | undefined): string | undefined {
   if (url === undefined || url === '') return url;
   if (!/^https?:\/\/[\x21-\x7e]+$/i.test(url) || !URL.canParse(url))
     throw new LockstepError('invalid-input', `invalid, non-URL ${field} given to cluster: ${url}`);

@@ -1,9 +1,9 @@
 // Handlers for `config/crl`, which configures CRLs and OCSP.
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { crlConfigOf } from '../apply.ts';
+import { decodeCrlConfig } from '../apply.ts';
 import { crlConfigKey } from '../keys.ts';
 import {
   crlEpochSeconds,
@@ -40,12 +40,12 @@ export const crlConfigFields: { readonly [K in keyof CrlConfigValues]: FieldSpec
 };
 
 export function readCrlConfig(call: Call): Decision<PkiFact> {
-  return { reply: { data: crlReply(crlConfigOf(call.state.get(crlConfigKey))) } };
+  return { reply: { data: formatCrlConfig(decodeCrlConfig(call.state.get(crlConfigKey))) } };
 }
 
 export function writeCrlConfig(call: Call, values: CrlConfigValues): Decision<PkiFact> {
-  const before = crlConfigOf(call.state.get(crlConfigKey));
-  const old = settingsOf(before);
+  const before = decodeCrlConfig(call.state.get(crlConfigKey));
+  const old = getCrlSettings(before);
   const settings: CrlSettings = {
     isDisabled: values.disable ?? old.isDisabled,
     isOcspDisabled: values.ocsp_disable ?? old.isOcspDisabled,
@@ -60,33 +60,33 @@ export function writeCrlConfig(call: Call, values: CrlConfigValues): Decision<Pk
   checkSettings(expirySeconds, settings);
   return {
     facts: [{ type: 'crlConfigured', expirySeconds, settings }],
-    expects: [unchanged(call.state, crlConfigKey)],
-    reply: { data: crlReply({ ...before, expirySeconds, settings }) },
+    expects: [expectUnchanged(call.state, crlConfigKey)],
+    reply: { data: formatCrlConfig({ ...before, expirySeconds, settings }) },
   };
 }
 
 function checkSettings(expirySeconds: number, settings: CrlSettings): void {
   const { graceSeconds, deltaSeconds } = settings;
-  const refuse = (rule: string): never => {
+  const reject = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
   if (expirySeconds < crlExpirySecondsMin) throw fieldError('expiry', `must be at least ${crlExpirySecondsMin}s`);
   if (settings.hasDeltas && !settings.autoRebuild)
-    refuse('Delta CRLs cannot be enabled when auto rebuilding is disabled as the complete CRL is always regenerated!');
+    reject('Delta CRLs cannot be enabled when auto rebuilding is disabled as the complete CRL is always regenerated!');
   if (settings.autoRebuild && graceSeconds >= expirySeconds)
-    refuse(
-      `CRL auto-rebuilding grace period (${shortDuration(graceSeconds)}) must be strictly shorter than CRL expiry (${shortDuration(expirySeconds)}) value when auto-rebuilding of CRLs is enabled`,
+    reject(
+      `CRL auto-rebuilding grace period (${formatShortDuration(graceSeconds)}) must be strictly shorter than CRL expiry (${formatShortDuration(expirySeconds)}) value when auto-rebuilding of CRLs is enabled`,
     );
   if (settings.hasDeltas && deltaSeconds >= expirySeconds)
-    refuse(
-      `CRL delta rebuild window (${shortDuration(deltaSeconds)}) must be strictly shorter than CRL expiry (${shortDuration(expirySeconds)}) value when delta CRLs are enabled`,
+    reject(
+      `CRL delta rebuild window (${formatShortDuration(deltaSeconds)}) must be strictly shorter than CRL expiry (${formatShortDuration(expirySeconds)}) value when delta CRLs are enabled`,
     );
   if (deltaSeconds < crlEpochSeconds)
     throw fieldError('delta_rebuild_interval', `must be at least ${crlEpochSeconds}s`);
 }
 
 /** Returns the stored CRL settings, or Vault's defaults. */
-export function settingsOf({ settings }: Pick<CrlConfig, 'settings'>): CrlSettings {
+export function getCrlSettings({ settings }: Pick<CrlConfig, 'settings'>): CrlSettings {
   return (
     settings ?? {
       isDisabled: false,
@@ -102,23 +102,23 @@ export function settingsOf({ settings }: Pick<CrlConfig, 'settings'>): CrlSettin
 }
 
 /** Formats the configuration with durations as strings, as Vault does. */
-function crlReply(config: CrlConfig): JsonObject {
-  const settings = settingsOf(config);
+function formatCrlConfig(config: CrlConfig): JsonObject {
+  const settings = getCrlSettings(config);
   return {
-    expiry: shortDuration(config.expirySeconds),
+    expiry: formatShortDuration(config.expirySeconds),
     disable: settings.isDisabled,
     ocsp_disable: settings.isOcspDisabled,
-    ocsp_expiry: shortDuration(settings.ocspExpirySeconds),
+    ocsp_expiry: formatShortDuration(settings.ocspExpirySeconds),
     auto_rebuild: settings.autoRebuild,
-    auto_rebuild_grace_period: shortDuration(settings.graceSeconds),
+    auto_rebuild_grace_period: formatShortDuration(settings.graceSeconds),
     enable_delta: settings.hasDeltas,
-    delta_rebuild_interval: shortDuration(settings.deltaSeconds),
+    delta_rebuild_interval: formatShortDuration(settings.deltaSeconds),
     allow_expired_cert_revocation: settings.allowsExpiredRevocation,
   };
 }
 
 /** Formats a duration in the largest unit that divides it: `72h`, `90m` or `10s`. */
-function shortDuration(seconds: number): string {
+function formatShortDuration(seconds: number): string {
   if (seconds % 3600 === 0) return `${seconds / 3600}h`;
   return seconds % 60 === 0 ? `${seconds / 60}m` : `${seconds}s`;
 }

@@ -12,9 +12,9 @@ export interface UrlValues {
 }
 export const urlFields: { readonly [K in keyof UrlValues]: FieldSpec<UrlValues[K]> } = {
   issuing_certificates: listField({ description: "URLs of the issuer's certificate" }),
-  crl_distribution_points: listField({ description: 'URLs of the issuer\'s CRL' }),
-  ocsp_servers: listField({ description: 'URLs of the issuer\'s OCSP responders' }),
-  delta_crl_distribution_points: listField({ description: 'URLs of the issuer\'s delta CRL' }),
+  crl_distribution_points: listField({ description: "URLs of the issuer's CRL" }),
+  ocsp_servers: listField({ description: "URLs of the issuer's OCSP responders" }),
+  delta_crl_distribution_points: listField({ description: "URLs of the issuer's delta CRL" }),
 };
 export const templatingField: FieldSpec<boolean | undefined> = booleanField({
   description:
@@ -22,7 +22,7 @@ export const templatingField: FieldSpec<boolean | undefined> = booleanField({
 });
 
 /** Merges the request's URL lists into the existing settings and validates the result. */
-export function changedUrls(before: StoredUrls, values: UrlValues, isTemplated: boolean | undefined): StoredUrls {
+export function mergeUrls(before: StoredUrls, values: UrlValues, isTemplated: boolean | undefined): StoredUrls {
   const after = {
     issuingCertificates: values.issuing_certificates ?? before.issuingCertificates,
     crlDistributionPoints: values.crl_distribution_points ?? before.crlDistributionPoints,
@@ -31,7 +31,11 @@ export function changedUrls(before: StoredUrls, values: UrlValues, isTemplated: 
     isTemplated: isTemplated ?? before.isTemplated,
   };
   // Validate templates by expanding them with placeholder values.
-  const whole = filledUrls(after, { issuerId: 'id', cluster: { path: 'http://h', aiaPath: 'http://h' }, shard: 0 });
+  const whole = expandUrlTemplates(after, {
+    issuerId: 'id',
+    cluster: { path: 'http://h', aiaPath: 'http://h' },
+    shard: 0,
+  });
   checkUrls('issuing_certificates', whole.issuingCertificates);
   checkUrls('crl_distribution_points', whole.crlDistributionPoints);
   checkUrls('ocsp_servers', whole.ocspServers);
@@ -47,7 +51,7 @@ function checkUrls(field: string, urls: readonly string[]): void {
   }
 }
 
-export interface UrlParts {
+export interface UrlTemplateParams {
   readonly issuerId: string;
   readonly cluster: ClusterAddress;
   /** CRL shard of the certificate. */
@@ -55,26 +59,26 @@ export interface UrlParts {
 }
 
 /** Expands URL templates. Throws if a variable is unknown or not configured. */
-export function filledUrls(urls: StoredUrls, { issuerId, cluster, shard }: UrlParts): StoredUrls {
+export function expandUrlTemplates(urls: StoredUrls, { issuerId, cluster, shard }: UrlTemplateParams): StoredUrls {
   if (!urls.isTemplated) return urls;
   const values: { readonly [name: string]: string } = {
     issuer_id: issuerId,
     cluster_path: cluster.path,
     cluster_aia_path: cluster.aiaPath,
   };
-  const fill = (url: string): string => filled(url, values);
+  const fill = (url: string): string => expandTemplate(url, values);
   return {
     ...urls,
     issuingCertificates: urls.issuingCertificates.map(fill),
     crlDistributionPoints: urls.crlDistributionPoints.map((url) =>
-      filled(url, { ...values, crl_shard: String(shard) }),
+      expandTemplate(url, { ...values, crl_shard: String(shard) }),
     ),
     ocspServers: urls.ocspServers.map(fill),
     deltaCrlDistributionPoints: urls.deltaCrlDistributionPoints.map(fill),
   };
 }
 
-function filled(template: string, values: { readonly [name: string]: string }): string {
+function expandTemplate(template: string, values: { readonly [name: string]: string }): string {
   return template.replace(/\{\{\s*(\w+)\s*\}\}/g, (whole, name: string) => {
     const value = Object.hasOwn(values, name) ? values[name] : undefined;
     if (value === undefined) throw new LockstepError('invalid-input', `a URL has ${whole}, which is not known`);

@@ -1,13 +1,13 @@
 // Finds records that expired longer ago than their safety buffer, using the expiry-ordered indexes.
-import type { Call, Expect } from '@lockstep/contract/engine';
-import { crlConfigOf } from '../apply.ts';
-import { allAuthorities, issuerFacts } from '../issuers/all-authorities.ts';
+import type { Call, Expectation } from '@lockstep/contract/engine';
+import { decodeCrlConfig } from '../apply.ts';
+import { loadIssuersAndKeys, buildIssuerFacts } from '../issuers/all-authorities.ts';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { accountPrefix } from '../acme/keys.ts';
-import { certificateKey, crlConfigKey, duePrefix, inventoryPrefix, tailOf } from '../keys.ts';
+import { certificateKey, crlConfigKey, legacyExpiryPrefix, inventoryPrefix, parseInventoryKeySuffix } from '../keys.ts';
 import { crlEpochSeconds, tidySkipsMax } from '../limits.ts';
 import { certificateCodec, type PkiFact, type TidyOptions } from '../facts.generated.ts';
-import { unusedAccounts } from './unused-accounts.ts';
+import { findUnusedAccounts } from './unused-accounts.ts';
 
 export interface ExpiredPage {
   /** Serial numbers of expired certificates that were not revoked. */
@@ -23,72 +23,73 @@ export interface ExpiredPage {
  * Scans one page starting at `from`: certificates first, then ACME accounts. Skips to the next issuer and role at the
  * first certificate that must be retained.
  */
-export async function nextPage(call: Call, from: string, work: TidyOptions): Promise<ExpiredPage> {
-  if (from.startsWith(accountPrefix)) return { expired: [], revoked: [], ...(await unusedAccounts(call, from, work)) };
+export async function scanExpiredPage(call: Call, from: string, work: TidyOptions): Promise<ExpiredPage> {
+  if (from.startsWith(accountPrefix))
+    return { expired: [], revoked: [], ...(await findUnusedAccounts(call, from, work)) };
   const expired: string[] = [];
   const revoked: string[] = [];
-  const afterAll = work.acme ? accountPrefix : undefined;
-  if (!work.certificates && !work.revokedCertificates) return { expired, revoked, accounts: [], next: afterAll };
-  const ends = endsBefore(call, work);
-  const latest = Math.max(ends.expired, ends.revoked);
+  const nextPhase = work.acme ? accountPrefix : undefined;
+  if (!work.certificates && !work.revokedCertificates) return { expired, revoked, accounts: [], next: nextPhase };
+  const cutoffs = computeCutoffs(call, work);
+  const latest = Math.max(cutoffs.expired, cutoffs.revoked);
   let at: string | undefined = from === '' ? inventoryPrefix : from;
   let seen = 0;
   for (let skips = 0; at !== undefined && skips < tidySkipsMax && seen < work.pageSize; skips++) {
-    const prefix: string = at.startsWith(duePrefix) ? duePrefix : inventoryPrefix;
+    const prefix: string = at.startsWith(legacyExpiryPrefix) ? legacyExpiryPrefix : inventoryPrefix;
     const limit = work.pageSize - seen;
     const keys = await call.state.keys({ prefix, from: at, limit });
-    const group = groupOf(keys[0] ?? '');
-    const due = keys.filter((key) => groupOf(key) === group && tailOf(key).notAfterSeconds < latest);
+    const group = getGroup(keys[0] ?? '');
+    const due = keys.filter((key) => getGroup(key) === group && parseInventoryKeySuffix(key).notAfterSeconds < latest);
     for (const key of due) {
-      const { serial, notAfterSeconds } = tailOf(key);
+      const { serial, notAfterSeconds } = parseInventoryKeySuffix(key);
       const stored = call.state.get(certificateKey(serial));
       const isRevoked = stored !== undefined && certificateCodec.decode(stored).revokedAtMs !== undefined;
-      if (isRevoked && work.revokedCertificates && notAfterSeconds < ends.revoked) revoked.push(serial);
-      if (!isRevoked && work.certificates && notAfterSeconds < ends.expired) expired.push(serial);
+      if (isRevoked && work.revokedCertificates && notAfterSeconds < cutoffs.revoked) revoked.push(serial);
+      if (!isRevoked && work.certificates && notAfterSeconds < cutoffs.expired) expired.push(serial);
     }
     seen += due.length;
     const last = due.at(-1);
     if (last !== undefined && due.length === limit) at = `${last}0`;
-    else if (keys.length > 0) at = after(group);
-    else at = prefix === inventoryPrefix ? duePrefix : undefined;
+    else if (keys.length > 0) at = keyAfterGroup(group);
+    else at = prefix === inventoryPrefix ? legacyExpiryPrefix : undefined;
   }
-  return { expired, revoked, accounts: [], next: at ?? afterAll };
+  return { expired, revoked, accounts: [], next: at ?? nextPhase };
 }
 
 /** Returns the part of an index key before the expiry time: the issuer and role, or the legacy index prefix. */
-const groupOf = (key: string): string => key.split('/').slice(0, -2).join('/');
+const getGroup = (key: string): string => key.split('/').slice(0, -2).join('/');
 
 /** Returns the first key after a group. `0` follows `/` in ASCII. */
-const after = (group: string): string => `${group}0`;
+const keyAfterGroup = (group: string): string => `${group}0`;
 
 /**
  * Computes the expiry cutoffs for deletion, in Unix seconds. A revoked certificate is retained for more than one CRL
  * lifetime, so that it appears in a CRL issued after its expiry (RFC 5280 §3.3).
  */
-function endsBefore(call: Call, work: TidyOptions): { readonly expired: number; readonly revoked: number } {
+function computeCutoffs(call: Call, work: TidyOptions): { readonly expired: number; readonly revoked: number } {
   const now = Math.floor(call.now / 1000);
-  const { expirySeconds } = crlConfigOf(call.state.get(crlConfigKey));
+  const { expirySeconds } = decodeCrlConfig(call.state.get(crlConfigKey));
   const listed = expirySeconds + 2 * crlEpochSeconds;
   return { expired: now - work.safetySeconds, revoked: now - Math.max(work.revokedSafetySeconds, listed) };
 }
 
 /** Returns the changes that delete expired issuers. Keeps the default issuer, on which most endpoints depend. */
-export async function expiredIssuers(
+export async function deleteExpiredIssuers(
   call: Call,
   work: TidyOptions,
-): Promise<{ readonly facts: readonly PkiFact[]; readonly expects: readonly Expect[]; readonly count: number }> {
-  const { issuers, unchanged } = await allAuthorities(call.state);
-  const chosen = findIssuer(call.state, 'default')?.id;
-  const endedBefore = call.now - work.issuerSafetySeconds * 1000;
-  const ended = issuers.filter(({ id, issuer }) => id !== chosen && issuer.certificate.notAfterMs < endedBefore);
-  if (ended.length === 0) return { facts: [], expects: [], count: 0 };
-  const rest = issuers.filter((issuer) => !ended.includes(issuer));
+): Promise<{ readonly facts: readonly PkiFact[]; readonly expects: readonly Expectation[]; readonly count: number }> {
+  const { issuers, unchanged } = await loadIssuersAndKeys(call.state);
+  const defaultId = findIssuer(call.state, 'default')?.id;
+  const cutoffMs = call.now - work.issuerSafetySeconds * 1000;
+  const expired = issuers.filter(({ id, issuer }) => id !== defaultId && issuer.certificate.notAfterMs < cutoffMs);
+  if (expired.length === 0) return { facts: [], expects: [], count: 0 };
+  const rest = issuers.filter((issuer) => !expired.includes(issuer));
   return {
     facts: [
-      ...ended.map(({ id }): PkiFact => ({ type: 'issuerDeleted', issuerId: id })),
-      ...(await issuerFacts(rest, [])),
+      ...expired.map(({ id }): PkiFact => ({ type: 'issuerDeleted', issuerId: id })),
+      ...(await buildIssuerFacts(rest, [])),
     ],
     expects: [unchanged],
-    count: ended.length,
+    count: expired.length,
   };
 }

@@ -25,12 +25,17 @@ export interface TidyValues {
 export const tidyFields: { readonly [K in keyof TidyValues]: FieldSpec<TidyValues[K]> } = {
   tidy_cert_store: booleanField({ description: 'delete expired certificates' }),
   tidy_revoked_certs: booleanField({ description: 'delete revoked certificates that have expired' }),
-  tidy_revocation_list: aliasField('tidy_revoked_certs', booleanField({ description: 'deprecated alias of tidy_revoked_certs' })),
+  tidy_revocation_list: aliasField(
+    'tidy_revoked_certs',
+    booleanField({ description: 'deprecated alias of tidy_revoked_certs' }),
+  ),
   tidy_invalid_certs: booleanField({ description: 'ignored: stored certificates are always well-formed' }),
   tidy_revoked_cert_issuer_associations: booleanField({
     description: 'ignored: revocations always record their issuer',
   }),
-  tidy_expired_issuers: booleanField({ description: 'delete expired issuers except the default; their keys are retained' }),
+  tidy_expired_issuers: booleanField({
+    description: 'delete expired issuers except the default; their keys are retained',
+  }),
   tidy_move_legacy_ca_bundle: booleanField({ description: 'ignored: there is no legacy CA bundle' }),
   tidy_acme: booleanField({
     description: 'delete ACME accounts without a valid certificate; orders are deleted automatically',
@@ -38,13 +43,15 @@ export const tidyFields: { readonly [K in keyof TidyValues]: FieldSpec<TidyValue
   safety_buffer: durationField({ description: 'time to retain a certificate after it expires' }),
   revoked_safety_buffer: durationField({ description: 'time to retain a revoked certificate after it expires' }),
   issuer_safety_buffer: durationField({ description: 'time to retain an issuer after it expires' }),
-  acme_account_safety_buffer: durationField({ description: 'time to retain an ACME account without a valid certificate' }),
+  acme_account_safety_buffer: durationField({
+    description: 'time to retain an ACME account without a valid certificate',
+  }),
   page_size: integerField({ min: 1, max: tidyPageMax, description: 'number of certificates to examine per step' }),
   pause_duration: durationField({ description: 'pause between steps' }),
 };
 
 /** Vault's defaults. */
-export const usualWork: TidyOptions = {
+export const defaultTidyOptions: TidyOptions = {
   certificates: false,
   revokedCertificates: false,
   expiredIssuers: false,
@@ -57,7 +64,7 @@ export const usualWork: TidyOptions = {
   pauseSeconds: 0,
 };
 
-export function workOf(before: TidyOptions, values: TidyValues): TidyOptions {
+export function mergeTidyOptions(before: TidyOptions, values: TidyValues): TidyOptions {
   for (const name of ['safety_buffer', 'revoked_safety_buffer', 'issuer_safety_buffer'] as const)
     if (values[name] === 0) throw fieldError(name, 'must be greater than zero');
   return {
@@ -74,14 +81,14 @@ export function workOf(before: TidyOptions, values: TidyValues): TidyOptions {
   };
 }
 
-export const hasWork = (work: TidyOptions): boolean =>
+export const hasTidyOperation = (work: TidyOptions): boolean =>
   work.certificates || work.revokedCertificates || work.expiredIssuers || work.acme;
 
 /** Vault's hint for a request that enables no tidy operation. */
-export const operations =
+export const tidyOperationsHint =
   'Enable at least one tidy operation to be run (tidy_cert_store / tidy_revoked_certs / tidy_invalid_certs / tidy_revoked_cert_issuer_associations / tidy_expired_issuers / tidy_move_legacy_ca_bundle / tidy_acme).';
 
-export function workReply(work: TidyOptions): JsonObject {
+export function formatTidyOptions(work: TidyOptions): JsonObject {
   return {
     tidy_cert_store: work.certificates,
     tidy_revoked_certs: work.revokedCertificates,

@@ -1,22 +1,30 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { issue, type Raw, textOf, type TrialPki, trialPki, valuesOf, webRole } from '../trial-pki.fixture.ts';
+import {
+  issue,
+  type RawFields,
+  getString,
+  type TestPkiMount,
+  createTestPkiMount,
+  getReplyData,
+  webRole,
+} from '../trial-pki.fixture.ts';
 
-let mount: TrialPki;
+let mount: TestPkiMount;
 beforeEach(async () => {
-  mount = await trialPki({ root: { ttl: '700h' } });
+  mount = await createTestPkiMount({ root: { ttl: '700h' } });
   await mount.request('write', 'roles/web.2', webRole({}));
 });
 
-const hours = (count: number): void => mount.advance(count * 3600_000);
+const advanceHours = (count: number): void => mount.advance(count * 3600_000);
 
-async function revoked(fields: Raw): Promise<string> {
-  const serial = textOf(await issue(mount, fields), 'serial_number');
+async function issueAndRevoke(fields: RawFields): Promise<string> {
+  const serial = getString(await issue(mount, fields), 'serial_number');
   await mount.request('write', 'revoke', { serial_number: serial });
   return serial;
 }
 
-async function serials(path: string): Promise<unknown> {
+async function listKeys(path: string): Promise<unknown> {
   try {
     return (await mount.request('list', path)).data?.['keys'];
   } catch {
@@ -25,13 +33,13 @@ async function serials(path: string): Promise<unknown> {
 }
 
 /** Runs a tidy operation to completion, as the leader would. */
-async function tidied(fields: Raw): Promise<Raw> {
+async function runTidy(fields: RawFields): Promise<RawFields> {
   await mount.request('write', 'tidy', fields);
-  return await finished();
+  return await finishTidy();
 }
-async function finished(): Promise<Raw> {
+async function finishTidy(): Promise<RawFields> {
   for (let step = 0; step < 50; step++) {
-    const status = valuesOf(await mount.request('read', 'tidy-status'));
+    const status = getReplyData(await mount.request('read', 'tidy-status'));
     if (status['state'] !== 'Running') return status;
     await mount.runDue();
   }
@@ -43,28 +51,30 @@ describe('tidy', () => {
     const size = mount.state.size;
     for (const path of ['issue/web', 'issue/web.2'])
       for (let at = 0; at < 3; at++) await issue(mount, { common_name: `a${at}.example.com`, ttl: '1h' }, path);
-    await revoked({ common_name: 'r.example.com', ttl: '1h' });
-    const good = textOf(await issue(mount, { common_name: 'good.example.com', ttl: '200h' }), 'serial_number');
-    hours(2);
-    expect(await tidied({ tidy_cert_store: true, safety_buffer: '2h' })).toMatchObject({ cert_store_deleted_count: 0 });
-    hours(100);
-    const first = await tidied({ tidy_cert_store: true, page_size: 2 });
+    await issueAndRevoke({ common_name: 'r.example.com', ttl: '1h' });
+    const good = getString(await issue(mount, { common_name: 'good.example.com', ttl: '200h' }), 'serial_number');
+    advanceHours(2);
+    expect(await runTidy({ tidy_cert_store: true, safety_buffer: '2h' })).toMatchObject({
+      cert_store_deleted_count: 0,
+    });
+    advanceHours(100);
+    const first = await runTidy({ tidy_cert_store: true, page_size: 2 });
     expect(first).toMatchObject({ state: 'Finished', cert_store_deleted_count: 6, revoked_cert_deleted_count: 0 });
-    const second = await tidied({ tidy_revoked_certs: true });
+    const second = await runTidy({ tidy_revoked_certs: true });
     expect(second).toMatchObject({ cert_store_deleted_count: 0, revoked_cert_deleted_count: 1 });
-    expect(await serials('certs')).toEqual([good, textOf(mount.root, 'serial_number')].toSorted());
-    expect(await serials('certs/revoked')).toEqual([]);
+    expect(await listKeys('certs')).toEqual([good, getString(mount.root, 'serial_number')].toSorted());
+    expect(await listKeys('certs/revoked')).toEqual([]);
     // Four keys for the valid certificate, plus the tidy state and the revocation counter.
     expect(mount.state.size).toBe(size + 4 + 2);
   });
 
   test('retains a revoked certificate for one CRL lifetime after its expiry', async () => {
-    await revoked({ common_name: 'r.example.com', ttl: '1h' });
-    hours(72);
+    await issueAndRevoke({ common_name: 'r.example.com', ttl: '1h' });
+    advanceHours(72);
     const fields = { tidy_revoked_certs: true, revoked_safety_buffer: '1s' };
-    expect(await tidied(fields)).toMatchObject({ revoked_cert_deleted_count: 0 });
-    hours(2);
-    expect(await tidied(fields)).toMatchObject({ revoked_cert_deleted_count: 1 });
+    expect(await runTidy(fields)).toMatchObject({ revoked_cert_deleted_count: 0 });
+    advanceHours(2);
+    expect(await runTidy(fields)).toMatchObject({ revoked_cert_deleted_count: 1 });
     // The CRL must remain readable after the entry is deleted.
     expect((await mount.request('read', 'crl')).raw?.body.length).toBeGreaterThan(0);
   });
@@ -81,23 +91,23 @@ describe('tidy', () => {
       [24, 0],
       [48, 1],
     ] as const) {
-      hours(after);
+      advanceHours(after);
       await mount.runDue();
-      expect(await finished()).toMatchObject({ state: 'Finished', cert_store_deleted_count: deleted });
+      expect(await finishTidy()).toMatchObject({ state: 'Finished', cert_store_deleted_count: deleted });
     }
     await mount.request('write', 'config/auto-tidy', { enabled: false });
-    hours(1000);
+    advanceHours(1000);
     expect(await mount.runDue()).toEqual([]);
   });
 
   test('can be cancelled, and never runs twice at once', async () => {
-    const warning = async (path: string, fields: Raw = {}): Promise<Reply> =>
+    const write = async (path: string, fields: RawFields = {}): Promise<Reply> =>
       await mount.request('write', path, fields);
-    expect((await warning('tidy')).warnings?.[0]).toContain('no tidy operations were set');
-    expect(await warning('tidy', { tidy_cert_store: true })).toMatchObject({ http: { status: 202 } });
-    expect((await warning('tidy', { tidy_cert_store: true })).warnings?.[0]).toContain('already in progress');
-    expect((await warning('tidy-cancel')).data).toMatchObject({ state: 'Cancelled' });
-    expect((await warning('tidy-cancel')).warnings?.[0]).toContain('none is currently running');
+    expect((await write('tidy')).warnings?.[0]).toContain('no tidy operations were set');
+    expect(await write('tidy', { tidy_cert_store: true })).toMatchObject({ http: { status: 202 } });
+    expect((await write('tidy', { tidy_cert_store: true })).warnings?.[0]).toContain('already in progress');
+    expect((await write('tidy-cancel')).data).toMatchObject({ state: 'Cancelled' });
+    expect((await write('tidy-cancel')).warnings?.[0]).toContain('none is currently running');
     await mount.runDue();
     expect((await mount.request('read', 'tidy-status')).data).toMatchObject({ state: 'Cancelled' });
   });
@@ -105,13 +115,13 @@ describe('tidy', () => {
   test('deletes expired issuers, but not the default one', async () => {
     const fields = { common_name: 'Short', issuer_name: 'short', key_type: 'ec', ttl: '1h' };
     await mount.request('write', 'root/generate/internal', fields);
-    hours(800);
+    advanceHours(800);
     const asked = { tidy_expired_issuers: true, issuer_safety_buffer: '1h' };
-    expect(await tidied(asked)).toMatchObject({ issuers_deleted_count: 1 });
-    expect(await serials('issuers')).toEqual([mount.root['issuer_id']]);
+    expect(await runTidy(asked)).toMatchObject({ issuers_deleted_count: 1 });
+    expect(await listKeys('issuers')).toEqual([mount.root['issuer_id']]);
   });
 
-  test.each<readonly [string, Raw, string]>([
+  test.each<readonly [string, RawFields, string]>([
     ['tidy', { safety_buffer: 0 }, 'safety_buffer must be greater than zero'],
     ['tidy', { page_size: 0 }, 'page_size must be from 1'],
     ['config/auto-tidy', { enabled: true }, 'Auto-tidy enabled but no tidy operations were requested'],

@@ -1,6 +1,6 @@
 import { readCounter } from '@lockstep/contract/counter';
 import type { Call } from '@lockstep/contract/engine';
-import { accountPrefix, accountUsedKey, ordersOfAccount } from '../acme/keys.ts';
+import { accountPrefix, accountUsedKey, ordersByAccountPrefix } from '../acme/keys.ts';
 import { acmeTtlSecondsMax } from '../acme/limits.ts';
 import { acmeAccountCodec, type TidyOptions } from '../facts.generated.ts';
 
@@ -8,7 +8,7 @@ import { acmeAccountCodec, type TidyOptions } from '../facts.generated.ts';
  * Scans one page of ACME accounts. Returns those that have no orders and have had no valid certificate for the safety
  * buffer.
  */
-export async function unusedAccounts(
+export async function findUnusedAccounts(
   { state, now }: Pick<Call, 'state' | 'now'>,
   from: string,
   { pageSize, acmeSafetySeconds }: Pick<TidyOptions, 'pageSize' | 'acmeSafetySeconds'>,
@@ -20,10 +20,10 @@ export async function unusedAccounts(
     const stored = state.get(key);
     const used = state.get(accountUsedKey(id));
     if (stored === undefined) continue;
-    const uselessMs =
+    const unusedSinceMs =
       used === undefined ? acmeAccountCodec.decode(stored).createdMs : readCounter(used) + acmeTtlSecondsMax * 1000;
-    const isOld = uselessMs + acmeSafetySeconds * 1000 < now;
-    if (isOld && (await state.keys({ prefix: ordersOfAccount(id), limit: 1 })).length === 0) accounts.push(id);
+    const isOld = unusedSinceMs + acmeSafetySeconds * 1000 < now;
+    if (isOld && (await state.keys({ prefix: ordersByAccountPrefix(id), limit: 1 })).length === 0) accounts.push(id);
   }
   const last = keys.at(-1);
   return { accounts, next: last !== undefined && keys.length === pageSize ? `${last}0` : undefined };

@@ -1,6 +1,6 @@
 import type { WritableState } from '@lockstep/contract/state';
-import { chainsKept } from '../limits.ts';
-import { devicesKey, headersKey, headsKey, readDevices, readHeaders, readHeads } from './records.ts';
+import { auditChainsPerNodeMax } from '../limits.ts';
+import { devicesKey, headersKey, chainHeadsKey, readDevices, readAuditedHeaders, readChainHeads } from './records.ts';
 import {
   type AuditFact,
   type ChainHead,
@@ -22,17 +22,17 @@ export function apply(state: WritableState, fact: AuditFact): undefined {
       return undefined;
     }
     case 'chainHeadsReported': {
-      const heads = fact.heads.reduce(withHead, readHeads(state, fact.node));
-      state.put(headsKey(fact.node), storedHeadsCodec.encode({ heads: heads.slice(-chainsKept) }));
+      const heads = fact.heads.reduce(mergeHead, readChainHeads(state, fact.node));
+      state.put(chainHeadsKey(fact.node), storedHeadsCodec.encode({ heads: heads.slice(-auditChainsPerNodeMax) }));
       return undefined;
     }
     case 'auditedHeaderSet': {
-      const others = readHeaders(state).filter(({ name }) => name !== fact.name);
+      const others = readAuditedHeaders(state).filter(({ name }) => name !== fact.name);
       state.put(headersKey, storedHeadersCodec.encode({ headers: [...others, fact] }));
       return undefined;
     }
     case 'auditedHeaderDeleted': {
-      const headers = readHeaders(state).filter(({ name }) => name !== fact.name);
+      const headers = readAuditedHeaders(state).filter(({ name }) => name !== fact.name);
       state.put(headersKey, storedHeadersCodec.encode({ headers }));
       return undefined;
     }
@@ -42,9 +42,9 @@ export function apply(state: WritableState, fact: AuditFact): undefined {
 }
 
 /** Adds or advances an audit chain's head. Ignores a delayed report with an older sequence number. */
-function withHead(heads: readonly ChainHead[], head: ChainHead): readonly ChainHead[] {
+function mergeHead(heads: readonly ChainHead[], head: ChainHead): readonly ChainHead[] {
   const at = heads.findIndex(({ run }) => run === head.run);
-  const known = heads[at];
-  if (known === undefined) return [...heads, head];
-  return known.sequence < head.sequence ? heads.with(at, head) : heads;
+  const existing = heads[at];
+  if (existing === undefined) return [...heads, head];
+  return existing.sequence < head.sequence ? heads.with(at, head) : heads;
 }

@@ -1,15 +1,22 @@
 // Audit routes that need only replicated state. The server implements the routes that use a node's devices.
-import { type Call, defineEngine, type Engine, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import {
+  type Call,
+  defineEngine,
+  type Engine,
+  type Route,
+  createRouteFactory,
+  expectUnchanged,
+} from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
-import { shownHeadersMax, toldNodesMax } from '../limits.ts';
+import { auditedHeadersMax, auditHeadNodesMax } from '../limits.ts';
 import { apply } from './apply.ts';
 import { type AuditFact, auditFacts } from './facts.generated.ts';
-import { headersKey, headsPrefix, readHeaders, readHeads } from './records.ts';
+import { headersKey, chainHeadsPrefix, readAuditedHeaders, readChainHeads } from './records.ts';
 
-const route = routesOf<AuditFact>();
+const route = createRouteFactory<AuditFact>();
 const header = caseInsensitiveField(
   textField({ description: 'Header name (case-insensitive)', required: true, max: 128 }),
 );
@@ -19,18 +26,19 @@ export const auditEngine: Engine = defineEngine<AuditFact>({
   description: 'audit devices and hash chain heads',
   facts: auditFacts,
   routes: [
-    ...headerRoutes(),
+    ...createHeaderRoutes(),
     route({
       operation: 'read',
       path: 'audit-heads',
-      summary: 'Read the audit chain heads of each node and device, which lockstep audit verify uses to detect truncation',
+      summary:
+        'Read the audit chain heads of each node and device, which lockstep audit verify uses to detect truncation',
       needsSudo: true,
       fields: {},
       handle: async ({ state }) => {
-        const keys = await state.keys({ prefix: headsPrefix, limit: toldNodesMax });
+        const keys = await state.keys({ prefix: chainHeadsPrefix, limit: auditHeadNodesMax });
         const heads = keys.flatMap((key) => {
-          const node = key.slice(headsPrefix.length);
-          return readHeads(state, Number(node)).map(({ device, run, sequence, hash, timeMs }) => {
+          const node = key.slice(chainHeadsPrefix.length);
+          return readChainHeads(state, Number(node)).map(({ device, run, sequence, hash, timeMs }) => {
             return { node, device, run, sequence, hash, time: new Date(timeMs).toISOString() };
           });
         });
@@ -41,7 +49,7 @@ export const auditEngine: Engine = defineEngine<AuditFact>({
   apply,
 });
 
-function headerRoutes(): readonly Route<AuditFact>[] {
+function createHeaderRoutes(): readonly Route<AuditFact>[] {
   const path = 'config/auditing/request-headers';
   return [
     route({
@@ -50,7 +58,7 @@ function headerRoutes(): readonly Route<AuditFact>[] {
       summary: 'List the audited request headers',
       needsSudo: true,
       fields: {},
-      handle: (call) => ({ reply: { data: { headers: headersReply(call) } } }),
+      handle: (call) => ({ reply: { data: { headers: formatHeaders(call) } } }),
     }),
     route({
       operation: 'read',
@@ -60,7 +68,7 @@ function headerRoutes(): readonly Route<AuditFact>[] {
       fields: { header },
       handle: (call, fields) => {
         const name = fields.header.toLowerCase();
-        const found = headersReply(call)[name];
+        const found = formatHeaders(call)[name];
         if (found === undefined) throw new LockstepError('invalid-input', 'Could not find header in config');
         return { reply: { data: { [fields.header]: found } } };
       },
@@ -70,15 +78,18 @@ function headerRoutes(): readonly Route<AuditFact>[] {
       path: `${path}/:header`,
       summary: 'Enable auditing of a request header',
       needsSudo: true,
-      fields: { header, hmac: booleanField({ description: 'Log an HMAC of the value instead of the value', default: false }) },
+      fields: {
+        header,
+        hmac: booleanField({ description: 'Log an HMAC of the value instead of the value', default: false }),
+      },
       handle: (call, fields) => {
         const name = fields.header.toLowerCase();
         if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) throw fieldError('header', 'must be a valid header name');
-        if (readHeaders(call.state).filter((other) => other.name !== name).length >= shownHeadersMax)
-          throw new LockstepError('invalid-input', `at most ${shownHeadersMax} headers can be audited`);
+        if (readAuditedHeaders(call.state).filter((other) => other.name !== name).length >= auditedHeadersMax)
+          throw new LockstepError('invalid-input', `at most ${auditedHeadersMax} headers can be audited`);
         return {
           facts: [{ type: 'auditedHeaderSet', name, isHashed: fields.hmac || isCredential(name) }],
-          expects: [unchanged(call.state, headersKey)],
+          expects: [expectUnchanged(call.state, headersKey)],
           reply: {},
         };
       },
@@ -91,8 +102,8 @@ function headerRoutes(): readonly Route<AuditFact>[] {
       fields: { header },
       handle: (call, fields) => {
         const name = fields.header.toLowerCase();
-        const isThere = readHeaders(call.state).some((other) => other.name === name);
-        return { facts: isThere ? [{ type: 'auditedHeaderDeleted', name }] : [], reply: {} };
+        const exists = readAuditedHeaders(call.state).some((other) => other.name === name);
+        return { facts: exists ? [{ type: 'auditedHeaderDeleted', name }] : [], reply: {} };
       },
     }),
   ];
@@ -103,6 +114,6 @@ function isCredential(name: string): boolean {
   return ['authorization', 'cookie', 'proxy-authorization', 'x-vault-token'].includes(name);
 }
 
-function headersReply(call: Call): JsonObject {
-  return Object.fromEntries(readHeaders(call.state).map(({ name, isHashed }) => [name, { hmac: isHashed }]));
+function formatHeaders(call: Call): JsonObject {
+  return Object.fromEntries(readAuditedHeaders(call.state).map(({ name, isHashed }) => [name, { hmac: isHashed }]));
 }

@@ -1,4 +1,4 @@
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type ChainHead,
   type DeviceRecord,
@@ -12,18 +12,18 @@ import {
 export const devicesKey = 'devices';
 /** Key of the list of audited headers. */
 export const headersKey = 'headers';
-export const headsPrefix = 'heads/';
+export const chainHeadsPrefix = 'heads/';
 
 /** Returns the key of a node's audit chain heads, which are stored oldest first. */
-export function headsKey(node: number): string {
-  return `${headsPrefix}${node}`;
+export function chainHeadsKey(node: number): string {
+  return `${chainHeadsPrefix}${node}`;
 }
 
 type Readable = Pick<ReadableState, 'get'>;
 
 const none: readonly never[] = [];
-const parseDevices = memoise((bytes) => storedDevicesCodec.decode(bytes).devices);
-const parseHeaders = memoise((bytes) => storedHeadersCodec.decode(bytes).headers);
+const parseDevices = memoizeParser((bytes) => storedDevicesCodec.decode(bytes).devices);
+const parseHeaders = memoizeParser((bytes) => storedHeadersCodec.decode(bytes).headers);
 
 /** Returns the enabled audit devices. The same array is returned until they change. */
 export function readDevices(state: Readable): readonly DeviceRecord[] {
@@ -31,12 +31,12 @@ export function readDevices(state: Readable): readonly DeviceRecord[] {
   return stored === undefined ? none : parseDevices(stored);
 }
 
-export function readHeaders(state: Readable): readonly AuditHeaderConfig[] {
+export function readAuditedHeaders(state: Readable): readonly AuditHeaderConfig[] {
   const stored = state.get(headersKey);
   return stored === undefined ? none : parseHeaders(stored);
 }
 
-export function readHeads(state: Readable, node: number): readonly ChainHead[] {
-  const stored = state.get(headsKey(node));
+export function readChainHeads(state: Readable, node: number): readonly ChainHead[] {
+  const stored = state.get(chainHeadsKey(node));
   return stored === undefined ? none : storedHeadsCodec.decode(stored).heads;
 }

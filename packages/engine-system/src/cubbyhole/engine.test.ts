@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { trialCaller, tryEngine } from '@lockstep/contract/try-engine';
+import { harnessCaller, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { cubbyholeListMax } from '../limits.ts';
 import { cubbyhole } from './engine.ts';
@@ -9,7 +9,7 @@ test('a list above the limit fails instead of omitting keys', async () => {
   const mount = tryEngine(cubbyhole, { random: randomBytes });
   mount.state.transact(1, (state) => {
     for (let index = 0; index < cubbyholeListMax; index++)
-      state.put(`${cubbyholePrefix(trialCaller.tokenId)}a/${index}`, Buffer.from('{}'));
+      state.put(`${cubbyholePrefix(harnessCaller.tokenId)}a/${index}`, Buffer.from('{}'));
   });
   expect((await mount.request('list', 'a/')).data?.['keys']).toHaveLength(cubbyholeListMax);
   await mount.request('write', 'a/last', { value: 'x' });

@@ -1,5 +1,5 @@
 // Routes of the per-token private storage at cubbyhole/.
-import { type Call, defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
+import { type Call, defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -8,26 +8,26 @@ import { cubbyholeListMax, cubbyholePathLengthMax } from '../limits.ts';
 import { type CubbyholeFact, cubbyholeFacts } from './facts.generated.ts';
 import { cubbyholePrefix } from './keys.ts';
 
-const route = routesOf<CubbyholeFact>();
+const route = createRouteFactory<CubbyholeFact>();
 const path = textField({ description: 'Path in the cubbyhole', default: '', max: cubbyholePathLengthMax });
 
 /** Returns the id of the calling token, which owns the cubbyhole. Batch tokens are rejected. */
-function ownerOf(call: Call): string {
+function requireOwnerTokenId(call: Call): string {
   if (call.caller === undefined) throw new LockstepError('denied', 'permission denied');
   if (!call.caller.hasRecord)
     throw new LockstepError('invalid-input', "cubbyhole operations are only supported by 'service' type tokens");
   return call.caller.tokenId;
 }
 
-function readValue(call: Call, at: string): JsonObject | undefined {
-  const stored = call.state.get(cubbyholePrefix(ownerOf(call)) + at);
+function readValue(call: Call, valuePath: string): JsonObject | undefined {
+  const stored = call.state.get(cubbyholePrefix(requireOwnerTokenId(call)) + valuePath);
   return stored === undefined ? undefined : JSON.parse(Buffer.from(stored).toString());
 }
 
 /** Lists the direct children of a folder. Subfolder names end in a slash. */
 async function listValues(call: Call, folder: string): Promise<readonly string[]> {
-  const below = folder === '' || folder.endsWith('/') ? folder : `${folder}/`;
-  const prefix = cubbyholePrefix(ownerOf(call)) + below;
+  const folderPrefix = folder === '' || folder.endsWith('/') ? folder : `${folder}/`;
+  const prefix = cubbyholePrefix(requireOwnerTokenId(call)) + folderPrefix;
   const keys = await call.state.keys({ prefix, limit: cubbyholeListMax + 1 });
   if (keys.length > cubbyholeListMax)
     throw new LockstepError(
@@ -45,7 +45,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
     route({
       operation: 'read',
       path: ':path*',
-      summary: 'Read a secret from the calling token\'s cubbyhole',
+      summary: "Read a secret from the calling token's cubbyhole",
       fields: { path },
       handle: (call, fields) => {
         const data = readValue(call, fields.path);
@@ -55,7 +55,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
     route({
       operation: 'list',
       path: ':path*',
-      summary: 'List the secrets in the calling token\'s cubbyhole',
+      summary: "List the secrets in the calling token's cubbyhole",
       fields: { path },
       handle: async (call, fields) => ({ reply: { data: { keys: await listValues(call, fields.path) } } }),
     }),
@@ -69,16 +69,19 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
         if (fields.path === '') throw new LockstepError('invalid-input', 'path must not be empty');
         if (Object.keys(fields.value).length === 0) throw new LockstepError('invalid-input', 'missing data fields');
         const value = Buffer.from(JSON.stringify(fields.value));
-        return { facts: [{ type: 'valueStored', tokenId: ownerOf(call), path: fields.path, value }], reply: {} };
+        return {
+          facts: [{ type: 'valueStored', tokenId: requireOwnerTokenId(call), path: fields.path, value }],
+          reply: {},
+        };
       },
     }),
     route({
       operation: 'delete',
       path: ':path*',
-      summary: 'Delete a secret from the calling token\'s cubbyhole',
+      summary: "Delete a secret from the calling token's cubbyhole",
       fields: { path },
       handle: (call, fields) => ({
-        facts: [{ type: 'valueDeleted', tokenId: ownerOf(call), path: fields.path }],
+        facts: [{ type: 'valueDeleted', tokenId: requireOwnerTokenId(call), path: fields.path }],
         reply: {},
       }),
     }),

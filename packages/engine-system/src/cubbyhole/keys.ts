@@ -4,4 +4,4 @@ export function cubbyholePrefix(tokenId: string): string {
 }
 
 /** Path of the wrapped response in a wrapping token's cubbyhole. */
-export const wrappedPath = 'response';
+export const wrappedResponsePath = 'response';

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { appendToJournal, endJournal, startJournal } from './journal.ts';
-import { forwardedKey, holdEndsKey, isForwarded, oldVaultKey, readForwarded } from './records.ts';
+import { forwardedMountsKey, writeHoldExpiryKey, isForwarded, oldVaultKey, readForwardedMounts } from './records.ts';
 import { type ForwardedMount, type ForwardingFact, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
 
 export function apply(state: WritableState, fact: ForwardingFact): JsonObject | undefined {
@@ -10,20 +10,20 @@ export function apply(state: WritableState, fact: ForwardingFact): JsonObject | 
       state.put(oldVaultKey, oldVaultCodec.encode(fact));
       return undefined;
     case 'oldVaultRemoved':
-      for (const { path } of readForwarded(state)) {
-        state.wake(holdEndsKey(path), undefined);
+      for (const { path } of readForwardedMounts(state)) {
+        state.wake(writeHoldExpiryKey(path), undefined);
         endJournal(state, path);
       }
       state.delete(oldVaultKey);
-      state.delete(forwardedKey);
+      state.delete(forwardedMountsKey);
       return undefined;
     case 'mountForwarded':
-      state.wake(holdEndsKey(fact.path), fact.heldUntilMs === 0 ? undefined : fact.heldUntilMs);
-      return putMounts(state, [...others(state, fact.path), mountOf(fact)]);
+      state.wake(writeHoldExpiryKey(fact.path), fact.heldUntilMs === 0 ? undefined : fact.heldUntilMs);
+      return putMounts(state, [...listOtherMounts(state, fact.path), toForwardedMount(fact)]);
     case 'mountMoved':
-      state.wake(holdEndsKey(fact.path), undefined);
+      state.wake(writeHoldExpiryKey(fact.path), undefined);
       endJournal(state, fact.path);
-      return putMounts(state, others(state, fact.path));
+      return putMounts(state, listOtherMounts(state, fact.path));
     case 'journalStarted':
       return startJournal(state, fact.mount, fact.id);
     case 'writeJournaled':
@@ -36,14 +36,14 @@ export function apply(state: WritableState, fact: ForwardingFact): JsonObject | 
   }
 }
 
-function mountOf({ path, isHeld, heldUntilMs }: ForwardedMount): ForwardedMount {
+function toForwardedMount({ path, isHeld, heldUntilMs }: ForwardedMount): ForwardedMount {
   return { path, isHeld, heldUntilMs };
 }
 
-function others(state: WritableState, path: string): readonly ForwardedMount[] {
-  return readForwarded(state).filter((mount) => mount.path !== path);
+function listOtherMounts(state: WritableState, path: string): readonly ForwardedMount[] {
+  return readForwardedMounts(state).filter((mount) => mount.path !== path);
 }
 
 function putMounts(state: WritableState, mounts: readonly ForwardedMount[]): undefined {
-  state.put(forwardedKey, storedMountsCodec.encode({ mounts }));
+  state.put(forwardedMountsKey, storedMountsCodec.encode({ mounts }));
 }

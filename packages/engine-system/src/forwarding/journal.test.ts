@@ -1,6 +1,6 @@
 import type { WritableState } from '@lockstep/contract/state';
 import { expect, test } from 'vitest';
-import { appendToJournal, endJournal, journalSlots, startJournal, writtenAfter } from './journal.ts';
+import { appendToJournal, endJournal, journalSlots, startJournal, listPathsWrittenAfter } from './journal.ts';
 
 test('returns no partial list after an overflow, and deletes all keys when the journal ends', () => {
   const values = new Map<string, Uint8Array>();
@@ -13,8 +13,8 @@ test('returns no partial list after an overflow, and deletes all keys when the j
   startJournal(state, 'secret/', 'id');
   const paths = Array.from({ length: journalSlots + 1 }, (_, at) => `data/${at}`);
   for (const path of paths) appendToJournal(state, 'secret/', path);
-  expect(writtenAfter(state, 'secret/', 0)).toBeUndefined();
-  expect(writtenAfter(state, 'secret/', 1)).toEqual(paths.slice(1));
+  expect(listPathsWrittenAfter(state, 'secret/', 0)).toBeUndefined();
+  expect(listPathsWrittenAfter(state, 'secret/', 1)).toEqual(paths.slice(1));
   endJournal(state, 'secret/');
   expect(values.size).toBe(0);
 });

@@ -29,7 +29,7 @@ export function readJournal(state: Readable, mount: string): StoredJournal | und
  * Returns the distinct paths written after the first `count` writes, or undefined if the ring buffer no longer has all
  * of them.
  */
-export function writtenAfter(state: Readable, mount: string, count: number): readonly string[] | undefined {
+export function listPathsWrittenAfter(state: Readable, mount: string, count: number): readonly string[] | undefined {
   const length = (readJournal(state, mount)?.count ?? -1) - count;
   if (length < 0 || length > journalSlots) return undefined;
   const decoder = new TextDecoder();

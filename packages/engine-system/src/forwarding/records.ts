@@ -1,4 +1,4 @@
-import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type ForwardedMount, type OldVault, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
 
 /**
@@ -6,23 +6,23 @@ import { type ForwardedMount, type OldVault, oldVaultCodec, storedMountsCodec } 
  * change.
  */
 export const oldVaultKey = 'old-vault';
-export const forwardedKey = 'mounts';
+export const forwardedMountsKey = 'mounts';
 
 /** Returns the timer key that ends the pause of a mount's writes. No value is stored at this key. */
-export function holdEndsKey(path: string): string {
+export function writeHoldExpiryKey(path: string): string {
   return `hold/${path}`;
 }
 
 /** Returns the mount path in a key from `writeHoldExpiryKey`, or undefined for any other key. */
-export function heldPathOf(dueKey: string): string | undefined {
+export function parseWriteHoldExpiryKey(dueKey: string): string | undefined {
   return dueKey.startsWith('hold/') ? dueKey.slice('hold/'.length) : undefined;
 }
 
 type Readable = Pick<ReadableState, 'get'>;
 
 const none: readonly never[] = [];
-const parseVault = memoise((bytes) => oldVaultCodec.decode(bytes));
-const parseMounts = memoise((bytes) => storedMountsCodec.decode(bytes).mounts);
+const parseVault = memoizeParser((bytes) => oldVaultCodec.decode(bytes));
+const parseMounts = memoizeParser((bytes) => storedMountsCodec.decode(bytes).mounts);
 
 /** Returns the old Vault's connection settings, or undefined if no migration is configured. */
 export function readOldVault(state: Readable): OldVault | undefined {
@@ -30,12 +30,12 @@ export function readOldVault(state: Readable): OldVault | undefined {
   return stored === undefined ? undefined : parseVault(stored);
 }
 
-export function readForwarded(state: Readable): readonly ForwardedMount[] {
-  const stored = state.get(forwardedKey);
+export function readForwardedMounts(state: Readable): readonly ForwardedMount[] {
+  const stored = state.get(forwardedMountsKey);
   return stored === undefined ? none : parseMounts(stored);
 }
 
 /** Reports whether a mount is forwarded to the old Vault. `mount` must end with a slash. */
 export function isForwarded(state: Readable, mount: string): boolean {
-  return readForwarded(state).some(({ path }) => path === mount);
+  return readForwardedMounts(state).some(({ path }) => path === mount);
 }

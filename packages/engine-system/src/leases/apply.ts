@@ -1,65 +1,65 @@
-import { counterValue, readCounter } from '@lockstep/contract/counter';
+import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { AppliedAt } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { type Lease, leaseCodec, type LeaseFact } from './facts.generated.ts';
-import { countKey, heldPrefix, leaseKey, totalKey } from './keys.ts';
+import { leaseCountKey, tokenLeasesPrefix, leaseKey, totalLeaseCountKey } from './keys.ts';
 
 /** Applies a lease fact. For a new lease it returns the id, so that an idempotent retry can revoke that lease. */
 export function apply(state: WritableState, fact: LeaseFact, at: AppliedAt): JsonObject | undefined {
   switch (fact.type) {
     case 'leaseCreated':
-      return make(state, fact);
+      return createLease(state, fact);
     case 'leaseRenewed':
       return renew(state, fact);
     case 'leaseRevocationsStarted':
-      for (const id of fact.ids) beginEnd(state, id, at);
+      for (const id of fact.ids) startRevocation(state, id, at);
       return undefined;
     case 'leasesDeleted':
-      for (const id of fact.ids) end(state, id);
+      for (const id of fact.ids) deleteLease(state, id);
       return undefined;
     default:
       return fact satisfies never;
   }
 }
 
-function make(state: WritableState, made: Lease): JsonObject {
-  store(state, made);
-  state.put(heldPrefix(made.tokenId) + made.id, emptyValue);
-  state.wake(leaseKey(made.id), made.expiresMs);
-  count(state, made.mount, 1);
-  return { leaseId: made.id };
+function createLease(state: WritableState, record: Lease): JsonObject {
+  store(state, record);
+  state.put(tokenLeasesPrefix(record.tokenId) + record.id, emptyValue);
+  state.wake(leaseKey(record.id), record.expiresMs);
+  adjustCounts(state, record.mount, 1);
+  return { leaseId: record.id };
 }
 
 function renew(state: WritableState, renewed: Pick<Lease, 'id' | 'expiresMs' | 'renewedMs' | 'payload'>): undefined {
-  const known = read(state, renewed.id);
-  if (known === undefined || known.isRevoking) return;
+  const existing = read(state, renewed.id);
+  if (existing === undefined || existing.isRevoking) return;
   const { expiresMs, renewedMs, payload } = renewed;
-  store(state, { ...known, expiresMs, renewedMs, payload });
-  state.wake(leaseKey(known.id), expiresMs);
+  store(state, { ...existing, expiresMs, renewedMs, payload });
+  state.wake(leaseKey(existing.id), expiresMs);
 }
 
-function beginEnd(state: WritableState, id: string, at: AppliedAt): void {
-  const known = read(state, id);
-  if (known === undefined || known.isRevoking) return;
-  store(state, { ...known, isRevoking: true });
+function startRevocation(state: WritableState, id: string, at: AppliedAt): void {
+  const existing = read(state, id);
+  if (existing === undefined || existing.isRevoking) return;
+  store(state, { ...existing, isRevoking: true });
   state.wake(leaseKey(id), at.timeMs);
 }
 
-function end(state: WritableState, id: string): void {
-  const known = read(state, id);
-  if (known === undefined) return;
+function deleteLease(state: WritableState, id: string): void {
+  const existing = read(state, id);
+  if (existing === undefined) return;
   state.delete(leaseKey(id));
-  state.delete(heldPrefix(known.tokenId) + id);
+  state.delete(tokenLeasesPrefix(existing.tokenId) + id);
   state.wake(leaseKey(id), undefined);
-  count(state, known.mount, -1);
+  adjustCounts(state, existing.mount, -1);
 }
 
-function count(state: WritableState, mount: string, by: number): void {
-  for (const key of [countKey(mount), totalKey]) {
-    const now = Math.max(0, readCounter(state.get(key)) + by);
-    if (now === 0) state.delete(key);
-    else state.put(key, counterValue(now));
+function adjustCounts(state: WritableState, mount: string, delta: number): void {
+  for (const key of [leaseCountKey(mount), totalLeaseCountKey]) {
+    const updated = Math.max(0, readCounter(state.get(key)) + delta);
+    if (updated === 0) state.delete(key);
+    else state.put(key, encodeCounter(updated));
   }
 }
 
@@ -68,6 +68,6 @@ function read(state: WritableState, id: string): Lease | undefined {
   return stored === undefined ? undefined : leaseCodec.decode(stored);
 }
 
-function store(state: WritableState, made: Lease): void {
-  state.put(leaseKey(made.id), leaseCodec.encode(made));
+function store(state: WritableState, record: Lease): void {
+  state.put(leaseKey(record.id), leaseCodec.encode(record));
 }

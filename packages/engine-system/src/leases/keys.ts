@@ -8,14 +8,14 @@ export function leaseKey(id: string): string {
 }
 
 /** Returns the prefix of the index of a token's leases. Index entries have empty values. */
-export function heldPrefix(tokenId: string): string {
+export function tokenLeasesPrefix(tokenId: string): string {
   return `token/${tokenId}/`;
 }
 
 /** Returns the key of the counter of a mount's unrevoked leases. */
-export function countKey(mount: string): string {
+export function leaseCountKey(mount: string): string {
   return `count/${mount}`;
 }
 
 /** Key of the counter of unrevoked leases across all mounts. */
-export const totalKey = 'total';
+export const totalLeaseCountKey = 'total';

@@ -1,7 +1,7 @@
 import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
 import { type Lease, leaseCodec } from './facts.generated.ts';
-import { countKey, heldPrefix, leaseKey, leasePrefix, totalKey } from './keys.ts';
+import { leaseCountKey, tokenLeasesPrefix, leaseKey, leasePrefix, totalLeaseCountKey } from './keys.ts';
 
 /** Returns a lease, even if it has expired or is being revoked. Returns undefined once revocation is complete. */
 export function readLease(state: Pick<ReadableState, 'get'>, id: string): Lease | undefined {
@@ -10,7 +10,7 @@ export function readLease(state: Pick<ReadableState, 'get'>, id: string): Lease 
 }
 
 /** Lists up to `limit` lease ids with `prefix` in byte order, starting after the id `after`. */
-export async function leaseIds(
+export async function listLeaseIds(
   state: Pick<ReadableState, 'keys'>,
   { prefix, after = '', limit }: { readonly prefix: string; readonly after?: string; readonly limit: number },
 ): Promise<readonly string[]> {
@@ -20,16 +20,16 @@ export async function leaseIds(
 }
 
 /** Lists the ids of up to `limit` leases that a token owns. */
-export async function leasesOfToken(
+export async function listTokenLeaseIds(
   state: Pick<ReadableState, 'keys'>,
   tokenId: string,
   limit: number,
 ): Promise<readonly string[]> {
-  const prefix = heldPrefix(tokenId);
+  const prefix = tokenLeasesPrefix(tokenId);
   return (await state.keys({ prefix, limit })).map((key) => key.slice(prefix.length));
 }
 
 /** Returns the number of leases of a mount, or of all mounts if `mount` is omitted. */
 export function countLeases(state: Pick<ReadableState, 'get'>, mount?: string): number {
-  return readCounter(state.get(mount === undefined ? totalKey : countKey(mount)));
+  return readCounter(state.get(mount === undefined ? totalLeaseCountKey : leaseCountKey(mount)));
 }

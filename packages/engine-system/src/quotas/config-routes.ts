@@ -1,11 +1,11 @@
-import { type Route, routesOf } from '@lockstep/contract/engine';
+import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, listField } from '@lockstep/contract/fields';
 import type { SystemFact } from '../facts.generated.ts';
 import { exemptPathsMax } from '../limits.ts';
 import { readExemptPaths } from './read-quotas.ts';
 
-const route = routesOf<SystemFact>();
+const route = createRouteFactory<SystemFact>();
 
 export const quotaConfigRoutes: readonly Route<SystemFact>[] = [
   route({
@@ -29,8 +29,14 @@ export const quotaConfigRoutes: readonly Route<SystemFact>[] = [
     path: 'quotas/config',
     summary: 'Set the paths that are exempt from rate limits',
     fields: {
-      rate_limit_exempt_paths: listField({ description: 'Path prefixes that are exempt from rate limits', max: exemptPathsMax }),
-      enable_rate_limit_audit_logging: booleanField({ description: 'Ignored: rate-limited requests are always audited', default: true }),
+      rate_limit_exempt_paths: listField({
+        description: 'Path prefixes that are exempt from rate limits',
+        max: exemptPathsMax,
+      }),
+      enable_rate_limit_audit_logging: booleanField({
+        description: 'Ignored: rate-limited requests are always audited',
+        default: true,
+      }),
       enable_rate_limit_response_headers: booleanField({ description: 'Not supported', default: false }),
     },
     handle: ({ state }, fields) => {

@@ -1,15 +1,15 @@
-import { type Call, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Quota, SystemFact } from '../facts.generated.ts';
 import { quotasKey } from '../keys.ts';
 import { mountPathLengthMax, quotasMax } from '../limits.ts';
-import { classOf, mountRecordAt, readMountTable } from '../mount-table.ts';
+import { getMountClass, findMountRecordByPath, readMountTable } from '../mount-table.ts';
 import { quotaConfigRoutes } from './config-routes.ts';
 import { readQuotas } from './read-quotas.ts';
 
-const route = routesOf<SystemFact>();
+const route = createRouteFactory<SystemFact>();
 const name = textField({ description: 'Name of the quota', required: true, max: 128 });
 const path = textField({
   description: 'Scope of the quota: empty for global, a mount (secret/), or a path prefix (secret/app/*)',
@@ -31,8 +31,8 @@ const rate: FieldSpec<number> = {
 
 export const quotaRoutes: readonly Route<SystemFact>[] = [
   ...quotaConfigRoutes,
-  ...routesFor('rate-limit'),
-  ...routesFor('lease-count'),
+  ...createQuotaRoutes('rate-limit'),
+  ...createQuotaRoutes('lease-count'),
   route({
     operation: 'write',
     path: 'quotas/rate-limit/:name',
@@ -49,12 +49,15 @@ export const quotaRoutes: readonly Route<SystemFact>[] = [
         max: 256,
       }),
       type: textField({ description: 'Quota type; must be rate-limit', default: 'rate-limit', oneOf: ['rate-limit'] }),
-      inheritable: booleanField({ description: 'Accepted for OpenBao compatibility; there is only one namespace', default: true }),
+      inheritable: booleanField({
+        description: 'Accepted for OpenBao compatibility; there is only one namespace',
+        default: true,
+      }),
     },
     handle: (call, fields) => {
       if (fields.rate === 0) throw new LockstepError('invalid-input', "'rate' is invalid: it must be above 0");
       requireMount(call, fields.path);
-      if (fields.role !== '') requireRoles(call, fields.path);
+      if (fields.role !== '') requireRoleSupport(call, fields.path);
       if (fields.interval === 0) throw fieldError('interval', 'must be at least 1s');
       return store(call, {
         kind: 'rate-limit',
@@ -95,20 +98,20 @@ export const quotaRoutes: readonly Route<SystemFact>[] = [
 ];
 
 /** Paths of the built-in mounts, which are not in the mount table. */
-const fixedPaths = ['sys/', 'identity/', 'cubbyhole/', 'auth/token/'];
+const builtInPaths = ['sys/', 'identity/', 'cubbyhole/', 'auth/token/'];
 
 function requireMount({ state }: Call, given: string): void {
-  const isKnown = given === '' || fixedPaths.some((fixed) => given.startsWith(fixed));
-  if (!isKnown && mountRecordAt(state, given) === undefined)
+  const isKnown = given === '' || builtInPaths.some((fixed) => given.startsWith(fixed));
+  if (!isKnown && findMountRecordByPath(state, given) === undefined)
     throw new LockstepError('invalid-input', `invalid mount path "${given}"`);
 }
 
 /** Auth methods whose logins use a role. */
 const kindsWithRoles = ['approle', 'cert', 'jwt', 'kubernetes', 'oidc'];
 
-function requireRoles({ state }: Call, given: string): void {
-  const mount = mountRecordAt(state, given);
-  if (mount === undefined || classOf(mount) !== 'auth')
+function requireRoleSupport({ state }: Call, given: string): void {
+  const mount = findMountRecordByPath(state, given);
+  if (mount === undefined || getMountClass(mount) !== 'auth')
     throw new LockstepError(
       'invalid-input',
       `Mount path "${given}" is not a valid auth method and therefore unsuitable for use with role-based quotas`,
@@ -120,16 +123,22 @@ function requireRoles({ state }: Call, given: string): void {
 function store(
   call: Call,
   quota: Quota,
-): { facts: readonly SystemFact[]; expects: ReturnType<typeof unchanged>[]; reply: object } {
+): { facts: readonly SystemFact[]; expects: ReturnType<typeof expectUnchanged>[]; reply: object } {
   const others = readQuotas(call.state).filter((one) => one.kind !== quota.kind || one.name !== quota.name);
-  if (others.length >= quotasMax) throw new LockstepError('invalid-input', `a cluster can have at most ${quotasMax} quotas`);
-  const same = others.find(({ kind, path, role }) => kind === quota.kind && path === quota.path && role === quota.role);
-  if (same !== undefined)
-    throw new LockstepError('invalid-input', `quota rule with similar properties exists under the name "${same.name}"`);
-  return { facts: [{ type: 'quotaStored', ...quota }], expects: [unchanged(call.state, quotasKey)], reply: {} };
+  if (others.length >= quotasMax)
+    throw new LockstepError('invalid-input', `a cluster can have at most ${quotasMax} quotas`);
+  const duplicate = others.find(
+    ({ kind, path, role }) => kind === quota.kind && path === quota.path && role === quota.role,
+  );
+  if (duplicate !== undefined)
+    throw new LockstepError(
+      'invalid-input',
+      `quota rule with similar properties exists under the name "${duplicate.name}"`,
+    );
+  return { facts: [{ type: 'quotaStored', ...quota }], expects: [expectUnchanged(call.state, quotasKey)], reply: {} };
 }
 
-function routesFor(kind: 'rate-limit' | 'lease-count'): readonly Route<SystemFact>[] {
+function createQuotaRoutes(kind: 'rate-limit' | 'lease-count'): readonly Route<SystemFact>[] {
   const find = (call: Call, wanted: string): Quota | undefined =>
     readQuotas(call.state).find((one) => one.kind === kind && one.name === wanted);
   return [
@@ -153,7 +162,7 @@ function routesFor(kind: 'rate-limit' | 'lease-count'): readonly Route<SystemFac
       handle: (call, fields) => {
         const found = find(call, fields.name);
         if (found === undefined) throw new LockstepError('not-found', '');
-        return { reply: { data: replyOf(found) } };
+        return { reply: { data: formatQuota(found) } };
       },
     }),
     route({
@@ -169,12 +178,12 @@ function routesFor(kind: 'rate-limit' | 'lease-count'): readonly Route<SystemFac
   ];
 }
 
-function replyOf(quota: Quota): JsonObject {
+function formatQuota(quota: Quota): JsonObject {
   const { kind, name, path } = quota;
-  const about = { type: kind, name, path };
-  if (kind === 'lease-count') return { ...about, max_leases: quota.leasesMax };
+  const common = { type: kind, name, path };
+  if (kind === 'lease-count') return { ...common, max_leases: quota.leasesMax };
   return {
-    ...about,
+    ...common,
     rate: quota.milliRate / 1_000,
     interval: quota.intervalSeconds,
     block_interval: quota.blockSeconds,

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { policyEngine } from '../engine.ts';
-import { readPasswordPolicy } from './password-policy.ts';
+import { parsePasswordPolicy } from './password-policy.ts';
 
 const letters = 'rule "charset" { charset = "abc" min-chars = 2 }';
 
@@ -19,14 +19,14 @@ test.each([
   ['length = 5\nrule "charset" { charset = "abc" max-chars = 3 }', /not "max-chars"/],
   [`length = -1\n${letters}`, /length must be a whole number/],
   ['length = ', /expected a value, found end of input/],
-])('rejects %s', (text, why) => {
-  expect(() => readPasswordPolicy(text)).toThrow(why);
+])('rejects %s', (text, pattern) => {
+  expect(() => parsePasswordPolicy(text)).toThrow(pattern);
 });
 
 test('accepts the minimum and maximum length, in HCL and JSON', () => {
-  expect(readPasswordPolicy(`length = 4\n${letters}`).length).toBe(4);
+  expect(parsePasswordPolicy(`length = 4\n${letters}`).length).toBe(4);
   const json = '{"length": 100, "rule": [{"charset": {"charset": "abc", "min-chars": 2}}]}';
-  expect(readPasswordPolicy(json)).toEqual({ length: 100, charsets: [{ characters: 'abc', minCount: 2 }] });
+  expect(parsePasswordPolicy(json)).toEqual({ length: 100, charsets: [{ characters: 'abc', minCount: 2 }] });
 });
 
 test('writes, reads, lists, generates from and deletes a policy', async () => {

@@ -1,29 +1,29 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { PasswordPolicy } from '@lockstep/contract/draw-password';
-import { type Block, type Entry, parseHcl, quoted, refusalAt } from '../hcl.ts';
+import { type HclBlock, type HclEntry, parseHcl, quoteTruncated, createPolicySyntaxError } from '../hcl.ts';
 import { charsetLengthMax, passwordLengthMax, passwordLengthMin } from './limits.ts';
 
 /**
  * Parses a password policy in Vault's syntax: `length = 24` and blocks such as `rule "charset" { charset = "abc"
  * min-chars = 1 }`. Throws `invalid-input` if it is malformed or unsatisfiable.
  */
-export function readPasswordPolicy(text: string): PasswordPolicy {
+export function parsePasswordPolicy(text: string): PasswordPolicy {
   const document = parseHcl(text);
-  const refuse = (entry: Entry, rule: string): never => {
-    throw refusalAt(text, entry.at, rule);
+  const refuse = (entry: HclEntry, rule: string): never => {
+    throw createPolicySyntaxError(text, entry.at, rule);
   };
   let length = 0;
   const charsets: PasswordPolicy['charsets'][number][] = [];
   for (const entry of document.entries) {
-    if (entry.key === 'length') length = wholeNumber(entry) ?? refuse(entry, 'length must be a whole number');
+    if (entry.key === 'length') length = parseWholeNumber(entry) ?? refuse(entry, 'length must be a whole number');
     else if (entry.key === 'rule')
-      charsets.push(...ruleBlocks(entry).map(([name, block]) => charsetOf(name, block, refuse, entry)));
-    else refuse(entry, `unknown key ${quoted(entry.key)} in a password policy; expected length or rule`);
+      charsets.push(...extractRuleBlocks(entry).map(([name, block]) => parseCharset(name, block, refuse, entry)));
+    else refuse(entry, `unknown key ${quoteTruncated(entry.key)} in a password policy; expected length or rule`);
   }
-  return checked({ length, charsets });
+  return validatePolicy({ length, charsets });
 }
 
-function checked(policy: PasswordPolicy): PasswordPolicy {
+function validatePolicy(policy: PasswordPolicy): PasswordPolicy {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `invalid password policy: ${rule}`);
   };
@@ -39,7 +39,7 @@ function checked(policy: PasswordPolicy): PasswordPolicy {
 /**
  * Returns the rules in an entry, written as `rule "charset" { … }` in HCL or `"rule": [{ "charset": { … } }]` in JSON.
  */
-function ruleBlocks({ labels, value }: Entry): readonly (readonly [string, Block])[] {
+function extractRuleBlocks({ labels, value }: HclEntry): readonly (readonly [string, HclBlock])[] {
   const [name] = labels;
   if (value.kind === 'block' && name !== undefined) return [[name, value]];
   const items = value.kind === 'list' ? value.items : [value];
@@ -50,28 +50,29 @@ function ruleBlocks({ labels, value }: Entry): readonly (readonly [string, Block
   );
 }
 
-function charsetOf(
+function parseCharset(
   name: string,
-  block: Block,
-  refuse: (entry: Entry, rule: string) => never,
-  at: Entry,
+  block: HclBlock,
+  refuse: (entry: HclEntry, rule: string) => never,
+  ruleEntry: HclEntry,
 ): PasswordPolicy['charsets'][number] {
-  if (name !== 'charset') refuse(at, `unrecognized rule type ${quoted(name)}: only "charset" is supported`);
+  if (name !== 'charset')
+    refuse(ruleEntry, `unrecognized rule type ${quoteTruncated(name)}: only "charset" is supported`);
   let characters = '';
   let minCount = 0;
   for (const entry of block.entries) {
     if (entry.key === 'charset' && entry.value.kind === 'text') characters = entry.value.text;
     else if (entry.key === 'min-chars')
-      minCount = wholeNumber(entry) ?? refuse(entry, 'min-chars must be a whole number');
-    else refuse(entry, `a charset has charset = "…" and min-chars = 1, not ${quoted(entry.key)}`);
+      minCount = parseWholeNumber(entry) ?? refuse(entry, 'min-chars must be a whole number');
+    else refuse(entry, `a charset has charset = "…" and min-chars = 1, not ${quoteTruncated(entry.key)}`);
   }
-  if (characters === '') refuse(at, 'no charset specified');
-  if (characters.length > charsetLengthMax) refuse(at, `a charset has at most ${charsetLengthMax} characters`);
-  if (/\p{C}/u.test(characters)) refuse(at, 'a charset must contain only printable characters');
+  if (characters === '') refuse(ruleEntry, 'no charset specified');
+  if (characters.length > charsetLengthMax) refuse(ruleEntry, `a charset has at most ${charsetLengthMax} characters`);
+  if (/\p{C}/u.test(characters)) refuse(ruleEntry, 'a charset must contain only printable characters');
   return { characters, minCount };
 }
 
-function wholeNumber({ value }: Entry): number | undefined {
+function parseWholeNumber({ value }: HclEntry): number | undefined {
   return (value.kind === 'number' || value.kind === 'text') && /^\d{1,6}$/.test(value.text)
     ? Number(value.text)
     : undefined;

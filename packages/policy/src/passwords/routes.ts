@@ -1,17 +1,17 @@
 import type { Call, Decision, Route } from '@lockstep/contract/engine';
-import { routesOf } from '@lockstep/contract/engine';
-import { type PasswordPolicy, drawPassword } from '@lockstep/contract/draw-password';
+import { createRouteFactory } from '@lockstep/contract/engine';
+import { type PasswordPolicy, generatePassword } from '@lockstep/contract/draw-password';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
-import { policyName } from '@lockstep/contract/policy-name';
+import { parsePolicyName } from '@lockstep/contract/policy-name';
 import type { ReadableState } from '@lockstep/contract/state';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import type { PolicyFact } from '../facts.generated.ts';
 import { passwordPolicyKey, passwordPolicyPrefix } from '../keys.ts';
 import { policiesMax, policyBytesMax } from '../limits.ts';
-import { readPasswordPolicy } from './password-policy.ts';
+import { parsePasswordPolicy } from './password-policy.ts';
 
-const route = routesOf<PolicyFact>();
+const route = createRouteFactory<PolicyFact>();
 const name = caseInsensitiveField(textField({ description: 'Name of the password policy', required: true }));
 
 // biome-ignore format: a table, one row for each route
@@ -20,16 +20,16 @@ export const passwordRoutes: readonly Route<PolicyFact>[] = [
   route({ operation: 'read', path: 'policies/password/:name', summary: 'Read a password policy', fields: { name }, handle: (call, fields) => ({ reply: { data: { policy: requireText(call.state, fields.name) } } }) }),
   route({ operation: 'write', path: 'policies/password/:name', summary: 'Create or replace a password policy', fields: { name, policy: textField({ description: 'The policy, in HCL or JSON', default: '', max: policyBytesMax }) }, handle: writePasswordPolicy }),
   route({ operation: 'delete', path: 'policies/password/:name', summary: 'Delete a password policy', fields: { name }, handle: deletePasswordPolicy }),
-  route({ operation: 'read', path: 'policies/password/:name/generate', summary: 'Generate a password from a policy', fields: { name }, handle: (call, fields) => ({ isSecret: true, reply: { data: { password: drawPassword(call.random, passwordPolicy(call.state, fields.name)) } } }) }),
+  route({ operation: 'read', path: 'policies/password/:name/generate', summary: 'Generate a password from a policy', fields: { name }, handle: (call, fields) => ({ isSecret: true, reply: { data: { password: generatePassword(call.random, loadPasswordPolicy(call.state, fields.name)) } } }) }),
 ];
 
 /** Reads and parses a stored password policy. Throws `not-found` if it does not exist. */
-export function passwordPolicy(state: Pick<ReadableState, 'get'>, given: string): PasswordPolicy {
-  return readPasswordPolicy(requireText(state, given));
+export function loadPasswordPolicy(state: Pick<ReadableState, 'get'>, rawName: string): PasswordPolicy {
+  return parsePasswordPolicy(requireText(state, rawName));
 }
 
-function requireText(state: Pick<ReadableState, 'get'>, given: string): string {
-  const stored = state.get(passwordPolicyKey(policyName('name', given)));
+function requireText(state: Pick<ReadableState, 'get'>, rawName: string): string {
+  const stored = state.get(passwordPolicyKey(parsePolicyName('name', rawName)));
   if (stored === undefined) throw new LockstepError('not-found', 'policy does not exist');
   return Buffer.from(stored).toString();
 }
@@ -41,14 +41,14 @@ function writePasswordPolicy(
   if (fields.policy.trim() === '') throw new LockstepError('invalid-input', 'missing policy');
   const isBase64 = /^[A-Za-z0-9+/]+={0,2}$/.test(fields.policy);
   const text = isBase64 ? Buffer.from(fields.policy, 'base64').toString() : fields.policy;
-  readPasswordPolicy(text);
-  return { facts: [{ type: 'passwordPolicyWritten', name: policyName('name', fields.name), text }], reply: {} };
+  parsePasswordPolicy(text);
+  return { facts: [{ type: 'passwordPolicyWritten', name: parsePolicyName('name', fields.name), text }], reply: {} };
 }
 
 function deletePasswordPolicy(call: Call, fields: { readonly name: string }): Decision<PolicyFact> {
-  const checked = policyName('name', fields.name);
-  if (call.state.get(passwordPolicyKey(checked)) === undefined) return { reply: {} };
-  return { facts: [{ type: 'passwordPolicyDeleted', name: checked }], reply: {} };
+  const normalizedName = parsePolicyName('name', fields.name);
+  if (call.state.get(passwordPolicyKey(normalizedName)) === undefined) return { reply: {} };
+  return { facts: [{ type: 'passwordPolicyDeleted', name: normalizedName }], reply: {} };
 }
 
 async function listPasswordPolicies(call: Call): Promise<Decision<PolicyFact>> {

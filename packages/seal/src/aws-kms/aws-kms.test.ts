@@ -4,12 +4,12 @@ import { once } from 'node:events';
 import type { AutoSeal } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { envelopeSeal } from '../envelope-seal.ts';
-import { type AwsKmsSettings, awsKms } from './aws-kms.ts';
-import { findMoto, type Moto, startMoto } from './moto.fixture.ts';
+import { createEnvelopeSeal } from '../envelope-seal.ts';
+import { type AwsKmsSettings, createAwsKmsService } from './aws-kms.ts';
+import { findMoto, type MotoServer, startMoto } from './moto.fixture.ts';
 
 const { signal } = new AbortController();
-const place = Buffer.from('cluster and set');
+const location = Buffer.from('cluster and set');
 const rootKey = new Secret(Buffer.alloc(32, 7));
 
 const settings: AwsKmsSettings = {
@@ -21,11 +21,11 @@ const settings: AwsKmsSettings = {
   secretKey: Secret.fromText('canary-secret-key'),
   sessionToken: undefined,
 };
-const sealBy = async (change: Partial<AwsKmsSettings>): Promise<AutoSeal> =>
-  envelopeSeal(await awsKms({ ...settings, ...change }), randomBytes);
+const createSeal = async (change: Partial<AwsKmsSettings>): Promise<AutoSeal> =>
+  createEnvelopeSeal(await createAwsKmsService({ ...settings, ...change }), randomBytes);
 
 describe('AWS KMS seal against moto', () => {
-  let moto: Moto | undefined;
+  let moto: MotoServer | undefined;
   beforeAll(async () => {
     const program = findMoto();
     if (program !== undefined) moto = await startMoto(program);
@@ -34,27 +34,31 @@ describe('AWS KMS seal against moto', () => {
 
   test('unwraps a wrapped key only if it is unmodified and the location matches', async (context) => {
     if (moto === undefined) return context.skip('moto_server is not installed');
-    const seal = await sealBy({ endpoint: moto.endpoint, kmsKeyId: await moto.createKey() });
-    const wrapped = await seal.wrap(rootKey, place, signal);
-    expect((await seal.unwrap(wrapped, place, signal)).equals(rootKey)).toBe(true);
+    const seal = await createSeal({ endpoint: moto.endpoint, kmsKeyId: await moto.createKey() });
+    const wrapped = await seal.wrap(rootKey, location, signal);
+    expect((await seal.unwrap(wrapped, location, signal)).equals(rootKey)).toBe(true);
     await expect(seal.unwrap(wrapped, Buffer.from('another'), signal)).rejects.toMatchObject({ fault: 'nonsense' });
     const changed = Buffer.from(wrapped);
     changed[changed.length - 1] = (changed.at(-1) ?? 0) ^ 1;
-    await expect(seal.unwrap(changed, place, signal)).rejects.toMatchObject({ fault: 'nonsense' });
+    await expect(seal.unwrap(changed, location, signal)).rejects.toMatchObject({ fault: 'nonsense' });
   });
 
   test('unwraps with the original KMS key after kms_key_id changes', async (context) => {
     if (moto === undefined) return context.skip('moto_server is not installed');
     const { endpoint } = moto;
-    const wrapped = await (await sealBy({ endpoint, kmsKeyId: await moto.createKey() })).wrap(rootKey, place, signal);
-    const other = await sealBy({ endpoint, kmsKeyId: await moto.createKey() });
-    expect((await other.unwrap(wrapped, place, signal)).equals(rootKey)).toBe(true);
+    const wrapped = await (await createSeal({ endpoint, kmsKeyId: await moto.createKey() })).wrap(
+      rootKey,
+      location,
+      signal,
+    );
+    const other = await createSeal({ endpoint, kmsKeyId: await moto.createKey() });
+    expect((await other.unwrap(wrapped, location, signal)).equals(rootKey)).toBe(true);
   });
 
   test('a key that does not exist is refused', async (context) => {
     if (moto === undefined) return context.skip('moto_server is not installed');
-    const seal = await sealBy({ endpoint: moto.endpoint, kmsKeyId: '00000000-0000-0000-0000-000000000000' });
-    await expect(seal.wrap(rootKey, place, signal)).rejects.toMatchObject({ fault: 'forbidden', code: 'denied' });
+    const seal = await createSeal({ endpoint: moto.endpoint, kmsKeyId: '00000000-0000-0000-0000-000000000000' });
+    await expect(seal.wrap(rootKey, location, signal)).rejects.toMatchObject({ fault: 'forbidden', code: 'denied' });
   });
 });
 
@@ -65,7 +69,7 @@ describe('AWS error classification', () => {
     server?.close();
   });
 
-  async function answering(status: number, type: string): Promise<string> {
+  async function startStubServer(status: number, type: string): Promise<string> {
     server = createServer((_request, response) => {
       response.writeHead(status, { 'Content-Type': 'application/x-amz-json-1.1' });
       response.end(type.startsWith('{') ? type : JSON.stringify({ __type: type, message: 'because' }));
@@ -86,15 +90,17 @@ describe('AWS error classification', () => {
     [200, '{"CiphertextBlob":12,"KeyId":"a"}', 'nonsense'],
     [200, '{"CiphertextBlob":"canary!","KeyId":"a"}', 'nonsense'],
     [200, 'Empty', 'nonsense'],
-  ])('classifies %i %s as %s', async (status, type, fault) => {
-    const seal = await sealBy({ endpoint: await answering(status, type) });
-    const error: unknown = await seal.wrap(rootKey, place, signal).catch((thrown: unknown) => thrown);
-    expect(error).toMatchObject({ name: 'SealError', fault });
+  ])('classifies %i %s as %s', async (status, type, kind) => {
+    const seal = await createSeal({ endpoint: await startStubServer(status, type) });
+    const error: unknown = await seal.wrap(rootKey, location, signal).catch((thrown: unknown) => thrown);
+    expect(error).toMatchObject({ name: 'SealError', fault: kind });
     expect(String(Object(error).stack)).not.toContain('canary');
   });
 
   test('reports an unreachable service as down without leaking secrets', async () => {
-    const error: unknown = await (await sealBy({})).wrap(rootKey, place, signal).catch((thrown: unknown) => thrown);
+    const error: unknown = await (await createSeal({}))
+      .wrap(rootKey, location, signal)
+      .catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ fault: 'down', message: expect.stringMatching(/^seal "aws" is unavailable/) });
     expect(String(Object(error).stack)).not.toContain('canary');
   });

@@ -2,8 +2,8 @@ import type { KMSClientConfig, KMSServiceException } from '@aws-sdk/client-kms';
 import { SealError, type SealFault } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import type { KeyService } from '../envelope-seal.ts';
-import { faultOfStatus, kmsError } from '../kms-error.ts';
-import { optionalPackage } from '../optional-package.ts';
+import { classifyHttpStatus, createKmsError } from '../kms-error.ts';
+import { loadOptionalPackage } from '../optional-package.ts';
 
 export const awsKmsKind = 'awskms';
 
@@ -27,18 +27,18 @@ export interface AwsKmsSettings {
  */
 const encryptionContext = { purpose: 'lockstep root key' };
 
-export async function awsKms(settings: AwsKmsSettings): Promise<KeyService> {
+export async function createAwsKmsService(settings: AwsKmsSettings): Promise<KeyService> {
   const {
     KMSClient,
     EncryptCommand,
     DecryptCommand,
     KMSServiceException: ServiceException,
-  } = await optionalPackage('@aws-sdk/client-kms', () => import('@aws-sdk/client-kms'));
+  } = await loadOptionalPackage('@aws-sdk/client-kms', () => import('@aws-sdk/client-kms'));
   const { name, kmsKeyId } = settings;
-  const client = new KMSClient(clientConfig(settings));
-  const failed = (error: unknown): SealError => {
-    const fault = error instanceof ServiceException ? faultOf(error) : faultOfOther(error);
-    return kmsError(fault, { name, error });
+  const client = new KMSClient(buildClientConfig(settings));
+  const toSealError = (error: unknown): SealError => {
+    const kind = error instanceof ServiceException ? classifyServiceError(error) : classifyClientError(error);
+    return createKmsError(kind, { name, error });
   };
   return {
     name,
@@ -52,7 +52,7 @@ export async function awsKms(settings: AwsKmsSettings): Promise<KeyService> {
       const { CiphertextBlob: ciphertext, KeyId: keyId } = await client
         .send(command, { abortSignal })
         .catch((error) => {
-          throw failed(error);
+          throw toSealError(error);
         });
       // The SDK does not validate the types of response fields.
       if (!(ciphertext instanceof Uint8Array) || typeof keyId !== 'string')
@@ -66,7 +66,7 @@ export async function awsKms(settings: AwsKmsSettings): Promise<KeyService> {
         EncryptionContext: encryptionContext,
       });
       const { Plaintext: plain } = await client.send(command, { abortSignal }).catch((error) => {
-        throw failed(error);
+        throw toSealError(error);
       });
       if (!(plain instanceof Uint8Array))
         throw new SealError('nonsense', `seal "${name}" returned a response without a plaintext`);
@@ -77,7 +77,7 @@ export async function awsKms(settings: AwsKmsSettings): Promise<KeyService> {
   };
 }
 
-function clientConfig(settings: AwsKmsSettings): KMSClientConfig {
+function buildClientConfig(settings: AwsKmsSettings): KMSClientConfig {
   const { region, endpoint, accessKey, secretKey, sessionToken } = settings;
   const session = sessionToken === undefined ? {} : { sessionToken: sessionToken.revealText() };
   return {
@@ -91,26 +91,26 @@ function clientConfig(settings: AwsKmsSettings): KMSClientConfig {
   };
 }
 
-const throttlings: ReadonlySet<string> = new Set([
+const throttlingErrors: ReadonlySet<string> = new Set([
   'ThrottlingException',
   'LimitExceededException',
   'RequestLimitExceeded',
 ]);
-const internals: ReadonlySet<string> = new Set([
+const internalErrors: ReadonlySet<string> = new Set([
   'KMSInternalException',
   'KeyUnavailableException',
   'DependencyTimeoutException',
 ]);
 
-function faultOf({ name, $metadata }: KMSServiceException): SealFault {
-  if (throttlings.has(name)) return 'throttled';
-  if (internals.has(name)) return 'down';
+function classifyServiceError({ name, $metadata }: KMSServiceException): SealFault {
+  if (throttlingErrors.has(name)) return 'throttled';
+  if (internalErrors.has(name)) return 'down';
   if (name === 'InvalidCiphertextException' || name === 'IncorrectKeyException') return 'forbidden';
-  return faultOfStatus($metadata.httpStatusCode ?? 500);
+  return classifyHttpStatus($metadata.httpStatusCode ?? 500);
 }
 
 /** Classifies errors raised by the SDK itself: connection failures, missing credentials and unparsable responses. */
-function faultOfOther(error: unknown): SealFault {
+function classifyClientError(error: unknown): SealFault {
   if (error instanceof SyntaxError || error instanceof TypeError) return 'nonsense';
   if (error instanceof Error && error.name === 'CredentialsProviderError') return 'forbidden';
   if (error instanceof Error && error.name === 'TimeoutError') return 'slow';

@@ -3,17 +3,17 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 /** A local instance of moto, the AWS emulator. */
-export interface Moto {
+export interface MotoServer {
   readonly endpoint: string;
   /** Creates a KMS key and returns its ID. */
   readonly createKey: () => Promise<string>;
-  readonly ask: (operation: string, body: object) => Promise<{ readonly [name: string]: unknown }>;
+  readonly request: (operation: string, body: object) => Promise<{ readonly [name: string]: unknown }>;
   readonly close: () => Promise<void>;
 }
 
 /** Startup timeout. moto normally starts in 2 seconds but can take 20 on a busy machine. */
 const readyWithinMs = 60_000;
-const askEveryMs = 40;
+const pollIntervalMs = 40;
 
 /** Returns the `moto_server` command, or undefined if it is not installed. `.ci/run` installs it. */
 export function findMoto(): string | undefined {
@@ -21,12 +21,12 @@ export function findMoto(): string | undefined {
   return spawnSync(program, ['--help'], { stdio: 'ignore' }).status === 0 ? program : undefined;
 }
 
-export async function startMoto(program: string): Promise<Moto> {
+export async function startMoto(program: string): Promise<MotoServer> {
   const port = await freePort();
   const endpoint = `http://127.0.0.1:${port}`;
   const server = spawn(program, ['-H', '127.0.0.1', '-p', String(port)], { stdio: 'ignore' });
-  await answers(endpoint, server);
-  const ask = async (operation: string, body: object): Promise<{ readonly [name: string]: unknown }> => {
+  await waitUntilReady(endpoint, server);
+  const request = async (operation: string, body: object): Promise<{ readonly [name: string]: unknown }> => {
     const answer = await fetch(endpoint, {
       method: 'POST',
       headers: {
@@ -43,9 +43,9 @@ export async function startMoto(program: string): Promise<Moto> {
   };
   return {
     endpoint,
-    ask,
+    request,
     createKey: async () => {
-      const { KeyMetadata: made } = await ask('CreateKey', {});
+      const { KeyMetadata: made } = await request('CreateKey', {});
       return String(Object(made).KeyId);
     },
     close: async () => {
@@ -57,14 +57,14 @@ export async function startMoto(program: string): Promise<Moto> {
   };
 }
 
-async function answers(endpoint: string, server: ChildProcess): Promise<void> {
+async function waitUntilReady(endpoint: string, server: ChildProcess): Promise<void> {
   const deadline = performance.now() + readyWithinMs;
   while (server.exitCode === null && performance.now() < deadline) {
     try {
       await fetch(`${endpoint}/moto-api/`);
       return;
     } catch {
-      await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+      await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
     }
   }
   server.kill('SIGKILL');

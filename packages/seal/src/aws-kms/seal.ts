@@ -1,6 +1,6 @@
-import { envelopeSeal } from '../envelope-seal.ts';
-import { defineSeal, type SealKind, secretOf } from '../seal-kind.ts';
-import { awsKms, type AwsKmsSettings } from './aws-kms.ts';
+import { createEnvelopeSeal } from '../envelope-seal.ts';
+import { defineSeal, type SealKind, toOptionalSecret } from '../seal-kind.ts';
+import { createAwsKmsService, type AwsKmsSettings } from './aws-kms.ts';
 
 export const awskms: SealKind = defineSeal<AwsKmsSettings>({
   type: 'awskms',
@@ -22,9 +22,9 @@ export const awskms: SealKind = defineSeal<AwsKmsSettings>({
       kmsKeyId: entry.required('kms_key_id', 'VAULT_AWSKMS_SEAL_KEY_ID'),
       endpoint: entry.setting('endpoint', 'AWS_KMS_ENDPOINT'),
       accessKey,
-      secretKey: secretOf(secretKey),
-      sessionToken: secretOf(entry.setting('session_token')),
+      secretKey: toOptionalSecret(secretKey),
+      sessionToken: toOptionalSecret(entry.setting('session_token')),
     };
   },
-  open: async (settings, { random }) => envelopeSeal(await awsKms(settings), random),
+  open: async (settings, { random }) => createEnvelopeSeal(await createAwsKmsService(settings), random),
 });

@@ -2,40 +2,46 @@ import { randomBytes } from 'node:crypto';
 import type { AutoSeal } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { envelopeSeal } from '../envelope-seal.ts';
-import { azureKeyVault } from './azure-key-vault.ts';
-import { type AzureOfTests, startAzure } from './azure.fixture.ts';
+import { createEnvelopeSeal } from '../envelope-seal.ts';
+import { createAzureKeyVaultService } from './azure-key-vault.ts';
+import { type FakeAzure, startFakeAzure } from './azure.fixture.ts';
 
 const { signal } = new AbortController();
 const context = Buffer.from('cluster and set');
 const rootKey = new Secret(Buffer.alloc(32, 7));
-let azure: AzureOfTests;
+let azure: FakeAzure;
 
 beforeAll(async () => {
-  azure = await startAzure();
+  azure = await startFakeAzure();
 });
 afterEach(() => {
   azure.failWith = undefined;
 });
 afterAll(async () => await azure.close());
 
-async function sealOf(change: { readonly clientSecret?: string; readonly keyName?: string } = {}): Promise<AutoSeal> {
+async function createSeal(
+  change: { readonly clientSecret?: string; readonly keyName?: string } = {},
+): Promise<AutoSeal> {
   const settings = { ...azure.settings, ...change };
-  return envelopeSeal(
-    await azureKeyVault({ ...settings, name: 'azure', clientSecret: Secret.fromText(settings.clientSecret) }),
+  return createEnvelopeSeal(
+    await createAzureKeyVaultService({
+      ...settings,
+      name: 'azure',
+      clientSecret: Secret.fromText(settings.clientSecret),
+    }),
     randomBytes,
   );
 }
 
 test('unwraps keys that were wrapped before and after a key rotation', async () => {
-  const seal = await sealOf();
+  const seal = await createSeal();
   const wrapped = await seal.wrap(rootKey, context, signal);
   azure.rotateKey();
   const later = await seal.wrap(rootKey, context, signal);
-  const restarted = await sealOf();
+  const restarted = await createSeal();
   for (const one of [wrapped, later]) expect((await restarted.unwrap(one, context, signal)).equals(rootKey)).toBe(true);
   await expect(restarted.unwrap(wrapped, Buffer.from('another'), signal)).rejects.toMatchObject({ fault: 'nonsense' });
-  const versions = azure.asked.flatMap((asked) => /^POST .*\/([0-9a-f]{32})\/wrapkey$/.exec(asked)?.[1] ?? []);
+  const versions = azure.requests.flatMap((asked) => /^POST .*\/([0-9a-f]{32})\/wrapkey$/.exec(asked)?.[1] ?? []);
   expect(new Set(versions).size).toBe(2);
 });
 
@@ -44,24 +50,24 @@ test.each([
   [403, 'forbidden'],
   [500, 'down'],
   [504, 'slow'],
-])('classifies status %i as %s', async (status, fault) => {
-  const seal = await sealOf();
+])('classifies status %i as %s', async (status, kind) => {
+  const seal = await createSeal();
   azure.failWith = status;
-  await expect(seal.wrap(rootKey, context, signal)).rejects.toMatchObject({ name: 'SealError', fault });
+  await expect(seal.wrap(rootKey, context, signal)).rejects.toMatchObject({ name: 'SealError', fault: kind });
 });
 
 test('rejects invalid JSON without quoting it, because it may contain the key', async () => {
-  const seal = await sealOf();
+  const seal = await createSeal();
   const wrapped = await seal.wrap(rootKey, context, signal);
-  azure.isGarbling = true;
+  azure.truncatesResponses = true;
   const error: unknown = await seal.unwrap(wrapped, context, signal).catch((thrown: unknown) => thrown);
-  azure.isGarbling = false;
+  azure.truncatesResponses = false;
   expect(error).toMatchObject({ name: 'SealError', fault: 'nonsense' });
   expect(String(Object(error).message)).not.toContain('value');
 });
 
 test('reports a wrong client secret as forbidden without leaking it', async () => {
-  const seal = await sealOf({ clientSecret: 'canary-of-mine' });
+  const seal = await createSeal({ clientSecret: 'canary-of-mine' });
   const error: unknown = await seal.wrap(rootKey, context, signal).catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({
     fault: 'forbidden',
@@ -71,6 +77,6 @@ test('reports a wrong client secret as forbidden without leaking it', async () =
 });
 
 test('a key that does not exist is refused', async () => {
-  const seal = await sealOf({ keyName: 'none' });
+  const seal = await createSeal({ keyName: 'none' });
   await expect(seal.wrap(rootKey, context, signal)).rejects.toMatchObject({ fault: 'forbidden' });
 });

@@ -2,8 +2,8 @@ import type { TokenCredential } from '@azure/identity';
 import { SealError, type SealFault } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import type { KeyService } from '../envelope-seal.ts';
-import { faultOfStatus, kmsError } from '../kms-error.ts';
-import { optionalPackage } from '../optional-package.ts';
+import { classifyHttpStatus, createKmsError } from '../kms-error.ts';
+import { loadOptionalPackage } from '../optional-package.ts';
 
 export const azureKeyVaultKind = 'azurekeyvault';
 
@@ -30,13 +30,13 @@ export interface AzureKeyVaultSettings {
 /** Key Vault's strongest key wrapping algorithm. Requires an RSA key, as Vault does. */
 const algorithm = 'RSA-OAEP-256';
 
-export async function azureKeyVault(settings: AzureKeyVaultSettings): Promise<KeyService> {
-  const { CryptographyClient, KeyClient } = await optionalPackage(
+export async function createAzureKeyVaultService(settings: AzureKeyVaultSettings): Promise<KeyService> {
+  const { CryptographyClient, KeyClient } = await loadOptionalPackage(
     '@azure/keyvault-keys',
     () => import('@azure/keyvault-keys'),
   );
   const { name, vaultUrl, keyName, caPem } = settings;
-  const credential = await credentialOf(settings);
+  const credential = await createCredential(settings);
   const options = {
     retryOptions: { maxRetries: 0 },
     ...(caPem === undefined ? {} : { tlsOptions: { ca: caPem } }),
@@ -44,11 +44,11 @@ export async function azureKeyVault(settings: AzureKeyVaultSettings): Promise<Ke
     disableChallengeResourceVerification: settings.authorityHost !== undefined,
   };
   const keys = new KeyClient(vaultUrl, credential, options);
-  const asked = async <T>(call: Promise<T>): Promise<T> => {
+  const mapErrors = async <T>(call: Promise<T>): Promise<T> => {
     try {
       return await call;
     } catch (error) {
-      throw kmsError(faultOf(error), { name, error });
+      throw createKmsError(classifyError(error), { name, error });
     }
   };
   return {
@@ -56,15 +56,16 @@ export async function azureKeyVault(settings: AzureKeyVaultSettings): Promise<Ke
     kind: azureKeyVaultKind,
     encrypt: async (key, abortSignal) => {
       // Record the versioned key ID, so that unwrapping still works after the key is rotated.
-      const newest = await asked(keys.getKey(keyName, { abortSignal }));
-      if (newest.id === undefined) throw new SealError('nonsense', `seal "${name}" returned a response without a key ID`);
+      const newest = await mapErrors(keys.getKey(keyName, { abortSignal }));
+      if (newest.id === undefined)
+        throw new SealError('nonsense', `seal "${name}" returned a response without a key ID`);
       const client = new CryptographyClient(newest, credential, options);
-      const { result } = await asked(client.wrapKey(algorithm, key.reveal(), { abortSignal }));
+      const { result } = await mapErrors(client.wrapKey(algorithm, key.reveal(), { abortSignal }));
       return { keyId: newest.id, ciphertext: result };
     },
     decrypt: async ({ keyId, ciphertext }, abortSignal) => {
       const client = new CryptographyClient(keyId, credential, options);
-      const { result } = await asked(client.unwrapKey(algorithm, ciphertext, { abortSignal }));
+      const { result } = await mapErrors(client.unwrapKey(algorithm, ciphertext, { abortSignal }));
       const key = new Secret(Buffer.from(result));
       result.fill(0);
       return key;
@@ -72,8 +73,8 @@ export async function azureKeyVault(settings: AzureKeyVaultSettings): Promise<Ke
   };
 }
 
-async function credentialOf(settings: AzureKeyVaultSettings): Promise<TokenCredential> {
-  const { ClientSecretCredential, DefaultAzureCredential } = await optionalPackage(
+async function createCredential(settings: AzureKeyVaultSettings): Promise<TokenCredential> {
+  const { ClientSecretCredential, DefaultAzureCredential } = await loadOptionalPackage(
     '@azure/identity',
     () => import('@azure/identity'),
   );
@@ -93,25 +94,25 @@ async function credentialOf(settings: AzureKeyVaultSettings): Promise<TokenCrede
   });
 }
 
-function faultOf(error: unknown): SealFault {
+function classifyError(error: unknown): SealFault {
   // Check for parse errors first, because they also carry the response's status code.
-  const isUnread = error instanceof Error && 'code' in error && error.code === 'PARSE_ERROR';
-  if (isUnread || error instanceof SyntaxError || error instanceof TypeError) return 'nonsense';
-  const status = statusOf(error);
-  if (status !== undefined) return faultOfStatus(status);
+  const isParseError = error instanceof Error && 'code' in error && error.code === 'PARSE_ERROR';
+  if (isParseError || error instanceof SyntaxError || error instanceof TypeError) return 'nonsense';
+  const status = getStatusCode(error);
+  if (status !== undefined) return classifyHttpStatus(status);
   const name = error instanceof Error ? error.name : '';
-  return refusals.has(name) ? 'forbidden' : 'down';
+  return authenticationErrors.has(name) ? 'forbidden' : 'down';
 }
 
 /** Names of the errors for rejected or missing credentials. */
-const refusals: ReadonlySet<string> = new Set([
+const authenticationErrors: ReadonlySet<string> = new Set([
   'AuthenticationError',
   'AuthenticationRequiredError',
   'CredentialUnavailableError',
 ]);
 
 /** Returns the HTTP status of a RestError or AuthenticationError. */
-function statusOf(error: unknown): number | undefined {
+function getStatusCode(error: unknown): number | undefined {
   return error instanceof Error && 'statusCode' in error && typeof error.statusCode === 'number'
     ? error.statusCode
     : undefined;

@@ -36,7 +36,7 @@ ic7sL3i5
 };
 
 /** A fake Azure Key Vault and token endpoint. Validates requests and wraps with a real RSA key. */
-export interface AzureOfTests {
+export interface FakeAzure {
   readonly settings: {
     readonly vaultUrl: string;
     readonly keyName: string;
@@ -47,13 +47,13 @@ export interface AzureOfTests {
     readonly caPem: string;
   };
   /** Key Vault requests received, in order, such as `POST /keys/unseal/<version>/wrapkey`. */
-  readonly asked: readonly string[];
+  readonly requests: readonly string[];
   /** If set, every key request fails with this HTTP status. */
   failWith: number | undefined;
   /** If true, wrap and unwrap responses contain truncated JSON. */
-  isGarbling: boolean;
+  truncatesResponses: boolean;
   /** Key requests wait for this promise before they get a response. */
-  answersAfter: Promise<unknown>;
+  responseGate: Promise<unknown>;
   /** Adds a key version. Older versions can still unwrap. */
   readonly rotateKey: () => void;
   readonly close: () => Promise<void>;
@@ -64,16 +64,16 @@ const clientId = '22222222-2222-2222-2222-222222222222';
 const clientSecret = 'canary-client-secret';
 const keyName = 'unseal';
 
-interface Answer {
+interface FakeResponse {
   readonly status: number;
   readonly body: object;
-  readonly isCut?: boolean;
+  readonly isTruncated?: boolean;
   readonly headers?: { readonly [name: string]: string };
 }
 
-export async function startAzure(): Promise<AzureOfTests> {
+export async function startFakeAzure(): Promise<FakeAzure> {
   const versions = new Map<string, KeyObject>();
-  const asked: string[] = [];
+  const requested: string[] = [];
   const token = randomBytes(16).toString('hex');
   const rotateKey = (): void => {
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
@@ -81,18 +81,18 @@ export async function startAzure(): Promise<AzureOfTests> {
   };
   rotateKey();
   const server = createServer(certificate, (request, response) => {
-    void answer(request).then((given) => send(response, given));
+    void handleRequest(request).then((given) => send(response, given));
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const address = server.address();
   const origin = `https://127.0.0.1:${typeof address === 'object' ? address?.port : 0}`;
   const caPem = certificate.cert;
-  const azure: AzureOfTests = {
+  const azure: FakeAzure = {
     settings: { vaultUrl: origin, keyName, tenantId, clientId, clientSecret, authorityHost: origin, caPem },
-    asked,
+    requests: requested,
     failWith: undefined,
-    isGarbling: false,
-    answersAfter: Promise.resolve(),
+    truncatesResponses: false,
+    responseGate: Promise.resolve(),
     rotateKey,
     close: async () => {
       if (!server.listening) return;
@@ -101,38 +101,38 @@ export async function startAzure(): Promise<AzureOfTests> {
       await once(server, 'close');
     },
   };
-  const answer = async (request: IncomingMessage): Promise<Answer> => {
+  const handleRequest = async (request: IncomingMessage): Promise<FakeResponse> => {
     const { pathname } = new URL(request.url ?? '', origin);
     const body = await text(request);
-    if (pathname.startsWith(`/${tenantId}/`)) return directory({ pathname, body, origin, token });
-    asked.push(`${request.method} ${pathname}`);
+    if (pathname.startsWith(`/${tenantId}/`)) return handleTokenRequest({ pathname, body, origin, token });
+    requested.push(`${request.method} ${pathname}`);
     if (request.headers.authorization !== `Bearer ${token}`) return challenge(origin);
-    await azure.answersAfter;
-    if (azure.failWith !== undefined) return refusal(azure.failWith, 'Failed', 'injected failure');
-    const said = vault({ pathname, body, origin, versions });
-    return azure.isGarbling && pathname.endsWith('wrapkey') ? { ...said, isCut: true } : said;
+    await azure.responseGate;
+    if (azure.failWith !== undefined) return errorResponse(azure.failWith, 'Failed', 'injected failure');
+    const result = handleKeyRequest({ pathname, body, origin, versions });
+    return azure.truncatesResponses && pathname.endsWith('wrapkey') ? { ...result, isTruncated: true } : result;
   };
   return azure;
 }
 
-function refusal(status: number, code: string, message: string): Answer {
+function errorResponse(status: number, code: string, message: string): FakeResponse {
   return { status, body: { error: { code, message } } };
 }
 
 /** Builds the 401 challenge that directs an unauthenticated client to the token endpoint. */
-function challenge(origin: string): Answer {
+function challenge(origin: string): FakeResponse {
   const header = `Bearer authorization="${origin}/${tenantId}", resource="https://vault.azure.net"`;
-  return { ...refusal(401, 'Unauthorized', 'a token is needed'), headers: { 'WWW-Authenticate': header } };
+  return { ...errorResponse(401, 'Unauthorized', 'a token is needed'), headers: { 'WWW-Authenticate': header } };
 }
 
-interface Asked {
+interface FakeRequest {
   readonly pathname: string;
   readonly body: string;
   readonly origin: string;
 }
 
 /** Serves OpenID discovery and issues a token for valid client credentials. */
-function directory({ pathname, body, origin, token }: Asked & { readonly token: string }): Answer {
+function handleTokenRequest({ pathname, body, origin, token }: FakeRequest & { readonly token: string }): FakeResponse {
   const tenant = `${origin}/${tenantId}`;
   if (pathname.endsWith('/.well-known/openid-configuration')) {
     const endpoints = {
@@ -155,30 +155,30 @@ function directory({ pathname, body, origin, token }: Asked & { readonly token: 
 }
 
 /** Serves `/keys/<name>/<version>` and its `/wrapkey` and `/unwrapkey` operations. */
-function vault(of: Asked & { readonly versions: ReadonlyMap<string, KeyObject> }): Answer {
-  const [, , name, asked = '', operation] = of.pathname.split('/');
-  const version = asked === '' ? ([...of.versions.keys()].at(-1) ?? '') : asked;
-  const key = of.versions.get(version);
-  if (name !== keyName || key === undefined) return refusal(404, 'KeyNotFound', 'no such key');
-  const kid = `${of.origin}/keys/${keyName}/${version}`;
+function handleKeyRequest(request: FakeRequest & { readonly versions: ReadonlyMap<string, KeyObject> }): FakeResponse {
+  const [, , name, requested = '', operation] = request.pathname.split('/');
+  const version = requested === '' ? ([...request.versions.keys()].at(-1) ?? '') : requested;
+  const key = request.versions.get(version);
+  if (name !== keyName || key === undefined) return errorResponse(404, 'KeyNotFound', 'no such key');
+  const kid = `${request.origin}/keys/${keyName}/${version}`;
   if (operation === undefined) {
     const { n, e } = key.export({ format: 'jwk' });
     return { status: 200, body: { key: { kid, kty: 'RSA', key_ops: ['wrapKey', 'unwrapKey'], n, e } } };
   }
-  const { alg, value } = JSON.parse(of.body);
-  if (alg !== 'RSA-OAEP-256') return refusal(400, 'BadParameter', `algorithm ${alg}`);
+  const { alg, value } = JSON.parse(request.body);
+  if (alg !== 'RSA-OAEP-256') return errorResponse(400, 'BadParameter', `algorithm ${alg}`);
   const padding = { key, oaepHash: 'sha256', padding: constants.RSA_PKCS1_OAEP_PADDING };
   const given = Buffer.from(String(value), 'base64url');
   try {
     const result = operation === 'wrapkey' ? publicEncrypt(padding, given) : privateDecrypt(padding, given);
     return { status: 200, body: { kid, value: result.toString('base64url') } };
   } catch {
-    return refusal(400, 'BadParameter', 'unwrap failed');
+    return errorResponse(400, 'BadParameter', 'unwrap failed');
   }
 }
 
-function send(response: ServerResponse, { status, body, headers = {}, isCut = false }: Answer): void {
-  const content = JSON.stringify(body).slice(0, isCut ? -1 : undefined);
+function send(response: ServerResponse, { status, body, headers = {}, isTruncated = false }: FakeResponse): void {
+  const content = JSON.stringify(body).slice(0, isTruncated ? -1 : undefined);
   response.writeHead(status, {
     'Content-Type': 'application/json',
     'x-ms-request-id': createHash('sha256').update(content).digest('hex').slice(0, 16),

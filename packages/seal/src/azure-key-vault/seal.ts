@@ -1,6 +1,6 @@
-import { envelopeSeal } from '../envelope-seal.ts';
-import { defineSeal, type SealKind, secretOf } from '../seal-kind.ts';
-import { azureKeyVault, type AzureKeyVaultSettings } from './azure-key-vault.ts';
+import { createEnvelopeSeal } from '../envelope-seal.ts';
+import { defineSeal, type SealKind, toOptionalSecret } from '../seal-kind.ts';
+import { createAzureKeyVaultService, type AzureKeyVaultSettings } from './azure-key-vault.ts';
 
 export const azurekeyvault: SealKind = defineSeal<AzureKeyVaultSettings>({
   type: 'azurekeyvault',
@@ -26,10 +26,10 @@ export const azurekeyvault: SealKind = defineSeal<AzureKeyVaultSettings>({
       keyName: entry.required('key_name', 'VAULT_AZUREKEYVAULT_KEY_NAME'),
       tenantId: entry.setting('tenant_id', 'AZURE_TENANT_ID'),
       clientId: entry.setting('client_id', 'AZURE_CLIENT_ID'),
-      clientSecret: secretOf(entry.setting('client_secret', 'AZURE_CLIENT_SECRET')),
+      clientSecret: toOptionalSecret(entry.setting('client_secret', 'AZURE_CLIENT_SECRET')),
       authorityHost: entry.setting('authority_host', 'AZURE_AUTHORITY_HOST'),
       caPem: entry.file('ca_file'),
     };
   },
-  open: async (settings, { random }) => envelopeSeal(await azureKeyVault(settings), random),
+  open: async (settings, { random }) => createEnvelopeSeal(await createAzureKeyVaultService(settings), random),
 });

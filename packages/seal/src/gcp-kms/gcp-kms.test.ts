@@ -4,14 +4,14 @@ import { createServer, type Server } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { envelopeSeal } from '../envelope-seal.ts';
-import { gcpKms } from './gcp-kms.ts';
+import { createEnvelopeSeal } from '../envelope-seal.ts';
+import { createGcpKmsService } from './gcp-kms.ts';
 import { type GcpAccount, readGcpCredentials } from './gcp-tokens.ts';
 
 // A fake Google Cloud KMS that verifies the caller's JWT signature and encrypts with a local key.
 const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
-const own = 'projects/p/locations/europe/keyRings/ring/cryptoKeys/unseal';
-const kept = generateKeyPairSync('rsa', { modulusLength: 2048 });
+const keyName = 'projects/p/locations/europe/keyRings/ring/cryptoKeys/unseal';
+const kmsKey = generateKeyPairSync('rsa', { modulusLength: 2048 });
 const token = 'canary-token';
 const { signal } = new AbortController();
 const rootKey = new Secret(Buffer.alloc(32, 7));
@@ -22,8 +22,8 @@ let origin: string;
 beforeAll(async () => {
   server = createServer((request, response) => {
     void text(request).then((body) => {
-      const [status, answer] = answerTo(request.url ?? '', { body, headers: request.headers });
-      response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(answer));
+      const [status, result] = handleRequest(request.url ?? '', { body, headers: request.headers });
+      response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(result));
     });
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -32,7 +32,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.close());
 
-function answerTo(
+function handleRequest(
   url: string,
   asked: { readonly body: string; readonly headers: { readonly [name: string]: unknown } },
 ): readonly [number, object] {
@@ -49,16 +49,19 @@ function answerTo(
     return asked.headers['metadata-flavor'] === 'Google' ? [200, { access_token: token, expires_in: 60 }] : [403, {}];
   if (asked.headers['authorization'] !== `Bearer ${token}`) return [401, { error: { message: 'no token' } }];
   const { plaintext, ciphertext } = JSON.parse(asked.body);
-  if (url === `/v1/${own}:encrypt`)
-    return [200, { ciphertext: publicEncrypt(kept.publicKey, Buffer.from(plaintext, 'base64')).toString('base64') }];
-  if (url === `/v1/${own}:decrypt`)
-    return [200, { plaintext: privateDecrypt(kept.privateKey, Buffer.from(ciphertext, 'base64')).toString('base64') }];
+  if (url === `/v1/${keyName}:encrypt`)
+    return [200, { ciphertext: publicEncrypt(kmsKey.publicKey, Buffer.from(plaintext, 'base64')).toString('base64') }];
+  if (url === `/v1/${keyName}:decrypt`)
+    return [
+      200,
+      { plaintext: privateDecrypt(kmsKey.privateKey, Buffer.from(ciphertext, 'base64')).toString('base64') },
+    ];
   return [404, { error: { message: 'no such key' } }];
 }
 
-const sealOf = (account: GcpAccount, cryptoKey = 'unseal') =>
-  envelopeSeal(
-    gcpKms(
+const createSeal = (account: GcpAccount, cryptoKey = 'unseal') =>
+  createEnvelopeSeal(
+    createGcpKmsService(
       { name: 'gcp', project: 'p', region: 'europe', keyRing: 'ring', cryptoKey, account, endpoint: origin },
       { wallMs: () => Date.now() },
     ),
@@ -76,17 +79,17 @@ function keyFile(email = 'seal@p.example'): string {
 }
 
 test('wraps and unwraps with service account and metadata server credentials', async () => {
-  const seal = sealOf(readGcpCredentials(keyFile()));
+  const seal = createSeal(readGcpCredentials(keyFile()));
   const wrapped = await seal.wrap(rootKey, place, signal);
   expect((await seal.unwrap(wrapped, place, signal)).equals(rootKey)).toBe(true);
-  const machine = sealOf({ kind: 'machine', metadataHost: origin.replace('http://', '') });
+  const machine = createSeal({ kind: 'machine', metadataHost: origin.replace('http://', '') });
   expect((await machine.unwrap(wrapped, place, signal)).equals(rootKey)).toBe(true);
 });
 
 test('rejects an unknown account or key without leaking secrets', async () => {
-  const stranger = sealOf(readGcpCredentials(keyFile('unknown@p.example')));
-  await expect(stranger.wrap(rootKey, place, signal)).rejects.toMatchObject({ fault: 'forbidden' });
-  const error: unknown = await sealOf(readGcpCredentials(keyFile()), 'none')
+  const unknownAccountSeal = createSeal(readGcpCredentials(keyFile('unknown@p.example')));
+  await expect(unknownAccountSeal.wrap(rootKey, place, signal)).rejects.toMatchObject({ fault: 'forbidden' });
+  const error: unknown = await createSeal(readGcpCredentials(keyFile()), 'none')
     .wrap(rootKey, place, signal)
     .catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({ fault: 'forbidden' });

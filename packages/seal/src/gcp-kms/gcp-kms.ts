@@ -1,8 +1,8 @@
 import { SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
-import { askJson, textIn } from '../ask-json.ts';
+import { requestJson, requireStringField } from '../ask-json.ts';
 import type { KeyService } from '../envelope-seal.ts';
-import { type GcpAccount, GcpTokens } from './gcp-tokens.ts';
+import { type GcpAccount, GcpTokenSource } from './gcp-tokens.ts';
 
 /** Settings of Vault's `seal "gcpckms"` block. Without credentials, the instance's service account is used. */
 export interface GcpKmsSettings {
@@ -20,33 +20,40 @@ export interface GcpKmsClock {
   readonly wallMs: () => number;
 }
 
-export function gcpKms(settings: GcpKmsSettings, { wallMs }: GcpKmsClock): KeyService {
+export function createGcpKmsService(settings: GcpKmsSettings, { wallMs }: GcpKmsClock): KeyService {
   const { name, project, region, keyRing, cryptoKey, endpoint, account } = settings;
-  const tokens = new GcpTokens({ name, account, wallMs });
-  const ask = async (
+  const tokens = new GcpTokenSource({ name, account, wallMs });
+  const callKms = async (
     { key, operation }: { readonly key: string; readonly operation: 'encrypt' | 'decrypt' },
     body: object,
     signal: AbortSignal,
   ): Promise<{ readonly [name: string]: unknown }> => {
     const headers = { Authorization: `Bearer ${(await tokens.token(signal)).revealText()}` };
-    return await askJson({ name, url: `${endpoint}/v1/${key}:${operation}`, method: 'POST', headers, body, signal });
+    return await requestJson({
+      name,
+      url: `${endpoint}/v1/${key}:${operation}`,
+      method: 'POST',
+      headers,
+      body,
+      signal,
+    });
   };
-  const own = `projects/${project}/locations/${region}/keyRings/${keyRing}/cryptoKeys/${cryptoKey}`;
+  const keyName = `projects/${project}/locations/${region}/keyRings/${keyRing}/cryptoKeys/${cryptoKey}`;
   return {
     name,
     kind: 'gcpckms',
     encrypt: async (key, signal) => {
       const body = { plaintext: key.reveal().toString('base64') };
-      const answer = await ask({ key: own, operation: 'encrypt' }, body, signal);
+      const answer = await callKms({ key: keyName, operation: 'encrypt' }, body, signal);
       // The key name is sufficient, because Cloud KMS determines the version during decryption.
-      return { keyId: own, ciphertext: Buffer.from(textIn(answer, 'ciphertext', name), 'base64') };
+      return { keyId: keyName, ciphertext: Buffer.from(requireStringField(answer, 'ciphertext', name), 'base64') };
     },
     decrypt: async ({ keyId, ciphertext }, signal) => {
       if (!keyId.startsWith('projects/'))
         throw new SealError('nonsense', `seal "${name}" has a root key that another service wrapped`);
       const body = { ciphertext: Buffer.from(ciphertext).toString('base64') };
-      const answer = await ask({ key: keyId, operation: 'decrypt' }, body, signal);
-      return new Secret(Buffer.from(textIn(answer, 'plaintext', name), 'base64'));
+      const answer = await callKms({ key: keyId, operation: 'decrypt' }, body, signal);
+      return new Secret(Buffer.from(requireStringField(answer, 'plaintext', name), 'base64'));
     },
   };
 }

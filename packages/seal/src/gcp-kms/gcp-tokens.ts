@@ -3,9 +3,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import type * as GoogleAuth from 'google-auth-library';
-import { askJson, textIn } from '../ask-json.ts';
-import { tokenReserveMs } from '../limits.ts';
-import { optionalPackage } from '../optional-package.ts';
+import { requestJson, requireStringField } from '../ask-json.ts';
+import { tokenRefreshMarginMs } from '../limits.ts';
+import { loadOptionalPackage } from '../optional-package.ts';
 
 /** Google Cloud credentials: a service account key, or the account attached to the instance or pod. */
 export type GcpAccount =
@@ -30,11 +30,11 @@ export function readGcpCredentials(text: string): GcpAccount {
 }
 
 /** Fetches Google Cloud access tokens and caches each until shortly before it expires. */
-export class GcpTokens {
+export class GcpTokenSource {
   readonly #name: string;
   readonly #account: GcpAccount;
   readonly #wallMs: () => number;
-  #kept: { readonly token: Secret; readonly untilMs: number } | undefined;
+  #cached: { readonly token: Secret; readonly untilMs: number } | undefined;
 
   constructor(of: { readonly name: string; readonly account: GcpAccount; readonly wallMs: () => number }) {
     this.#name = of.name;
@@ -44,20 +44,20 @@ export class GcpTokens {
 
   async token(signal: AbortSignal): Promise<Secret> {
     const nowMs = this.#wallMs();
-    if (this.#kept !== undefined && nowMs < this.#kept.untilMs) return this.#kept.token;
-    const answer = await this.#draw(signal);
-    const token = Secret.fromText(textIn(answer, 'access_token', this.#name));
+    if (this.#cached !== undefined && nowMs < this.#cached.untilMs) return this.#cached.token;
+    const answer = await this.#fetchToken(signal);
+    const token = Secret.fromText(requireStringField(answer, 'access_token', this.#name));
     const seconds = Number(answer['expires_in']);
-    this.#kept = { token, untilMs: nowMs + (Number.isFinite(seconds) ? seconds * 1000 : 0) - tokenReserveMs };
+    this.#cached = { token, untilMs: nowMs + (Number.isFinite(seconds) ? seconds * 1000 : 0) - tokenRefreshMarginMs };
     return token;
   }
 
-  async #draw(signal: AbortSignal): Promise<{ readonly [name: string]: unknown }> {
+  async #fetchToken(signal: AbortSignal): Promise<{ readonly [name: string]: unknown }> {
     const account = this.#account;
     const name = this.#name;
     if (account.kind === 'machine') {
       const url = `http://${account.metadataHost}/computeMetadata/v1/instance/service-accounts/default/token`;
-      return await askJson({ name, url, method: 'GET', headers: { 'Metadata-Flavor': 'Google' }, signal });
+      return await requestJson({ name, url, method: 'GET', headers: { 'Metadata-Flavor': 'Google' }, signal });
     }
     const { GoogleToken } = await loadGoogleAuth();
     const token = new GoogleToken({
@@ -74,7 +74,7 @@ export class GcpTokens {
 
 /** Loads the optional package that exchanges a service account key for an access token (RFC 7523). */
 export function loadGoogleAuth(): Promise<typeof GoogleAuth> {
-  return optionalPackage('google-auth-library', () => import('google-auth-library'));
+  return loadOptionalPackage('google-auth-library', () => import('google-auth-library'));
 }
 
 /** Gives the library's token request the deadline, size limit and error redaction of the seal's other requests. */
@@ -82,7 +82,7 @@ function createTransporter(name: string, url: string, signal: AbortSignal): Goog
   return {
     request: async <T>({ data: form }: GoogleAuth.gaxios.GaxiosOptions) => {
       assert(form instanceof URLSearchParams);
-      const data = await askJson({ name, url, method: 'POST', headers: {}, body: form.toString(), signal });
+      const data = await requestJson({ name, url, method: 'POST', headers: {}, body: form.toString(), signal });
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion, typescript/consistent-type-assertions -- the library reads only `data`
       return { data } as GoogleAuth.gaxios.GaxiosResponse<T>;
     },

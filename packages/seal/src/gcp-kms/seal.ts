@@ -1,6 +1,6 @@
-import { envelopeSeal } from '../envelope-seal.ts';
+import { createEnvelopeSeal } from '../envelope-seal.ts';
 import { defineSeal, type SealKind } from '../seal-kind.ts';
-import { gcpKms, type GcpKmsSettings } from './gcp-kms.ts';
+import { createGcpKmsService, type GcpKmsSettings } from './gcp-kms.ts';
 import { loadGoogleAuth, readGcpCredentials } from './gcp-tokens.ts';
 
 export const gcpckms: SealKind = defineSeal<GcpKmsSettings>({
@@ -35,6 +35,6 @@ export const gcpckms: SealKind = defineSeal<GcpKmsSettings>({
   open: async (settings, { random, wallMs }) => {
     // Report a missing package now, not at the first unseal.
     if (settings.account.kind === 'key') await loadGoogleAuth();
-    return envelopeSeal(gcpKms(settings, { wallMs }), random);
+    return createEnvelopeSeal(createGcpKmsService(settings, { wallMs }), random);
   },
 });

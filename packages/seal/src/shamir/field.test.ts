@@ -2,12 +2,12 @@ import { combine, split } from 'shamir-secret-sharing';
 import { Secret } from '@lockstep/contract/secret';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { freshKey } from '../keyring.ts';
-import { pooledRandom } from '../random.ts';
+import { generateSymmetricKey } from '../keyring.ts';
+import { createPooledRandom } from '../random.ts';
 import { inverse, multiply } from './field.ts';
 import { combineShares, splitKey } from './split-key.ts';
 
-const random = pooledRandom();
+const random = createPooledRandom();
 const setId = Buffer.alloc(16, 5);
 const byte = fc.integer({ min: 0, max: 255 });
 
@@ -43,7 +43,7 @@ describe('compatibility with the previously used Shamir library', () => {
   it('combines shares produced by the library', async () => {
     await fc.assert(
       fc.asyncProperty(sizes, async ({ shares, threshold }) => {
-        const key = freshKey(random);
+        const key = generateSymmetricKey(random);
         const points = await split(new Uint8Array(key.reveal()), shares, threshold);
         const given = points.slice(-threshold).map((point) => ({
           coordinate: point[32] ?? 0,
@@ -58,7 +58,7 @@ describe('compatibility with the previously used Shamir library', () => {
   it('produces shares that the library can combine', async () => {
     await fc.assert(
       fc.asyncProperty(sizes, async ({ shares, threshold }) => {
-        const key = freshKey(random);
+        const key = generateSymmetricKey(random);
         const points = splitKey({ key, shares, threshold, setId, random }).map(
           (share) => new Uint8Array(share.reveal().subarray(0, 33)),
         );

@@ -26,7 +26,7 @@ export function inverse(a: number): number {
 }
 
 /** Evaluates a polynomial at `x`. The coefficients start with the constant term. */
-export function valueAt(coefficients: Uint8Array, x: number): number {
+export function evaluatePolynomial(coefficients: Uint8Array, x: number): number {
   let value = 0;
   for (let at = coefficients.length - 1; at >= 0; at--) value = multiply(value, x) ^ (coefficients[at] ?? 0);
   return value;
@@ -36,7 +36,7 @@ export function valueAt(coefficients: Uint8Array, x: number): number {
  * Returns the Lagrange basis coefficients for interpolating at x = 0. The coordinates `xs` must be distinct and
  * nonzero.
  */
-export function weightsAtZero(xs: readonly number[]): readonly number[] {
+export function computeLagrangeWeights(xs: readonly number[]): readonly number[] {
   return xs.map((x, at) =>
     xs.reduce((weight, other, against) => {
       // This branch is safe, because share indexes are not secret.

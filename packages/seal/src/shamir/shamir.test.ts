@@ -1,17 +1,17 @@
 import { Secret } from '@lockstep/contract/secret';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { freshKey } from '../keyring.ts';
-import { pooledRandom } from '../random.ts';
+import { generateSymmetricKey } from '../keyring.ts';
+import { createPooledRandom } from '../random.ts';
 import { ShareCollection } from './share-collection.ts';
-import { parseShare, shareBytes, shareOf, shareTexts } from './share.ts';
+import { parseShare, shareBytes, encodeShare, formatShare } from './share.ts';
 import { combineShares, splitKey } from './split-key.ts';
 
-const random = pooledRandom();
+const random = createPooledRandom();
 const setId = Buffer.alloc(16, 5);
 const foreign = 'unseal key is not part of the current share set';
-const textsOf = (options: { key: Secret; shares: number; threshold: number }): string[] =>
-  splitKey({ ...options, setId, random }).map((share) => shareTexts(share).hex);
+const splitToHex = (options: { key: Secret; shares: number; threshold: number }): string[] =>
+  splitKey({ ...options, setId, random }).map((share) => formatShare(share).hex);
 
 describe('a share', () => {
   it.each([
@@ -26,7 +26,7 @@ describe('a share', () => {
   });
 
   it('with any one byte changed is not part of the set', () => {
-    const [text] = textsOf({ key: freshKey(random), shares: 2, threshold: 2 });
+    const [text] = splitToHex({ key: generateSymmetricKey(random), shares: 2, threshold: 2 });
     for (let at = 0; at < shareBytes; at++) {
       const bytes = Buffer.from(text!, 'hex');
       bytes[at] = (bytes[at] ?? 0) ^ 0x40;
@@ -35,14 +35,14 @@ describe('a share', () => {
   });
 
   it('of another set, or with coordinate zero, is refused', () => {
-    const [text] = textsOf({ key: freshKey(random), shares: 2, threshold: 2 });
+    const [text] = splitToHex({ key: generateSymmetricKey(random), shares: 2, threshold: 2 });
     expect(() => parseShare(text!, Buffer.alloc(16, 6))).toThrow(foreign);
-    expect(() => parseShare(shareTexts(shareOf(new Uint8Array(33), setId)).hex, setId)).toThrow(foreign);
+    expect(() => parseShare(formatShare(encodeShare(new Uint8Array(33), setId)).hex, setId)).toThrow(foreign);
   });
 
   it('is read from hex of either case and from base64 with or without padding', () => {
-    const [share] = splitKey({ key: freshKey(random), shares: 1, threshold: 1, setId, random });
-    const { hex, base64 } = shareTexts(share!);
+    const [share] = splitKey({ key: generateSymmetricKey(random), shares: 1, threshold: 1, setId, random });
+    const { hex, base64 } = formatShare(share!);
     for (const text of [hex, hex.toUpperCase(), base64, base64.replaceAll('=', '')])
       expect(parseShare(text, setId).coordinate).toBe(1);
   });
@@ -50,8 +50,8 @@ describe('a share', () => {
 
 describe('base64', () => {
   it('rejects a non-canonical encoding with nonzero padding bits', () => {
-    const [share] = splitKey({ key: freshKey(random), shares: 1, threshold: 1, setId, random });
-    const { base64 } = shareTexts(share!);
+    const [share] = splitKey({ key: generateSymmetricKey(random), shares: 1, threshold: 1, setId, random });
+    const { base64 } = formatShare(share!);
     const last = base64.replaceAll('=', '').at(-1)!;
     const next = String.fromCharCode(last.charCodeAt(0) + 1);
     expect(() => parseShare(`${base64.slice(0, -3)}${next}==`, setId)).toThrow(/in hex or base64/);
@@ -64,17 +64,17 @@ describe('splitting', () => {
     const shareAt = (x: number, y: number) => {
       const point = new Uint8Array(33).fill(y);
       point[32] = x;
-      return parseShare(shareTexts(shareOf(point, setId)).hex, setId);
+      return parseShare(formatShare(encodeShare(point, setId)).hex, setId);
     };
     const key = combineShares([shareAt(1, 0x99), shareAt(2, 0xdc)]);
     expect(key.reveal()).toEqual(Buffer.alloc(32, 0x53));
   });
 
   it('uses the key itself as the share in a 1-of-1 split', () => {
-    const key = freshKey(random);
+    const key = generateSymmetricKey(random);
     const [share] = splitKey({ key, shares: 1, threshold: 1, setId, random });
     expect(share!.reveal().subarray(0, 32)).toEqual(key.reveal());
-    const rebuilt = combineShares([parseShare(shareTexts(share!).hex, setId)]);
+    const rebuilt = combineShares([parseShare(formatShare(share!).hex, setId)]);
     expect(rebuilt.equals(key)).toBe(true);
   });
 
@@ -82,8 +82,8 @@ describe('splitting', () => {
     fc.assert(
       fc.property(fc.integer({ min: 2, max: 12 }), fc.nat(), fc.nat(), (shares, t, shuffle) => {
         const threshold = 2 + (t % (shares - 1));
-        const key = freshKey(random);
-        const texts = textsOf({ key, shares, threshold });
+        const key = generateSymmetricKey(random);
+        const texts = splitToHex({ key, shares, threshold });
         const from = shuffle % shares;
         const chosen = [...texts.slice(from), ...texts.slice(0, from)].slice(0, threshold);
         const parse = (some: readonly string[]) => some.map((text) => parseShare(text, setId));
@@ -96,46 +96,46 @@ describe('splitting', () => {
 
   it('zeroes the input point', () => {
     const point = new Uint8Array(33).fill(3);
-    shareOf(point, setId);
+    encodeShare(point, setId);
     expect(point.every((byte) => byte === 0)).toBe(true);
   });
 });
 
 describe('collecting shares', () => {
   it('tracks progress under one nonce and returns the key at the threshold', () => {
-    const key = freshKey(random);
-    const texts = textsOf({ key, shares: 5, threshold: 3 });
+    const key = generateSymmetricKey(random);
+    const texts = splitToHex({ key, shares: 5, threshold: 3 });
     const collection = new ShareCollection({ threshold: 3, setId }, random);
     expect(collection.progress).toEqual({ given: 0, needed: 3, nonce: '' });
-    const first = collection.give(texts[0]!);
+    const first = collection.submit(texts[0]!);
     expect(first).toMatchObject({ kind: 'collecting', given: 1, needed: 3 });
     const { nonce } = collection.progress;
     expect(nonce).toMatch(/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/);
-    expect(collection.give(texts[0]!)).toEqual({ kind: 'repeated', given: 1, needed: 3, nonce });
-    expect(collection.give(texts[4]!)).toEqual({ kind: 'collecting', given: 2, needed: 3, nonce });
-    const last = collection.give(texts[2]!);
+    expect(collection.submit(texts[0]!)).toEqual({ kind: 'repeated', given: 1, needed: 3, nonce });
+    expect(collection.submit(texts[4]!)).toEqual({ kind: 'collecting', given: 2, needed: 3, nonce });
+    const last = collection.submit(texts[2]!);
     expect(last.kind === 'complete' && last.key.equals(key)).toBe(true);
     expect(collection.progress).toEqual({ given: 0, needed: 3, nonce: '' });
   });
 
   it('rejects conflicting shares with the same coordinate without losing progress', () => {
-    const [text] = textsOf({ key: freshKey(random), shares: 2, threshold: 2 });
+    const [text] = splitToHex({ key: generateSymmetricKey(random), shares: 2, threshold: 2 });
     const forged = Buffer.from(text!, 'hex').subarray(0, 33);
     forged[0] = (forged[0] ?? 0) ^ 1;
     const collection = new ShareCollection({ threshold: 2, setId }, random);
-    collection.give(text!);
-    expect(() => collection.give(shareTexts(shareOf(forged, setId)).hex)).toThrow(/contradicts another/);
+    collection.submit(text!);
+    expect(() => collection.submit(formatShare(encodeShare(forged, setId)).hex)).toThrow(/contradicts another/);
     expect(collection.progress.given).toBe(1);
   });
 
   it('starts a new attempt after a reset', () => {
-    const texts = textsOf({ key: freshKey(random), shares: 3, threshold: 3 });
+    const texts = splitToHex({ key: generateSymmetricKey(random), shares: 3, threshold: 3 });
     const collection = new ShareCollection({ threshold: 3, setId }, random);
-    collection.give(texts[0]!);
+    collection.submit(texts[0]!);
     const { nonce } = collection.progress;
     collection.reset();
     expect(collection.progress).toEqual({ given: 0, needed: 3, nonce: '' });
-    expect(collection.give(texts[0]!)).toMatchObject({ kind: 'collecting', given: 1 });
+    expect(collection.submit(texts[0]!)).toMatchObject({ kind: 'collecting', given: 1 });
     expect(collection.progress.nonce).not.toBe(nonce);
   });
 });

@@ -40,11 +40,11 @@ export class ShareCollection {
    * Adds a share. Throws `invalid-input` if it is malformed, belongs to another set, or conflicts with a submitted
    * share.
    */
-  give(text: string): ShareOutcome {
+  submit(text: string): ShareOutcome {
     const share = parseShare(text, this.#shareSet.setId);
-    const known = this.#shares.get(share.coordinate);
-    if (known !== undefined) {
-      const isSame = known.point.equals(share.point);
+    const existing = this.#shares.get(share.coordinate);
+    if (existing !== undefined) {
+      const isSame = existing.point.equals(share.point);
       share.point.wipe();
       if (isSame) return { kind: 'repeated', ...this.progress };
       throw new LockstepError(

@@ -8,11 +8,11 @@ import { shareTextCharsMax } from '../limits.ts';
 // checksum is their truncated HMAC-SHA256, keyed by the public set ID. It detects a mistyped or foreign share
 // immediately and reveals nothing about the key without the share.
 
-const checkBytes = 4;
-export const shareBytes: number = keyBytes + 1 + checkBytes;
-const hexShape: RegExp = new RegExp(`^[0-9a-fA-F]{${shareBytes * 2}}$`);
+const checksumBytes = 4;
+export const shareBytes: number = keyBytes + 1 + checksumBytes;
+const hexPattern: RegExp = new RegExp(`^[0-9a-fA-F]{${shareBytes * 2}}$`);
 /** Base64 pattern for a 37-byte share: 50 characters and optional padding. */
-const base64Shape: RegExp = new RegExp(`^[A-Za-z0-9+/]{${Math.ceil((shareBytes * 4) / 3)}}(==)?$`);
+const base64Pattern: RegExp = new RegExp(`^[A-Za-z0-9+/]{${Math.ceil((shareBytes * 4) / 3)}}(==)?$`);
 
 export interface Share {
   /** The x coordinate, from 1 to 255 and unique within a set. */
@@ -22,30 +22,30 @@ export interface Share {
 }
 
 /** Builds a share from a point and its checksum. Zeroes `point`. */
-export function shareOf(point: Uint8Array, setId: Uint8Array): Secret {
+export function encodeShare(point: Uint8Array, setId: Uint8Array): Secret {
   const share = Buffer.allocUnsafeSlow(shareBytes);
   share.set(point);
-  share.set(checkOf(point, setId), point.length);
+  share.set(computeChecksum(point, setId), point.length);
   point.fill(0);
   return new Secret(share);
 }
 
 /** Formats a share as hex and base64. Strings cannot be wiped, so call this only to build the operator's response. */
-export function shareTexts(share: Secret): { readonly hex: string; readonly base64: string } {
+export function formatShare(share: Secret): { readonly hex: string; readonly base64: string } {
   return { hex: share.reveal().toString('hex'), base64: share.reveal().toString('base64') };
 }
 
 /** Parses a share in hex or base64. Throws `invalid-input` if it is malformed or belongs to another set. */
 export function parseShare(text: string, setId: Uint8Array): Share {
   const bytes = decodeText(text.length > shareTextCharsMax ? '' : text);
-  const pointLength = shareBytes - checkBytes;
+  const pointLength = shareBytes - checksumBytes;
   const point = Buffer.allocUnsafeSlow(pointLength);
   bytes.copy(point, 0, 0, pointLength);
-  const isOurs = timingSafeEqual(bytes.subarray(pointLength), checkOf(point, setId));
+  const hasValidChecksum = timingSafeEqual(bytes.subarray(pointLength), computeChecksum(point, setId));
   bytes.fill(0);
   const coordinate = point[pointLength - 1];
   // Coordinate 0 would be the key itself, and splitting never produces it.
-  if (!isOurs || coordinate === undefined || coordinate === 0) {
+  if (!hasValidChecksum || coordinate === undefined || coordinate === 0) {
     point.fill(0);
     throw new LockstepError('invalid-input', 'unseal key is not part of the current share set');
   }
@@ -53,7 +53,7 @@ export function parseShare(text: string, setId: Uint8Array): Share {
 }
 
 function decodeText(text: string): Buffer {
-  const encoding = hexShape.test(text) ? 'hex' : base64Shape.test(text) ? 'base64' : undefined;
+  const encoding = hexPattern.test(text) ? 'hex' : base64Pattern.test(text) ? 'base64' : undefined;
   const bytes = encoding === undefined ? undefined : Buffer.from(text, encoding);
   // Reject base64 with nonzero padding bits, which is a non-canonical encoding of the same share.
   const isCanonical = encoding === 'hex' || bytes?.toString('base64').startsWith(text);
@@ -62,6 +62,6 @@ function decodeText(text: string): Buffer {
   return bytes;
 }
 
-function checkOf(point: Uint8Array, setId: Uint8Array): Buffer {
-  return createHmac('sha256', setId).update('lockstep share 1').update(point).digest().subarray(0, checkBytes);
+function computeChecksum(point: Uint8Array, setId: Uint8Array): Buffer {
+  return createHmac('sha256', setId).update('lockstep share 1').update(point).digest().subarray(0, checksumBytes);
 }

@@ -2,9 +2,9 @@ import { assert } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { keyBytes } from '../keyring.ts';
 import type { Random } from '../random.ts';
-import { multiply, valueAt, weightsAtZero } from './field.ts';
+import { multiply, evaluatePolynomial, computeLagrangeWeights } from './field.ts';
 import { checkShareCounts } from './share-counts.ts';
-import { type Share, shareOf } from './share.ts';
+import { type Share, encodeShare } from './share.ts';
 
 /**
  * Splits a wrapping key with Shamir's secret sharing, so that any `threshold` shares reconstruct it. Each key byte is
@@ -31,10 +31,10 @@ export function splitKey(options: {
     coefficients[0] = byte;
     coefficients.set(drawn, 1);
     drawn.fill(0);
-    for (const point of points) point[at] = valueAt(coefficients, point[keyBytes] ?? 0);
+    for (const point of points) point[at] = evaluatePolynomial(coefficients, point[keyBytes] ?? 0);
   }
   coefficients.fill(0);
-  return points.map((point) => shareOf(point, setId));
+  return points.map((point) => encodeShare(point, setId));
 }
 
 /**
@@ -43,7 +43,7 @@ export function splitKey(options: {
  */
 export function combineShares(shares: readonly Share[]): Secret {
   assert(shares.length > 0, 'at least one share is combined');
-  const weights = weightsAtZero(shares.map(({ coordinate }) => coordinate));
+  const weights = computeLagrangeWeights(shares.map(({ coordinate }) => coordinate));
   const key = Buffer.allocUnsafeSlow(keyBytes).fill(0);
   shares.forEach(({ point }, which) => {
     const values = point.reveal();

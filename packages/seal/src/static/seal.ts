@@ -1,6 +1,6 @@
 import { relative, sep } from 'node:path';
 import { defineSeal, type SealKind } from '../seal-kind.ts';
-import { readStaticKey, staticSeal } from './static-seal.ts';
+import { readStaticKey, createStaticSeal } from './static-seal.ts';
 
 export const staticKey: SealKind = defineSeal<{ readonly keyFile: string }>({
   type: 'static',
@@ -8,13 +8,13 @@ export const staticKey: SealKind = defineSeal<{ readonly keyFile: string }>({
   read: (entry) => {
     const keyFile = entry.path('key_file');
     // A stolen data disk must not include the key that decrypts it.
-    if (!entry.isDev && isBelow(entry.dataDirectory, keyFile))
+    if (!entry.isDev && isInsideDirectory(entry.dataDirectory, keyFile))
       entry.refuse('key_file', `must not be inside the data directory ${entry.dataDirectory}, which it protects`);
     return { keyFile };
   },
-  open: ({ keyFile }, { random }) => staticSeal({ key: readStaticKey(keyFile), random }),
+  open: ({ keyFile }, { random }) => createStaticSeal({ key: readStaticKey(keyFile), random }),
 });
 
-function isBelow(directory: string, file: string): boolean {
+function isInsideDirectory(directory: string, file: string): boolean {
   return relative(directory, file).split(sep)[0] !== '..';
 }

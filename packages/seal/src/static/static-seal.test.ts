@@ -2,13 +2,13 @@ import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { pooledRandom } from '../random.ts';
+import { createPooledRandom } from '../random.ts';
 import { createStaticKey, readStaticKey } from './static-seal.ts';
 
-const random = pooledRandom();
+const random = createPooledRandom();
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-static-'));
 afterAll(() => rmSync(folder, { recursive: true }));
-const fileOf = (name: string, size: number, mode = 0o600): string => {
+const writeKeyFile = (name: string, size: number, mode = 0o600): string => {
   const path = join(folder, name);
   writeFileSync(path, Buffer.alloc(size, 1), { mode });
   chmodSync(path, mode);
@@ -17,13 +17,13 @@ const fileOf = (name: string, size: number, mode = 0o600): string => {
 
 describe('a static key file', () => {
   it.each([0, 31, 33])('of %d bytes is refused', (size) => {
-    expect(() => readStaticKey(fileOf(`size-${size}`, size))).toThrow(
+    expect(() => readStaticKey(writeKeyFile(`size-${size}`, size))).toThrow(
       expect.objectContaining({ code: 'invalid-input', message: expect.stringContaining('exactly 32 bytes') }),
     );
   });
 
   it('is rejected if it is group-readable, missing or a directory', () => {
-    expect(() => readStaticKey(fileOf('open', 32, 0o640))).toThrow(/group or others/);
+    expect(() => readStaticKey(writeKeyFile('open', 32, 0o640))).toThrow(/group or others/);
     expect(() => readStaticKey(join(folder, 'none'))).toThrow(expect.objectContaining({ code: 'unavailable' }));
     expect(() => readStaticKey(folder)).toThrow(/must be a file/);
   });

@@ -3,25 +3,25 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { BatchSealer, RecordOpener, saltBytes } from '../aead.ts';
-import { freshKey } from '../keyring.ts';
-import { keyObjectOf } from '../key-object.ts';
+import { generateSymmetricKey } from '../keyring.ts';
+import { toKeyObject } from '../key-object.ts';
 import { staticKeyBytes } from '../limits.ts';
 import type { Random } from '../random.ts';
 
 export const staticKind = 'static';
 
 /** Creates an auto seal from an externally provisioned key, such as a TPM-backed credential or a Kubernetes secret. */
-export function staticSeal({ key, random }: { readonly key: Secret; readonly random: Random }): AutoSeal {
-  const useKey = { version: 0, key: keyObjectOf(key) };
+export function createStaticSeal({ key, random }: { readonly key: Secret; readonly random: Random }): AutoSeal {
+  const useKey = { version: 0, key: toKeyObject(key) };
   const context = { clusterId: staticKind, purpose: 'root-key' };
   return {
     name: staticKind,
     kind: staticKind,
     wrap: async (rootKey, place) =>
-      new BatchSealer({ useKey, context, salt: random(saltBytes) }).seal(place, rootKey.reveal()),
+      new BatchSealer({ purposeKey: useKey, context, salt: random(saltBytes) }).seal(place, rootKey.reveal()),
     unwrap: async (wrapped, place) => {
       try {
-        return new Secret(new RecordOpener({ context, keyOf: () => useKey.key }).open(place, wrapped));
+        return new Secret(new RecordOpener({ context, getKey: () => useKey.key }).open(place, wrapped));
       } catch (cause) {
         throw new SealError('forbidden', 'the static key does not open the root key', { cause });
       }
@@ -48,8 +48,8 @@ export function readStaticKey(path: string): Secret {
         `static seal key ${path} must be a file of exactly ${staticKeyBytes} bytes`,
       );
     // Kubernetes mounts secrets as root and grants read access through the pod's group.
-    const isRootsOwn = stat.uid === 0 && process.getuid?.() !== 0;
-    if ((stat.mode & (isRootsOwn ? 0o037 : 0o077)) !== 0)
+    const isOwnedByRoot = stat.uid === 0 && process.getuid?.() !== 0;
+    if ((stat.mode & (isOwnedByRoot ? 0o037 : 0o077)) !== 0)
       throw new LockstepError(
         'invalid-input',
         `static seal key ${path} must not be open to group or others (chmod 600)`,
@@ -68,7 +68,7 @@ export function readStaticKey(path: string): Secret {
  * cluster unrecoverable.
  */
 export function createStaticKey({ path, random }: { readonly path: string; readonly random: Random }): Secret {
-  const key = freshKey(random);
+  const key = generateSymmetricKey(random);
   try {
     writeFileSync(path, key.reveal(), { flag: 'wx', mode: 0o600, flush: true });
   } catch (cause) {

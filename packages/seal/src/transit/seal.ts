@@ -1,7 +1,7 @@
 import { Secret } from '@lockstep/contract/secret';
-import { envelopeSeal } from '../envelope-seal.ts';
+import { createEnvelopeSeal } from '../envelope-seal.ts';
 import { defineSeal, type SealKind } from '../seal-kind.ts';
-import { transit, type TransitSettings } from './transit.ts';
+import { createTransitKeyService, type TransitSettings } from './transit.ts';
 
 export const transitSeal: SealKind = defineSeal<TransitSettings>({
   type: 'transit',
@@ -26,5 +26,5 @@ export const transitSeal: SealKind = defineSeal<TransitSettings>({
       caPem: entry.file('tls_ca_cert', 'VAULT_CACERT'),
     };
   },
-  open: (settings, { random }) => envelopeSeal(transit(settings), random),
+  open: (settings, { random }) => createEnvelopeSeal(createTransitKeyService(settings), random),
 });

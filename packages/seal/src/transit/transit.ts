@@ -1,9 +1,9 @@
 import { isObject } from '@lockstep/contract/fields';
 import { SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
-import { askJson, textIn } from '../ask-json.ts';
+import { requestJson, requireStringField } from '../ask-json.ts';
 import type { KeyService } from '../envelope-seal.ts';
-import { tokenRenewalMs } from '../limits.ts';
+import { tokenRenewalTimeoutMs } from '../limits.ts';
 
 /**
  * Settings of Vault's `seal "transit"` block, which uses a transit key in another Lockstep, Vault or OpenBao cluster.
@@ -18,20 +18,20 @@ export interface TransitSettings {
   readonly caPem: string | undefined;
 }
 
-export function transit(settings: TransitSettings): KeyService {
+export function createTransitKeyService(settings: TransitSettings): KeyService {
   const { name, address, token, keyName, mountPath, namespace, caPem: ca } = settings;
   const origin = address.replace(/\/+$/, '');
   const headers = {
     'X-Vault-Token': token.revealText(),
     ...(namespace === undefined ? {} : { 'X-Vault-Namespace': namespace }),
   };
-  const ask = async (
+  const post = async (
     path: string,
     body: object,
     signal: AbortSignal,
   ): Promise<{ readonly [name: string]: unknown }> => {
     const url = `${origin}/v1/${path}`;
-    const { data } = await askJson({ name, url, method: 'POST', headers, body, ca, signal });
+    const { data } = await requestJson({ name, url, method: 'POST', headers, body, ca, signal });
     if (!isObject(data)) throw new SealError('nonsense', `seal "${name}" returned a response without data`);
     return data;
   };
@@ -39,23 +39,27 @@ export function transit(settings: TransitSettings): KeyService {
   // expires.
   const renewToken = async (signal: AbortSignal): Promise<void> => {
     const url = `${origin}/v1/auth/token/renew-self`;
-    await askJson({ name, url, method: 'POST', headers, body: {}, ca, signal }).catch((error: unknown) => {
+    await requestJson({ name, url, method: 'POST', headers, body: {}, ca, signal }).catch((error: unknown) => {
       if (!(error instanceof SealError)) throw error;
     });
   };
-  const at = (operation: string, key: string): string =>
+  const buildPath = (operation: string, key: string): string =>
     `${mountPath.replace(/^\/+|\/+$/g, '')}/${operation}/${encodeURIComponent(key)}`;
   return {
     name,
     kind: 'transit',
     encrypt: async (key, signal) => {
-      const answer = await ask(at('encrypt', keyName), { plaintext: key.reveal().toString('base64') }, signal);
-      return { keyId: keyName, ciphertext: Buffer.from(textIn(answer, 'ciphertext', name)) };
+      const answer = await post(buildPath('encrypt', keyName), { plaintext: key.reveal().toString('base64') }, signal);
+      return { keyId: keyName, ciphertext: Buffer.from(requireStringField(answer, 'ciphertext', name)) };
     },
     decrypt: async ({ keyId, ciphertext }, signal) => {
-      const answer = await ask(at('decrypt', keyId), { ciphertext: Buffer.from(ciphertext).toString() }, signal);
-      const key = new Secret(Buffer.from(textIn(answer, 'plaintext', name), 'base64'));
-      await renewToken(AbortSignal.any([signal, AbortSignal.timeout(tokenRenewalMs)]));
+      const answer = await post(
+        buildPath('decrypt', keyId),
+        { ciphertext: Buffer.from(ciphertext).toString() },
+        signal,
+      );
+      const key = new Secret(Buffer.from(requireStringField(answer, 'plaintext', name), 'base64'));
+      await renewToken(AbortSignal.any([signal, AbortSignal.timeout(tokenRenewalTimeoutMs)]));
       return key;
     },
   };

@@ -2,17 +2,17 @@ import type { AppliedAt, Engine } from '@lockstep/contract/engine';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
-import { UnknownFact } from '@lockstep/contract/wire';
+import { UnknownFactError } from '@lockstep/contract/wire';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { applyHostFact } from './apply-host-fact.ts';
-import { holds } from './expectations.ts';
+import { isExpectationMet } from './expectations.ts';
 import { type EventRecord, hostFacts } from './facts.generated.ts';
-import { rememberOutcome } from './idempotency.ts';
-import { settled } from './kept-events.ts';
+import { writeIdempotencyRecord } from './idempotency.ts';
+import { resolveEventMetadata } from './kept-events.ts';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import { OutdatedBuild } from './outdated-build.ts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
-import type { HostExpect, Transaction } from './transaction.ts';
+import type { HostExpectation, Transaction } from './transaction.ts';
 
 export type FactResult = JsonObject | undefined;
 
@@ -23,7 +23,7 @@ export type TransactionResult =
   | {
       readonly kind: 'conflict';
       readonly expect:
-        | HostExpect
+        | HostExpectation
         | { readonly kind: 'mount-gone'; readonly mount: MountId }
         | { readonly kind: 'restored' };
     }
@@ -31,10 +31,10 @@ export type TransactionResult =
   | { readonly kind: 'failed'; readonly mount: MountId; readonly cause: unknown };
 
 /** Returns the engine of a mount, taking the entry's earlier writes into account. */
-export type EngineOf = (writer: EntryWriter, mount: MountId) => Pick<Engine, 'apply'> | undefined;
+export type EngineResolver = (writer: EntryWriter, mount: MountId) => Pick<Engine, 'apply'> | undefined;
 
 /** The log index and time at which a transaction is applied. */
-export interface TransactionPlace extends Omit<AppliedAt, 'factVersion'> {
+export interface ApplyContext extends Omit<AppliedAt, 'factVersion'> {
   /** Log index of the last snapshot restore, or 0 if there was none. */
   readonly restoredIndex: number;
 }
@@ -48,27 +48,28 @@ export interface TransactionPlace extends Omit<AppliedAt, 'factVersion'> {
 export function applyTransaction(
   writer: EntryWriter,
   transaction: Transaction,
-  place: TransactionPlace,
-  engineOf: EngineOf,
+  context: ApplyContext,
+  resolveEngine: EngineResolver,
 ): TransactionResult {
-  const { restoredIndex, ...at } = place;
+  const { restoredIndex, ...at } = context;
   // The transaction was decided before a restore, so its expectations could hold only by coincidence.
   if (transaction.restoredIndex !== restoredIndex) return { kind: 'conflict', expect: { kind: 'restored' } };
-  const broken = transaction.expects.find(
+  const unmet = transaction.expects.find(
     (expect) =>
-      !holds(
+      !isExpectationMet(
         { get: (mount, key) => writer.mount(mount).get(key), version: (mount, key) => writer.version(mount, key) },
         expect,
         at.timeMs,
       ),
   );
-  if (broken !== undefined) return { kind: 'conflict', expect: broken };
+  if (unmet !== undefined) return { kind: 'conflict', expect: unmet };
   writer.begin();
   const results: FactResult[] = [];
   const events: EventRecord[] = [];
   for (const record of transaction.facts) {
     requireKnownVersion(record.factVersion, record.mount);
-    const engine = record.mount === hostMount ? hostsOwn(writer, { results, events }) : engineOf(writer, record.mount);
+    const engine =
+      record.mount === hostMount ? createHostEngine(writer, { results, events }) : resolveEngine(writer, record.mount);
     if (engine === undefined) {
       writer.rollback();
       return { kind: 'conflict', expect: { kind: 'mount-gone', mount: record.mount } };
@@ -80,14 +81,15 @@ export function applyTransaction(
         requireKnownVersion(readFactVersion(writer.mount(rootMounts.system)), rootMounts.system);
     } catch (cause) {
       if (cause instanceof OutdatedBuild) throw cause;
-      if (cause instanceof UnknownFact) throw new OutdatedBuild(`mount ${record.mount}: ${cause.message}`, { cause });
+      if (cause instanceof UnknownFactError)
+        throw new OutdatedBuild(`mount ${record.mount}: ${cause.message}`, { cause });
       writer.rollback();
       if (record.factVersion < 4) writeLegacyFaultMarker(writer, record.mount, at);
       return { kind: 'failed', mount: record.mount, cause };
     }
   }
   if (transaction.idempotency !== undefined) {
-    const isFirst = rememberOutcome(writer, transaction.idempotency, results, at.timeMs);
+    const isFirst = writeIdempotencyRecord(writer, transaction.idempotency, results, at.timeMs);
     if (!isFirst) {
       writer.rollback();
       return { kind: 'conflict', expect: { kind: 'absent', mount: hostMount, key: transaction.idempotency.key } };
@@ -104,14 +106,15 @@ export function requireKnownVersion(factVersion: number, mount: MountId): void {
 }
 
 /** Returns a pseudo-engine for host facts, which need access to several mounts. */
-function hostsOwn(
+function createHostEngine(
   writer: EntryWriter,
-  so: { readonly results: readonly FactResult[]; readonly events: EventRecord[] },
+  output: { readonly results: readonly FactResult[]; readonly events: EventRecord[] },
 ): Pick<Engine, 'apply'> {
   return {
     apply: (_state, bytes) => {
       const fact = hostFacts.decode(bytes);
-      if (fact.type === 'eventsPublished') so.events.push(...fact.events.map((one) => settled(one, so.results.at(-1))));
+      if (fact.type === 'eventsPublished')
+        output.events.push(...fact.events.map((item) => resolveEventMetadata(item, output.results.at(-1))));
       return applyHostFact(writer, fact);
     },
   };

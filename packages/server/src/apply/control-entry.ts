@@ -21,12 +21,15 @@ export interface ControlEntry {
 }
 
 /** Log position reserved for the bootstrap transactions, which are encrypted before their real position is known. */
-export const foundingPlace: { readonly index: LogIndex; readonly term: Term } = { index: LogIndex(0), term: Term(0) };
+export const bootstrapPosition: { readonly index: LogIndex; readonly term: Term } = {
+  index: LogIndex(0),
+  term: Term(0),
+};
 
-export function encodeControlEntry({ seal, bootstrap: founding, restore, recovery }: ControlEntry): Buffer {
+export function encodeControlEntry({ seal, bootstrap, restore, recovery }: ControlEntry): Buffer {
   return controlEntryCodec.encode({
     seal: seal === undefined ? new Uint8Array(0) : encodeSealConfiguration(seal),
-    bootstrap: founding,
+    bootstrap,
     restore,
     recovery,
   });
@@ -34,15 +37,15 @@ export function encodeControlEntry({ seal, bootstrap: founding, restore, recover
 
 /** Decodes a control entry. Throws `invalid-input` if it is malformed. */
 export function decodeControlEntry(input: Uint8Array): ControlEntry {
-  const { seal, bootstrap: founding, restore, recovery } = controlEntryCodec.decode(input);
+  const { seal, bootstrap, restore, recovery } = controlEntryCodec.decode(input);
   if (restore !== undefined && !/^[0-9a-f]{64}$/.test(restore.savedId))
     throw new LockstepError('invalid-input', 'control entry: saved_id must be a hash in hexadecimal');
-  const isKept = seal.length === 0 && (restore !== undefined || recovery !== undefined);
-  return { seal: isKept ? undefined : decodeSealConfiguration(seal), bootstrap: founding, restore, recovery };
+  const keepsSeal = seal.length === 0 && (restore !== undefined || recovery !== undefined);
+  return { seal: keepsSeal ? undefined : decodeSealConfiguration(seal), bootstrap, restore, recovery };
 }
 
 /** Returns the seal configuration from the state's control record, which always contains one. */
-export function sealInForce(record: Uint8Array): SealConfiguration {
+export function decodeActiveSeal(record: Uint8Array): SealConfiguration {
   const { seal } = decodeControlEntry(record);
   if (seal === undefined) throw new LockstepError('failed-precondition', 'state: its control record names no seal');
   return seal;

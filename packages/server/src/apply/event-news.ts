@@ -1,9 +1,9 @@
 /** Wakes this node's subscribers when new events are stored. It does not carry the events. */
-export class EventNews {
+export class EventNotifier {
   readonly #waiting = new Set<() => void>();
 
   /** Wakes all waiters. Called after apply has stored events. */
-  readonly tell = (): void => {
+  readonly notify = (): void => {
     const woken = [...this.#waiting];
     this.#waiting.clear();
     for (const wake of woken) wake();

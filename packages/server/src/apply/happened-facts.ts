@@ -1,28 +1,28 @@
 import type { MountView } from '@lockstep/contract/engine';
-import type { Happening } from '@lockstep/contract/happening';
+import type { EngineEvent } from '@lockstep/contract/happening';
 import { hostFacts, type NamedText } from './facts.generated.ts';
 import type { FactRecord } from './transaction.ts';
 import { hostMount } from '@lockstep/storage/mounts';
 
 /** Encodes a decision's events as facts, which must be recorded directly after the decision's own facts. */
-export function happenedFacts(
+export function buildEventFacts(
   { path: mountPath, accessor }: Pick<MountView, 'path' | 'accessor'>,
-  events: readonly Happening[] | undefined,
+  events: readonly EngineEvent[] | undefined,
   factVersion: number,
 ): readonly FactRecord[] {
   if (events === undefined || events.length === 0 || factVersion < 3) return [];
-  const told = events.map(({ type, path, dataPath = path, metadata, fromResult }) => ({
+  const records = events.map(({ type, path, dataPath = path, metadata, fromResult }) => ({
     type,
     mountPath,
     accessor,
     path,
     dataPath: dataPath === path ? '' : dataPath,
-    metadata: named(metadata),
-    fromResult: named(fromResult),
+    metadata: toNamedTexts(metadata),
+    fromResult: toNamedTexts(fromResult),
   }));
-  return [{ mount: hostMount, factVersion, fact: hostFacts.encode({ type: 'eventsPublished', events: told }) }];
+  return [{ mount: hostMount, factVersion, fact: hostFacts.encode({ type: 'eventsPublished', events: records }) }];
 }
 
-function named(texts: Happening['metadata']): readonly NamedText[] {
+function toNamedTexts(texts: EngineEvent['metadata']): readonly NamedText[] {
   return Object.entries(texts ?? {}).map(([name, text]) => ({ name, text }));
 }

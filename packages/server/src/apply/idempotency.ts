@@ -3,13 +3,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { FactResult } from './apply-transaction.ts';
-import { idempotencyKeyLengthMax, rememberedMs } from '../limits.ts';
+import { idempotencyKeyLengthMax, idempotencyTtlMs } from '../limits.ts';
 import { hostMount } from '@lockstep/storage/mounts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
 import { type IdempotencyRequest, idempotencyRecordCodec } from '@lockstep/contract/log.generated';
 
 /** The stored outcome of an earlier request with the same idempotency key, token, path and body. */
-export interface RememberedOutcome {
+export interface IdempotentOutcome {
   readonly results: readonly FactResult[];
   /** The reply as JSON. Undefined if it contained a secret or is the first fact's result. */
   readonly reply: string | undefined;
@@ -21,7 +21,7 @@ export interface RememberedOutcome {
  * request. State keys are stored unencrypted and the body may contain a password, so the hash is keyed with the
  * cluster's secret salt.
  */
-export function rememberedKey(scope: {
+export function idempotencyStateKey(scope: {
   readonly salt: Uint8Array;
   readonly idempotencyKey: string;
   readonly tokenId: string;
@@ -39,72 +39,76 @@ export function rememberedKey(scope: {
       `the idempotency key must be 1 to ${idempotencyKeyLengthMax} printable ASCII characters`,
     );
   }
-  const parts = [idempotencyKey, scope.tokenId, scope.path, scope.body];
+  const components = [idempotencyKey, scope.tokenId, scope.path, scope.body];
   // The prefix separates this hash from token hashes, which use the same salt.
   const hash = createHmac('sha256', scope.salt).update('once\0');
-  for (const part of parts) hash.update(`${Buffer.byteLength(part)}:`).update(part);
+  for (const part of components) hash.update(`${Buffer.byteLength(part)}:`).update(part);
   return `once/${hash.digest('base64url')}`;
 }
 
 /** Returns the unexpired outcome stored under `key`, if any, and the version that a replacement must expect. */
-export function recallOutcome(
+export function readIdempotencyRecord(
   state: ReadableState,
   key: string,
   now: TimeMs,
-): { readonly version: number; readonly outcome: RememberedOutcome | undefined } {
+): { readonly version: number; readonly outcome: IdempotentOutcome | undefined } {
   const bytes = state.get(key);
   if (bytes === undefined) return { version: 0, outcome: undefined };
   const stored = idempotencyRecordCodec.decode(bytes);
   const version = state.version(key);
-  if (stored.atMs + rememberedMs <= now) return { version, outcome: undefined };
+  if (stored.atMs + idempotencyTtlMs <= now) return { version, outcome: undefined };
   const results: FactResult[] = JSON.parse(stored.results).map((result: FactResult | null) => result ?? undefined);
   return { version, outcome: { results, reply: stored.reply, isFromResult: stored.isFromResult } };
 }
 
 /** Stores an idempotency record during apply. Returns false if another request with the same key was applied first. */
-export function rememberOutcome(
+export function writeIdempotencyRecord(
   writer: EntryWriter,
-  remembered: IdempotencyRequest,
+  record: IdempotencyRequest,
   results: readonly FactResult[],
   timeMs: TimeMs,
 ): boolean {
-  if (writer.version(hostMount, remembered.key) !== remembered.supersedesVersion) return false;
+  if (writer.version(hostMount, record.key) !== record.supersedesVersion) return false;
   const value = idempotencyRecordCodec.encode({
     atMs: timeMs,
     results: JSON.stringify(results.map((result) => result ?? null)),
-    reply: remembered.reply,
-    isFromResult: remembered.isFromResult,
+    reply: record.reply,
+    isFromResult: record.isFromResult,
   });
   const host = writer.mount(hostMount);
-  host.put(remembered.key, value);
-  host.put(dueKey(timeMs + rememberedMs, remembered.key), new Uint8Array(0));
+  host.put(record.key, value);
+  host.put(expiryIndexKey(timeMs + idempotencyTtlMs, record.key), new Uint8Array(0));
   return true;
 }
 
-const duePrefix = 'due/';
-const dueHeadLength = duePrefix.length + 15 + 1;
+const expiryPrefix = 'due/';
+const expiryHeadLength = expiryPrefix.length + 15 + 1;
 
 /** Builds a key that sorts by time. Fifteen digits suffice until the year 33658. */
-export function dueKey(timeMs: number, key: string): string {
-  return `${duePrefix}${String(timeMs).padStart(15, '0')}/${key}`;
+export function expiryIndexKey(timeMs: number, key: string): string {
+  return `${expiryPrefix}${String(timeMs).padStart(15, '0')}/${key}`;
 }
 
 /** Returns up to `limit` expiry index keys of records that have expired at `nowMs`. */
-export async function overdueOutcomes(state: ReadableState, nowMs: number, limit: number): Promise<readonly string[]> {
-  const keys = await state.keys({ prefix: duePrefix, limit });
-  return keys.filter((key) => timeOfDue(key) <= nowMs);
+export async function listExpiredIdempotencyKeys(
+  state: ReadableState,
+  nowMs: number,
+  limit: number,
+): Promise<readonly string[]> {
+  const keys = await state.keys({ prefix: expiryPrefix, limit });
+  return keys.filter((key) => parseExpiryTime(key) <= nowMs);
 }
 
 /** Deletes an expiry index key during apply, and also its record unless a later request has replaced it. */
-export function forgetOutcome(writer: EntryWriter, key: string): void {
+export function deleteIdempotencyRecord(writer: EntryWriter, key: string): void {
   const host = writer.mount(hostMount);
   host.delete(key);
-  const outcome = key.slice(dueHeadLength);
-  const stored = host.get(outcome);
-  if (stored !== undefined && idempotencyRecordCodec.decode(stored).atMs + rememberedMs <= timeOfDue(key))
-    host.delete(outcome);
+  const recordKey = key.slice(expiryHeadLength);
+  const stored = host.get(recordKey);
+  if (stored !== undefined && idempotencyRecordCodec.decode(stored).atMs + idempotencyTtlMs <= parseExpiryTime(key))
+    host.delete(recordKey);
 }
 
-function timeOfDue(key: string): number {
-  return Number(key.slice(duePrefix.length, dueHeadLength - 1));
+function parseExpiryTime(key: string): number {
+  return Number(key.slice(expiryPrefix.length, expiryHeadLength - 1));
 }

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { memoise, type ReadableState, type WritableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState, type WritableState } from '@lockstep/contract/state';
 import {
   type EventBlock,
   eventBlockCodec,
@@ -33,69 +33,69 @@ const noBlocks: EventBlocks = {
   firstSinceRestore: 0,
   restoredMs: 0,
 };
-const parseBlocks = memoise((bytes) => eventBlocksCodec.decode(bytes));
-const parseBlock = memoise((bytes) => eventBlockCodec.decode(bytes));
+const parseBlocks = memoizeParser((bytes) => eventBlocksCodec.decode(bytes));
+const parseBlock = memoizeParser((bytes) => eventBlockCodec.decode(bytes));
 
 type PointState = Pick<ReadableState, 'get'>;
 
 /**
  * Stores a log entry's events as one block during apply, and drops the oldest blocks if the history exceeds `bytesMax`.
  */
-export function keepEvents(
+export function appendEvents(
   state: Pick<WritableState, 'get' | 'put' | 'delete'>,
   entry: EventBlock,
   restore: LastRestore,
   bytesMax: number = keptBytesMax,
 ): void {
   if (entry.events.length === 0) return;
-  const before = readBlocks(state, restore);
+  const before = readEventHistoryBounds(state, restore);
   const bytes = eventBlockCodec.encode(entry);
   state.put(blockKey(before.next), bytes);
-  let kept: EventBlocks = {
+  let bounds: EventBlocks = {
     ...before,
     next: before.next + 1,
     bytes: before.bytes + bytes.length,
   };
-  while (kept.bytes > bytesMax && kept.first < before.next) kept = dropFirst(state, kept);
-  state.put(blocksKey, eventBlocksCodec.encode(kept));
+  while (bounds.bytes > bytesMax && bounds.first < before.next) bounds = dropFirst(state, bounds);
+  state.put(blocksKey, eventBlocksCodec.encode(bounds));
 }
 
-function dropFirst(state: Pick<WritableState, 'get' | 'delete'>, kept: EventBlocks): EventBlocks {
-  const key = blockKey(kept.first);
+function dropFirst(state: Pick<WritableState, 'get' | 'delete'>, bounds: EventBlocks): EventBlocks {
+  const key = blockKey(bounds.first);
   const stored = state.get(key);
-  if (stored === undefined) throw new Error(`event block ${kept.first} is missing`);
+  if (stored === undefined) throw new Error(`event block ${bounds.first} is missing`);
   state.delete(key);
-  const rest = { ...kept, first: kept.first + 1, bytes: kept.bytes - stored.length };
-  if (kept.first < kept.firstSinceRestore) return rest;
+  const rest = { ...bounds, first: bounds.first + 1, bytes: bounds.bytes - stored.length };
+  if (bounds.first < bounds.firstSinceRestore) return rest;
   const { index, events } = eventBlockCodec.decode(stored);
   return { ...rest, droppedIndex: index, droppedCount: events.length };
 }
 
 /** Adds the values that are known only after apply (`fromResult`) to an event's metadata. */
-export function settled(happened: EventRecord, result: JsonObject | undefined): EventRecord {
-  if (happened.fromResult.length === 0) return happened;
-  const told = happened.fromResult.map(({ name, text }) => {
+export function resolveEventMetadata(record: EventRecord, result: JsonObject | undefined): EventRecord {
+  if (record.fromResult.length === 0) return record;
+  const resolved = record.fromResult.map(({ name, text }) => {
     const value = result?.[text];
     return { name, text: typeof value === 'string' ? value : JSON.stringify(value ?? '') };
   });
-  return { ...happened, metadata: [...happened.metadata, ...told], fromResult: [] };
+  return { ...record, metadata: [...record.metadata, ...resolved], fromResult: [] };
 }
 
 /** Reads the range of retained blocks. A snapshot restore starts a new history. */
-export function readBlocks(state: PointState, { restoredIndex, restoredMs }: LastRestore): EventBlocks {
+export function readEventHistoryBounds(state: PointState, { restoredIndex, restoredMs }: LastRestore): EventBlocks {
   const stored = state.get(blocksKey);
-  const kept = stored === undefined ? noBlocks : parseBlocks(stored);
-  if (kept.restoredMs === restoredMs) return kept;
-  return { ...kept, firstSinceRestore: kept.next, droppedIndex: restoredIndex, droppedCount: 0, restoredMs };
+  const bounds = stored === undefined ? noBlocks : parseBlocks(stored);
+  if (bounds.restoredMs === restoredMs) return bounds;
+  return { ...bounds, firstSinceRestore: bounds.next, droppedIndex: restoredIndex, droppedCount: 0, restoredMs };
 }
 
 /** Returns the earliest position after which all events are still stored. */
-export function oldestPosition(state: PointState, restore: LastRestore): EventPosition {
-  const { droppedIndex, droppedCount } = readBlocks(state, restore);
+export function getOldestPosition(state: PointState, restore: LastRestore): EventPosition {
+  const { droppedIndex, droppedCount } = readEventHistoryBounds(state, restore);
   return { index: droppedIndex, count: droppedCount };
 }
 
-export function isBefore(one: EventPosition, other: EventPosition): boolean {
+export function isPositionBefore(one: EventPosition, other: EventPosition): boolean {
   return one.index < other.index || (one.index === other.index && one.count < other.count);
 }
 
@@ -109,10 +109,14 @@ function requireBlock(state: PointState, number: number): EventBlock {
  * Returns the first block with events after `position`, if any. Throws `failed-precondition` if events after it were
  * dropped.
  */
-export function blockAfter(state: PointState, position: EventPosition, restore: LastRestore): EventBlock | undefined {
-  const kept = readBlocks(state, restore);
-  requireKept(kept, position);
-  let [low, high] = [Math.max(kept.first, kept.firstSinceRestore), kept.next];
+export function findEventBlockAfter(
+  state: PointState,
+  position: EventPosition,
+  restore: LastRestore,
+): EventBlock | undefined {
+  const bounds = readEventHistoryBounds(state, restore);
+  requireRetained(bounds, position);
+  let [low, high] = [Math.max(bounds.first, bounds.firstSinceRestore), bounds.next];
   // Most subscribers are up to date, or one block behind.
   if (high > low && isBehind(requireBlock(state, high - 1), position)) return undefined;
   if (high - 1 > low && isBehind(requireBlock(state, high - 2), position)) low = high - 1;
@@ -121,15 +125,15 @@ export function blockAfter(state: PointState, position: EventPosition, restore: 
     if (isBehind(requireBlock(state, middle), position)) low = middle + 1;
     else high = middle;
   }
-  return low === kept.next ? undefined : requireBlock(state, low);
+  return low === bounds.next ? undefined : requireBlock(state, low);
 }
 
 function isBehind({ index, events }: EventBlock, position: EventPosition): boolean {
   return index < position.index || (index === position.index && events.length <= position.count);
 }
 
-function requireKept({ droppedIndex, droppedCount }: EventBlocks, { index, count }: EventPosition): void {
-  if (!isBefore({ index, count }, { index: droppedIndex, count: droppedCount })) return;
+function requireRetained({ droppedIndex, droppedCount }: EventBlocks, { index, count }: EventPosition): void {
+  if (!isPositionBefore({ index, count }, { index: droppedIndex, count: droppedCount })) return;
   throw new LockstepError(
     'failed-precondition',
     `events after ${index}-${count} are no longer stored: resume after ${droppedIndex}-${droppedCount}`,

@@ -1,5 +1,5 @@
 import { noRollback, type Rollback } from '@lockstep/contract/rollback';
-import { memoise, type ReadableState, type WritableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState, type WritableState } from '@lockstep/contract/state';
 import { lastRecoveryCodec } from '@lockstep/contract/log.generated';
 
 interface LastRestore {
@@ -11,7 +11,7 @@ interface LastRestore {
 const lastRecoveryKey = 'last-recovery';
 const noRestore: LastRestore = { index: 0, timeMs: 0, versionOffset: 0 };
 
-const parseLastRecovery = memoise((bytes) => lastRecoveryCodec.decode(bytes));
+const parseLastRecovery = memoizeParser((bytes) => lastRecoveryCodec.decode(bytes));
 
 /** Returns the later of the last restore and the last recovery. `host` is the state of the host mount. */
 export function readRollback(host: Pick<ReadableState, 'get'>, restored: LastRestore = noRestore): Rollback {

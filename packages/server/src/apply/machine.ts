@@ -6,18 +6,18 @@ import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { Barrier } from '@lockstep/seal/barrier';
 import { applyTransaction, requireKnownVersion, type TransactionResult } from './apply-transaction.ts';
-import { decodeControlEntry, foundingPlace, sealInForce, type PendingRestore } from './control-entry.ts';
-import { keepEvents } from './kept-events.ts';
-import { sealedBeforeRestoreMax } from '../limits.ts';
+import { decodeControlEntry, bootstrapPosition, decodeActiveSeal, type PendingRestore } from './control-entry.ts';
+import { appendEvents } from './kept-events.ts';
+import { oldKeyEntriesMax } from '../limits.ts';
 import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from './pending-writes.ts';
-import { keepRecovery } from './recoveries.ts';
-import type { SealKeeper } from './seal-keeper.ts';
+import { recordRecovery } from './recoveries.ts';
+import type { SealController } from './seal-keeper.ts';
 import type { EntryWriter, StateDb } from '@lockstep/storage/state-db';
 import { decodeTransaction } from './transaction.ts';
-import { engineOfMount } from './mount-engines.ts';
+import { findApplyEngine } from './mount-engines.ts';
 
 /** Installs committed restores. Apply pauses while one is pending. */
 export interface RestoreTracker {
@@ -30,44 +30,44 @@ export interface RestoreTracker {
 const timeKey = 'log-time';
 
 /** The Raft state machine: decrypts committed entries and applies their transactions in log order. */
-export class Machine implements StateMachine {
+export class NodeStateMachine implements StateMachine {
   readonly #state: StateDb;
   readonly #barrier: Barrier;
-  readonly #keeper: SealKeeper;
+  readonly #sealController: SealController;
   readonly #pendingWrites: PendingWrites;
   readonly #onFatal: (error: unknown) => void;
   readonly #onSealConfiguration: () => void;
   readonly #restores: RestoreTracker;
-  readonly #onDiffers: () => void;
+  readonly #onDivergence: () => void;
   /** Control entries that wait for an earlier restore to complete. */
-  #held: CommittedEntry[] = [];
+  #deferredControl: CommittedEntry[] = [];
   #lastTimeMs = 0;
 
-  constructor(parts: {
+  constructor(options: {
     readonly state: StateDb;
-    readonly keeper: SealKeeper;
+    readonly sealController: SealController;
     readonly pendingWrites: PendingWrites;
     readonly onFatal: (error: unknown) => void;
     readonly onSealConfiguration: () => void;
     readonly restores: RestoreTracker;
     /** Called if another node's state differs and no majority shows which state is correct. */
-    readonly onDiffers: () => void;
+    readonly onDivergence: () => void;
   }) {
-    this.#state = parts.state;
-    this.#keeper = parts.keeper;
-    this.#barrier = parts.keeper.barrier;
-    this.#pendingWrites = parts.pendingWrites;
-    this.#onFatal = parts.onFatal;
-    this.#onSealConfiguration = parts.onSealConfiguration;
-    this.#restores = parts.restores;
-    this.#onDiffers = parts.onDiffers;
+    this.#state = options.state;
+    this.#sealController = options.sealController;
+    this.#barrier = options.sealController.barrier;
+    this.#pendingWrites = options.pendingWrites;
+    this.#onFatal = options.onFatal;
+    this.#onSealConfiguration = options.onSealConfiguration;
+    this.#restores = options.restores;
+    this.#onDivergence = options.onDivergence;
   }
 
   readonly encoder = (): ReturnType<StateMachine['encoder']> => this.#barrier.entryEncoder();
 
   readonly memberSealer = (): ReturnType<StateMachine['memberSealer']> => this.#barrier.memberSealer();
 
-  readonly isGenuine = ({ index, term, data: sealed }: CommittedEntry): boolean => {
+  readonly isAuthentic = ({ index, term, data: sealed }: CommittedEntry): boolean => {
     try {
       this.#barrier.openEntry({ index, term, sealed });
       return true;
@@ -77,11 +77,11 @@ export class Machine implements StateMachine {
     }
   };
 
-  readonly isFounding = (control: Uint8Array): boolean => {
-    if (this.#keeper.isInitialized || this.isDamaged()) return false;
+  readonly isBootstrapEntry = (control: Uint8Array): boolean => {
+    if (this.#sealController.isInitialized || this.isCorrupt()) return false;
     try {
-      const { bootstrap: founding, restore, recovery } = decodeControlEntry(control);
-      return founding.length > 0 && restore === undefined && recovery === undefined;
+      const { bootstrap, restore, recovery } = decodeControlEntry(control);
+      return bootstrap.length > 0 && restore === undefined && recovery === undefined;
     } catch {
       // A peer may send malformed bytes.
       return false;
@@ -100,64 +100,66 @@ export class Machine implements StateMachine {
     if (restore !== undefined) {
       // Leave the control record unchanged until the restore completes, so that a crash replays this entry and all
       // later ones.
-      this.#held = [];
-      if (seal !== undefined) this.#keeper.replace(seal);
+      this.#deferredControl = [];
+      if (seal !== undefined) this.#sealController.replace(seal);
       this.#restores.begin({ index: entry.index, restore, seal });
     } else if (this.#restores.pending === undefined) {
-      this.#takeControl(entry);
-    } else this.#held.push(entry);
+      this.#applyControl(entry);
+    } else this.#deferredControl.push(entry);
     this.#onSealConfiguration();
     this.#pendingWrites.committed(entry.index, entry.term);
   };
 
-  #takeHeld(): void {
+  #applyDeferredControl(): void {
     if (this.#restores.pending !== undefined) return;
-    for (const entry of this.#held.splice(0)) if (entry.index > this.#state.controlIndex) this.#takeControl(entry);
+    for (const entry of this.#deferredControl.splice(0))
+      if (entry.index > this.#state.controlIndex) this.#applyControl(entry);
   }
 
-  #takeControl(entry: CommittedEntry): void {
-    const { seal, bootstrap: founding } = decodeControlEntry(entry.data);
+  #applyControl(entry: CommittedEntry): void {
+    const { seal, bootstrap } = decodeControlEntry(entry.data);
     // If two requests initialize the cluster concurrently, the first in the log wins.
-    if (founding.length > 0 && this.#state.controlRecord !== undefined) return;
+    if (bootstrap.length > 0 && this.#state.controlRecord !== undefined) return;
     // If two seal changes are based on the same version, the first in the log wins.
     const { controlRecord } = this.#state;
-    if (seal !== undefined && controlRecord !== undefined && seal.version <= sealInForce(controlRecord).version) return;
+    if (seal !== undefined && controlRecord !== undefined && seal.version <= decodeActiveSeal(controlRecord).version)
+      return;
     this.#state.writeControl(entry.index, entry.data);
-    if (seal !== undefined) this.#keeper.adopt(seal);
+    if (seal !== undefined) this.#sealController.adopt(seal);
   }
 
   /** Completes the restore at `index`, so that later entries can be applied. */
   restored({ index }: PendingRestore): void {
-    this.#takeHeld();
-    if (!this.#keeper.isSealed) this.restoreTime();
+    this.#applyDeferredControl();
+    if (!this.#sealController.isSealed) this.restoreTime();
     this.#onSealConfiguration();
     this.#pendingWrites.snapshotInstalled(index);
   }
 
-  readonly isDamaged = (): boolean => this.#state.integrity.damage !== undefined;
+  readonly isCorrupt = (): boolean => this.#state.integrity.corruption !== undefined;
 
   /**
    * Marks the state as corrupt if it ends before `index`, after which the log starts. The missing entries cannot be
    * replayed, so the node must fetch a peer's state.
    */
-  reach(index: LogIndex): void {
+  checkLogGap(index: LogIndex): void {
     const { appliedIndex, integrity } = this.#state;
-    if (appliedIndex < index && !this.isDamaged())
-      integrity.markDamaged(`it ends at entry ${appliedIndex}, but the log begins after ${index}`);
+    if (appliedIndex < index && !this.isCorrupt())
+      integrity.markCorrupt(`it ends at entry ${appliedIndex}, but the log begins after ${index}`);
   }
 
   readonly checkpoint: NonNullable<StateMachine['checkpoint']> = () => this.#state.integrity.checkpoint();
 
   readonly digestAt: NonNullable<StateMachine['digestAt']> = (index) => this.#state.integrity.digestAt(index);
 
-  readonly differs: NonNullable<StateMachine['differs']> = ({ index, isOutvoted }) => {
-    if (isOutvoted) this.#state.integrity.markDamaged(`it differs from the majority's state at entry ${index}`);
-    else this.#onDiffers();
+  readonly onDigestMismatch: NonNullable<StateMachine['onDigestMismatch']> = ({ index, isOutvoted }) => {
+    if (isOutvoted) this.#state.integrity.markCorrupt(`it differs from the majority's state at entry ${index}`);
+    else this.#onDivergence();
   };
 
   readonly apply = (entries: readonly CommittedEntry[]): boolean => {
     for (const entry of entries) this.#pendingWrites.committed(entry.index, entry.term);
-    if (this.#keeper.isSealed || this.#state.isBehind || this.isDamaged()) return false;
+    if (this.#sealController.isSealed || this.#state.isBehind || this.isCorrupt()) return false;
     const pending = this.#restores.pending;
     // The restore discards earlier entries. If it replaces the keys, this node may be unable to decrypt them anyway.
     if (pending?.seal !== undefined) return false;
@@ -166,12 +168,12 @@ export class Machine implements StateMachine {
         if (entry.index >= (pending?.index ?? Number.POSITIVE_INFINITY)) break;
         // Skip redelivered entries that are already applied or covered by a restore.
         if (entry.index <= this.#state.appliedIndex) continue;
-        if (this.#beginsRestore(entry)) return false;
+        if (this.#resumeRestore(entry)) return false;
         this.#applyEntry(entry);
       }
     } catch (error) {
       // Corruption was detected during apply. The driver fetches a snapshot and resumes from there.
-      if (this.isDamaged()) return false;
+      if (this.isCorrupt()) return false;
       // Skipping an entry that cannot be decrypted or applied would make this node diverge.
       this.#onFatal(error);
     }
@@ -181,8 +183,8 @@ export class Machine implements StateMachine {
   /** Loads the log time from the state. Called after unsealing and after the state is replaced. */
   restoreTime(): void {
     // The barrier already holds the pending restore's keys, which cannot decrypt the current state.
-    if (this.#restores.pending?.seal !== undefined || this.isDamaged()) return;
-    const stored = this.#storedTime();
+    if (this.#restores.pending?.seal !== undefined || this.isCorrupt()) return;
+    const stored = this.#readStoredTime();
     const storedMs = stored === undefined ? 0 : Number(Buffer.from(stored).toString());
     this.#lastTimeMs = Math.max(storedMs, this.#state.restored?.timeMs ?? 0);
     this.#requireKnownFacts();
@@ -192,7 +194,7 @@ export class Machine implements StateMachine {
    * Restarts a restore that the control record covers but the state lacks, because an older state was installed.
    * Returns false if the entry is not a restore.
    */
-  #beginsRestore({ type, index, data }: CommittedEntry): boolean {
+  #resumeRestore({ type, index, data }: CommittedEntry): boolean {
     if (type !== 'control') return false;
     const { seal, restore } = decodeControlEntry(data);
     if (restore === undefined) return false;
@@ -205,16 +207,16 @@ export class Machine implements StateMachine {
     try {
       requireKnownVersion(readFactVersion(this.#state.mountState(rootNamespace, rootMounts.system)), rootMounts.system);
     } catch (error) {
-      if (!this.isDamaged()) this.#onFatal(error);
+      if (!this.isCorrupt()) this.#onFatal(error);
     }
   }
 
-  #storedTime(): Uint8Array | undefined {
+  #readStoredTime(): Uint8Array | undefined {
     try {
       return this.#state.mountState(rootNamespace, hostMount).get(timeKey);
     } catch (error) {
       // This read detected corruption. The replacement state will provide the time.
-      if (this.isDamaged()) return undefined;
+      if (this.isCorrupt()) return undefined;
       throw error;
     }
   }
@@ -236,22 +238,26 @@ export class Machine implements StateMachine {
               writer,
               decodeTransaction(transaction),
               { index: entry.index, timeMs, restoredIndex },
-              engineOf,
+              resolveEngine,
             ),
           ),
         );
       }
       events = results.flatMap((result) => (result.kind === 'applied' ? (result.events ?? []) : []));
-      keepEvents(writer.mount(rootMounts.event), { index: entry.index, timeMs, events }, { restoredIndex, restoredMs });
+      appendEvents(
+        writer.mount(rootMounts.event),
+        { index: entry.index, timeMs, events },
+        { restoredIndex, restoredMs },
+      );
     });
     this.#pendingWrites.entryApplied(entry.index, entry.term, results);
-    if (events.length > 0) this.#pendingWrites.events.tell();
+    if (events.length > 0) this.#pendingWrites.events.notify();
   }
 
   #applyRecovery(writer: EntryWriter, { index, data }: CommittedEntry): void {
     const { recovery } = decodeControlEntry(data);
     const system = writer.mount(rootMounts.system);
-    keepRecovery(system, recovery);
+    recordRecovery(system, recovery);
     if (recovery === undefined || readFactVersion(system) < 4) return;
     // Strictly after every surviving entry, even if the recovering machine's clock is behind.
     const timeMs = this.#advanceTime(writer, Math.max(recovery.atMs, this.#lastTimeMs + 1));
@@ -269,9 +275,9 @@ export class Machine implements StateMachine {
       case 'transactions':
         return this.#openTransactions(entry);
       case 'control': {
-        const { bootstrap: founding } = decodeControlEntry(entry.data);
-        if (founding.length === 0 || this.#isFounded()) return undefined;
-        return this.#barrier.openEntry({ ...foundingPlace, sealed: founding });
+        const { bootstrap } = decodeControlEntry(entry.data);
+        if (bootstrap.length === 0 || this.#isBootstrapped()) return undefined;
+        return this.#barrier.openEntry({ ...bootstrapPosition, sealed: bootstrap });
       }
       case 'noop':
       case 'membership':
@@ -291,9 +297,9 @@ export class Machine implements StateMachine {
       return this.#barrier.openEntry({ index, term, sealed: data });
     } catch (error) {
       const restoredIndex = this.#state.restored?.index ?? Number.NEGATIVE_INFINITY;
-      const hasOtherKeys = (this.#keeper.configuration?.restoredInto ?? '') !== '';
-      const mayBeOfBefore = hasOtherKeys && index - restoredIndex <= sealedBeforeRestoreMax;
-      if (error instanceof LockstepError && error.code !== 'sealed' && mayBeOfBefore) return undefined;
+      const hasOtherKeys = (this.#sealController.configuration?.restoredInto ?? '') !== '';
+      const mayPredateRestore = hasOtherKeys && index - restoredIndex <= oldKeyEntriesMax;
+      if (error instanceof LockstepError && error.code !== 'sealed' && mayPredateRestore) return undefined;
       throw error;
     }
   }
@@ -302,14 +308,15 @@ export class Machine implements StateMachine {
    * Returns true if the cluster is bootstrapped. Reads only the state, so the result is the same on every node and on
    * replay.
    */
-  #isFounded(): boolean {
-    const isTimed = this.#state.mountState(rootNamespace, hostMount).get(timeKey) !== undefined;
-    return isTimed || this.#state.restored !== undefined;
+  #isBootstrapped(): boolean {
+    const hasLogTime = this.#state.mountState(rootNamespace, hostMount).get(timeKey) !== undefined;
+    return hasLogTime || this.#state.restored !== undefined;
   }
 
   /** Returns the active fact version, or 0 if the state is unreadable. */
   readonly neededVersion = (): number => {
-    const isReadable = !this.#keeper.isSealed && !this.isDamaged() && this.#restores.pending?.seal === undefined;
+    const isReadable =
+      !this.#sealController.isSealed && !this.isCorrupt() && this.#restores.pending?.seal === undefined;
     return isReadable ? readFactVersion(this.#state.mountState(rootNamespace, rootMounts.system)) : 0;
   };
 
@@ -325,11 +332,11 @@ export class Machine implements StateMachine {
     this.#state.installSnapshot(meta, (installed) => {
       if (installed) {
         const control = this.#state.controlRecord;
-        if (control !== undefined) this.#keeper.adopt(sealInForce(control));
+        if (control !== undefined) this.#sealController.adopt(decodeActiveSeal(control));
         this.#restores.overtaken(toLogIndex(meta.index));
-        this.#takeHeld();
+        this.#applyDeferredControl();
         this.#onSealConfiguration();
-        if (!this.#keeper.isSealed) this.restoreTime();
+        if (!this.#sealController.isSealed) this.restoreTime();
         this.#pendingWrites.snapshotInstalled(toLogIndex(meta.index));
       }
       done(installed);
@@ -337,6 +344,6 @@ export class Machine implements StateMachine {
   };
 }
 
-function engineOf(writer: EntryWriter, mount: MountId): ReturnType<typeof engineOfMount> {
-  return engineOfMount(mount, writer.mount(rootMounts.system));
+function resolveEngine(writer: EntryWriter, mount: MountId): ReturnType<typeof findApplyEngine> {
+  return findApplyEngine(mount, writer.mount(rootMounts.system));
 }

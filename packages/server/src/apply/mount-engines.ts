@@ -1,5 +1,5 @@
 import type { Engine, EngineClass } from '@lockstep/contract/engine';
-import { systemEngineOf } from '@lockstep/engine-system/engine';
+import { createSystemEngine } from '@lockstep/engine-system/engine';
 import type { MountId } from '@lockstep/contract/ids';
 import { auditEngine } from '@lockstep/engine-system/audit/engine';
 import { cubbyhole } from '@lockstep/engine-system/cubbyhole/engine';
@@ -10,17 +10,17 @@ import { applyToken } from '@lockstep/auth/token/engine';
 import { identity } from '@lockstep/auth/identity/engine';
 import { rootMounts } from '@lockstep/storage/mounts';
 import type { ReadableState } from '@lockstep/contract/state';
-import { leftMountOf, mountOf } from '@lockstep/engine-system/mount-table';
+import { findDetachedMount, findMountById } from '@lockstep/engine-system/mount-table';
 import { webhookEngine } from './webhooks/engine.ts';
 import * as engines from '../engines.ts';
 import { OutdatedBuild } from './outdated-build.ts';
 
-export const registered: readonly Engine[] = Object.values(engines);
+export const registeredEngines: readonly Engine[] = Object.values(engines);
 
-const systemEngine = systemEngineOf(registered);
+const systemEngine = createSystemEngine(registeredEngines);
 
 /** Engines that apply the facts of the built-in mounts, keyed by mount ID. */
-const fixedApply: ReadonlyMap<MountId, Pick<Engine, 'apply'>> = new Map<MountId, Pick<Engine, 'apply'>>([
+const builtInEngines: ReadonlyMap<MountId, Pick<Engine, 'apply'>> = new Map<MountId, Pick<Engine, 'apply'>>([
   [rootMounts.token, applyToken],
   [rootMounts.policy, policyEngine],
   [rootMounts.lease, leaseEngine],
@@ -33,12 +33,12 @@ const fixedApply: ReadonlyMap<MountId, Pick<Engine, 'apply'>> = new Map<MountId,
 ]);
 
 const enginesByKind: ReadonlyMap<string, Engine> = new Map(
-  registered.map((engine) => [`${engine.class}/${engine.kind}`, engine]),
+  registeredEngines.map((engine) => [`${engine.class}/${engine.kind}`, engine]),
 );
 
 /** Returns the registered engine with the given class and kind, if any. */
-export function engineFor(of: { readonly class: EngineClass; readonly kind: string }): Engine | undefined {
-  return enginesByKind.get(`${of.class}/${of.kind}`);
+export function findEngine(mount: { readonly class: EngineClass; readonly kind: string }): Engine | undefined {
+  return enginesByKind.get(`${mount.class}/${mount.kind}`);
 }
 
 /**
@@ -47,11 +47,11 @@ export function engineFor(of: { readonly class: EngineClass; readonly kind: stri
  *
  * @throws {OutdatedBuild} if this build lacks the engine, since skipping its facts would diverge from newer nodes.
  */
-export function engineOfMount(id: MountId, system: Pick<ReadableState, 'get'>): Pick<Engine, 'apply'> | undefined {
-  const fixed = fixedApply.get(id);
-  const mount = fixed === undefined ? (mountOf(system, id) ?? leftMountOf(system, id)) : undefined;
+export function findApplyEngine(id: MountId, system: Pick<ReadableState, 'get'>): Pick<Engine, 'apply'> | undefined {
+  const fixed = builtInEngines.get(id);
+  const mount = fixed === undefined ? (findMountById(system, id) ?? findDetachedMount(system, id)) : undefined;
   if (mount === undefined) return fixed;
-  const engine = engineFor(mount);
+  const engine = findEngine(mount);
   if (engine === undefined)
     throw new OutdatedBuild(`mount "${mount.view.path}" is of the unknown kind "${mount.kind}"`);
   return engine;

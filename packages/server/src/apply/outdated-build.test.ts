@@ -1,18 +1,18 @@
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { LogIndex, MountId, TimeMs } from '@lockstep/contract/ids';
 import { raiseFactVersion } from '@lockstep/engine-system/fact-version';
-import { plainMount } from '@lockstep/engine-system/facts';
+import { mountDefaults } from '@lockstep/engine-system/facts';
 import { policyFacts } from '@lockstep/policy/facts.generated';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { expect, test } from 'vitest';
-import { startFailure } from '../node/start-failure.ts';
-import { exitOutdated } from '../node/exit-codes.ts';
+import { describeStartFailure } from '../node/start-failure.ts';
+import { exitCodeOutdated } from '../node/exit-codes.ts';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import { EntryWriter } from '@lockstep/storage/entry-writer';
 import { applyTransaction, type TransactionResult } from './apply-transaction.ts';
 import { OutdatedBuild } from './outdated-build.ts';
 import type { FactRecord } from './transaction.ts';
-import { engineOfMount } from './mount-engines.ts';
+import { findApplyEngine } from './mount-engines.ts';
 
 // An old build must not treat an unknown fact as a conflict or an engine failure, or its state would diverge from newer
 // nodes.
@@ -33,7 +33,7 @@ const mounted = systemFacts.encode({
   uuid: '',
   createdMs: 0,
   isListed: false,
-  ...plainMount,
+  ...mountDefaults,
 });
 
 const record = (mount: MountId, fact: Uint8Array, factVersion = newestFactVersion): FactRecord => ({
@@ -47,7 +47,7 @@ function apply(writer: EntryWriter, facts: readonly FactRecord[]): TransactionRe
     writer,
     { expects: [], facts, idempotency: undefined, restoredIndex: 0 },
     { index: LogIndex(7), timeMs: TimeMs(1), restoredIndex: 0 },
-    (at, mount) => engineOfMount(mount, at.mount(rootMounts.system)),
+    (at, mount) => findApplyEngine(mount, at.mount(rootMounts.system)),
   );
 }
 
@@ -66,10 +66,10 @@ test.each<readonly [string, readonly FactRecord[], RegExp]>([
     [record(rootMounts.system, raiseFactVersion(newestFactVersion + 1))],
     /uses fact version/,
   ],
-])('a fact %s stops the node', (_, facts, why) => {
+])('a fact %s stops the node', (_, facts, reason) => {
   const writer = new EntryWriter(7, () => undefined);
   expect(() => apply(writer, facts)).toThrow(OutdatedBuild);
-  expect(() => apply(new EntryWriter(7, () => undefined), facts)).toThrow(why);
+  expect(() => apply(new EntryWriter(7, () => undefined), facts)).toThrow(reason);
 });
 
 test('a fact for a removed mount is a conflict', () => {
@@ -80,8 +80,8 @@ test('a fact for a removed mount is a conflict', () => {
 });
 
 test('an outdated node exits with a dedicated code and upgrade instructions', () => {
-  const { message, exitCode } = startFailure(new OutdatedBuild('mount "a/" is of the unknown kind "b"'));
-  expect(exitCode).toBe(exitOutdated);
+  const { message, exitCode } = describeStartFailure(new OutdatedBuild('mount "a/" is of the unknown kind "b"'));
+  expect(exitCode).toBe(exitCodeOutdated);
   expect(message).toMatch(/^mount "a\/" is .*nothing is lost: install the build that the other nodes run/);
 });
 

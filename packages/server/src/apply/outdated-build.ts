@@ -7,10 +7,10 @@ import { version } from '../version.ts';
  */
 export class OutdatedBuild extends LockstepError {
   /** @param detail - Describes the unsupported fact or version. */
-  constructor(what: string, options: { readonly cause?: unknown } = {}) {
+  constructor(detail: string, options: { readonly cause?: unknown } = {}) {
     super(
       'failed-precondition',
-      `${what}: this build of Lockstep (${version}) is too old for its cluster. nothing is lost: install the build that the other nodes run, and start this node again`,
+      `${detail}: this build of Lockstep (${version}) is too old for its cluster. nothing is lost: install the build that the other nodes run, and start this node again`,
       options,
     );
   }

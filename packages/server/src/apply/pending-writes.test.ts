@@ -2,21 +2,21 @@ import { LogIndex, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import type { TransactionResult } from './apply-transaction.ts';
 import { recentEntriesMax } from '../limits.ts';
-import { PendingWrites, type Recorded } from './pending-writes.ts';
+import { PendingWrites, type WriteOutcome } from './pending-writes.ts';
 
 const applied: TransactionResult = { kind: 'applied', results: [{ version: 1 }] };
-const place = (index: number, term: number, ordinal = 0) => ({ index: LogIndex(index), term: Term(term), ordinal });
+const position = (index: number, term: number, ordinal = 0) => ({ index: LogIndex(index), term: Term(term), ordinal });
 const newPendingWrites = () => new PendingWrites(LogIndex(0));
 
-function outcomeOf(start: (done: (recorded: Recorded) => void) => void): Recorded[] {
-  const seen: Recorded[] = [];
+function collectOutcomes(start: (done: (recorded: WriteOutcome) => void) => void): WriteOutcome[] {
+  const seen: WriteOutcome[] = [];
   start((recorded) => seen.push(recorded));
   return seen;
 }
 
 test('resolves a write with the result at its ordinal when its entry is applied', () => {
   const pendingWrites = newPendingWrites();
-  const seen = outcomeOf((done) => pendingWrites.wait(place(1, 1, 1), done));
+  const seen = collectOutcomes((done) => pendingWrites.wait(position(1, 1, 1), done));
   expect(seen).toEqual([]);
   pendingWrites.entryApplied(LogIndex(1), Term(1), [
     { kind: 'conflict', expect: { kind: 'token-alive', tokenId: 't' } },
@@ -27,14 +27,14 @@ test('resolves a write with the result at its ordinal when its entry is applied'
 
 test('reports not-appended if another entry is committed at the index', () => {
   const pendingWrites = newPendingWrites();
-  const seen = outcomeOf((done) => pendingWrites.wait(place(1, 1), done));
+  const seen = collectOutcomes((done) => pendingWrites.wait(position(1, 1), done));
   pendingWrites.entryApplied(LogIndex(1), Term(2), [applied]);
   expect(seen[0]?.kind).toBe('not-appended');
 });
 
 test('reports an unknown outcome if a snapshot covers the index', () => {
   const pendingWrites = newPendingWrites();
-  const seen = outcomeOf((done) => pendingWrites.wait(place(5, 1), done));
+  const seen = collectOutcomes((done) => pendingWrites.wait(position(5, 1), done));
   pendingWrites.snapshotInstalled(LogIndex(9));
   expect(seen[0]?.kind).toBe('unknown');
 });
@@ -42,7 +42,7 @@ test('reports an unknown outcome if a snapshot covers the index', () => {
 test('finds the result if the leader’s response arrives after apply', () => {
   const pendingWrites = newPendingWrites();
   pendingWrites.entryApplied(LogIndex(1), Term(1), [applied]);
-  expect(outcomeOf((done) => pendingWrites.wait(place(1, 1), done))).toEqual([applied]);
+  expect(collectOutcomes((done) => pendingWrites.wait(position(1, 1), done))).toEqual([applied]);
 });
 
 test.each([
@@ -51,7 +51,7 @@ test.each([
 ])('a wait that starts $after entries late reports $kind', ({ after, kind }) => {
   const pendingWrites = newPendingWrites();
   for (let index = 1; index <= 1 + after; index++) pendingWrites.entryApplied(LogIndex(index), Term(1), [applied]);
-  expect(outcomeOf((done) => pendingWrites.wait(place(1, 1), done))[0]?.kind).toBe(kind);
+  expect(collectOutcomes((done) => pendingWrites.wait(position(1, 1), done))[0]?.kind).toBe(kind);
 });
 
 test('readers are released in order of index, each once', () => {

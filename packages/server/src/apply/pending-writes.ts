@@ -1,20 +1,20 @@
 import type { LogIndex, Term } from '@lockstep/contract/ids';
 import type { TransactionResult } from './apply-transaction.ts';
-import { EventNews } from './event-news.ts';
+import { EventNotifier } from './event-news.ts';
 import { recentEntriesMax } from '../limits.ts';
-import { Waits } from './wait.ts';
+import { DeadlineTracker } from './wait.ts';
 
 /** The outcome of a proposed transaction, as known to this node. */
-export type Recorded =
+export type WriteOutcome =
   | TransactionResult
   /** Definitely not applied: nothing was appended, or another entry was committed at the index. */
   | { readonly kind: 'not-appended'; readonly reason: string }
   | { readonly kind: 'unknown'; readonly reason: string };
 
-interface Waiting {
+interface Waiter {
   readonly term: Term;
   readonly ordinal: number;
-  readonly done: (recorded: Recorded) => void;
+  readonly done: (recorded: WriteOutcome) => void;
 }
 
 interface AppliedEntry {
@@ -25,10 +25,10 @@ interface AppliedEntry {
 /** Delivers apply results to waiting requests, by the log position that the leader assigned to each transaction. */
 export class PendingWrites {
   /** Notifies subscribers of newly applied events. */
-  readonly events: EventNews = new EventNews();
+  readonly events: EventNotifier = new EventNotifier();
   /** Deadlines of all operations that wait for the log on this node. */
-  readonly waits: Waits = new Waits();
-  readonly #waiting = new Map<number, Waiting[]>();
+  readonly waits: DeadlineTracker = new DeadlineTracker();
+  readonly #waiting = new Map<number, Waiter[]>();
   readonly #recent = new Map<number, AppliedEntry>();
   /** Pending reads, sorted by log index. */
   readonly #readers: { readonly index: LogIndex; readonly done: () => void }[] = [];
@@ -56,12 +56,12 @@ export class PendingWrites {
   }
 
   wait(
-    place: { readonly index: LogIndex; readonly term: Term; readonly ordinal: number },
-    done: (recorded: Recorded) => void,
+    position: { readonly index: LogIndex; readonly term: Term; readonly ordinal: number },
+    done: (recorded: WriteOutcome) => void,
   ): void {
-    const { index, term, ordinal } = place;
+    const { index, term, ordinal } = position;
     const entry = this.#recent.get(index);
-    if (entry !== undefined) return done(outcome(entry, term, ordinal));
+    if (entry !== undefined) return done(resolveOutcome(entry, term, ordinal));
     if (index <= this.#applied)
       return done({ kind: 'unknown', reason: 'the leader responded after the result was evicted' });
     const list = this.#waiting.get(index);
@@ -89,7 +89,7 @@ export class PendingWrites {
     this.#recent.delete(index - recentEntriesMax);
     const list = this.#waiting.get(index) ?? [];
     this.#waiting.delete(index);
-    for (const waiting of list) waiting.done(outcome(entry, waiting.term, waiting.ordinal));
+    for (const waiter of list) waiter.done(resolveOutcome(entry, waiter.term, waiter.ordinal));
     this.#releaseReaders(index);
   }
 
@@ -106,13 +106,14 @@ export class PendingWrites {
     for (const [at, list] of this.#waiting) {
       if (at > index) continue;
       this.#waiting.delete(at);
-      for (const waiting of list) waiting.done({ kind: 'unknown', reason: 'a snapshot replaced the log entry of the write' });
+      for (const waiter of list)
+        waiter.done({ kind: 'unknown', reason: 'a snapshot replaced the log entry of the write' });
     }
     this.#releaseReaders(index);
   }
 }
 
-function outcome(entry: AppliedEntry, term: Term, ordinal: number): Recorded {
+function resolveOutcome(entry: AppliedEntry, term: Term, ordinal: number): WriteOutcome {
   if (entry.term !== term) return { kind: 'not-appended', reason: 'another entry was committed in its place' };
   return entry.results[ordinal] ?? { kind: 'unknown', reason: 'the entry holds no such transaction' };
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { decodeControlEntry, encodeControlEntry } from './control-entry.ts';
 import type { Recovery } from '@lockstep/contract/log.generated';
-import { keepRecovery, recoveriesReply } from './recoveries.ts';
+import { recordRecovery, buildRecoveryHistoryReply } from './recoveries.ts';
 import { recoveriesKept } from '../limits.ts';
 
 const recovery = (epoch: number): Recovery => ({
@@ -31,12 +31,12 @@ test('retains the latest recoveries up to the limit', () => {
     wake: () => expect.unreachable(),
     delete: () => expect.unreachable(),
   };
-  keepRecovery(state, undefined);
-  expect([stored.size, recoveriesReply(state)]).toEqual([0, []]);
-  const epochs = (): unknown => recoveriesReply(state).map((reply) => Object.entries(reply ?? {})[0]?.[1]);
-  for (let epoch = 1; epoch <= recoveriesKept; epoch++) keepRecovery(state, recovery(epoch));
+  recordRecovery(state, undefined);
+  expect([stored.size, buildRecoveryHistoryReply(state)]).toEqual([0, []]);
+  const epochs = (): unknown => buildRecoveryHistoryReply(state).map((reply) => Object.entries(reply ?? {})[0]?.[1]);
+  for (let epoch = 1; epoch <= recoveriesKept; epoch++) recordRecovery(state, recovery(epoch));
   expect(epochs()).toEqual(Array.from({ length: recoveriesKept }, (_, at) => at + 1));
-  keepRecovery(state, recovery(recoveriesKept + 1));
+  recordRecovery(state, recovery(recoveriesKept + 1));
   expect(epochs()).toEqual(Array.from({ length: recoveriesKept }, (_, at) => at + 2));
-  expect(recoveriesReply(state)[0]).toMatchObject({ node: '7', last_index: 92, left_behind: ['8', '9'] });
+  expect(buildRecoveryHistoryReply(state)[0]).toMatchObject({ node: '7', last_index: 92, left_behind: ['8', '9'] });
 });

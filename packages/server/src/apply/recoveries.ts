@@ -8,15 +8,15 @@ import { recoveriesKept } from '../limits.ts';
  * Appends a forced recovery to the history in the system mount during apply, so that the record survives log
  * compaction.
  */
-export function keepRecovery(state: WritableState, recovery: Recovery | undefined): void {
+export function recordRecovery(state: WritableState, recovery: Recovery | undefined): void {
   if (recovery === undefined) return;
-  const recoveries = [...recoveriesIn(state), recovery].slice(-recoveriesKept);
+  const recoveries = [...readRecoveries(state), recovery].slice(-recoveriesKept);
   state.put(recoveriesKey, recoveriesCodec.encode({ recoveries }));
 }
 
 /** Formats the recovery history for `sys/cluster/members`, oldest first. */
-export function recoveriesReply(state: Pick<WritableState, 'get'>): Json[] {
-  return recoveriesIn(state).map((recovery) => ({
+export function buildRecoveryHistoryReply(state: Pick<WritableState, 'get'>): Json[] {
+  return readRecoveries(state).map((recovery) => ({
     epoch: recovery.epoch,
     node: String(recovery.node),
     time: new Date(recovery.atMs).toISOString(),
@@ -30,7 +30,7 @@ export function recoveriesReply(state: Pick<WritableState, 'get'>): Json[] {
   }));
 }
 
-function recoveriesIn(state: Pick<WritableState, 'get'>): readonly Recovery[] {
+function readRecoveries(state: Pick<WritableState, 'get'>): readonly Recovery[] {
   const stored = state.get(recoveriesKey);
   return stored === undefined ? [] : recoveriesCodec.decode(stored).recoveries;
 }

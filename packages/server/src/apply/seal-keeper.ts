@@ -3,10 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { AutoSeal } from '@lockstep/contract/seal';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Barrier } from '@lockstep/seal/barrier';
-import { openRootKey, sealsInCommon } from '@lockstep/seal/open-root-key';
+import { openRootKey, findMatchingSeals } from '@lockstep/seal/open-root-key';
 import type { Random } from '@lockstep/seal/random';
 import { unwrapWithKey } from '@lockstep/seal/root-key';
-import { encodeSealConfiguration, type SealConfiguration, sharesOf } from '@lockstep/seal/seal-configuration';
+import { encodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
 
 export interface UnsealProgress {
@@ -20,16 +20,16 @@ export interface UnsealProgress {
  * Number of configuration digests retained, so that a slow proposer can still check whether its configuration was
  * adopted.
  */
-const adoptedKept = 64;
+const adoptedHistoryMax = 64;
 
-function digestOf(configuration: SealConfiguration): Buffer {
+function hashConfiguration(configuration: SealConfiguration): Buffer {
   return createHash('sha256').update(encodeSealConfiguration(configuration)).digest();
 }
 
 /**
  * Seals and unseals this node's barrier, with key shares or auto-unseal, according to the committed seal configuration.
  */
-export class SealKeeper {
+export class SealController {
   readonly barrier: Barrier;
   readonly autoSeals: readonly AutoSeal[];
   readonly #random: Random;
@@ -39,7 +39,7 @@ export class SealKeeper {
   /** Digests of recently adopted configurations, by version. */
   readonly #adopted = new Map<number, Buffer>();
   #collection: ShareCollection | undefined;
-  #isSealedByHand = false;
+  #isManuallySealed = false;
 
   constructor(options: {
     readonly barrier: Barrier;
@@ -71,15 +71,15 @@ export class SealKeeper {
   }
 
   /** Whether the node is sealed and may auto-unseal. False after an operator sealed it manually. */
-  get opensByItself(): boolean {
+  get canAutoUnseal(): boolean {
     const configuration = this.#configuration;
-    if (configuration === undefined || !this.isSealed || this.#isSealedByHand) return false;
-    return sealsInCommon(configuration, this.autoSeals).length > 0;
+    if (configuration === undefined || !this.isSealed || this.#isManuallySealed) return false;
+    return findMatchingSeals(configuration, this.autoSeals).length > 0;
   }
 
   get progress(): UnsealProgress {
     const given = this.#collection?.progress;
-    const shares = this.#configuration === undefined ? undefined : sharesOf(this.#configuration);
+    const shares = this.#configuration === undefined ? undefined : findShamirSeal(this.#configuration);
     return {
       threshold: shares?.threshold ?? 0,
       shares: shares?.shares ?? 0,
@@ -90,24 +90,24 @@ export class SealKeeper {
 
   /** Returns whether this configuration was adopted, rather than a concurrent one with the same version. */
   hasAdopted(configuration: SealConfiguration): boolean {
-    return this.#adopted.get(configuration.version)?.equals(digestOf(configuration)) === true;
+    return this.#adopted.get(configuration.version)?.equals(hashConfiguration(configuration)) === true;
   }
 
   /** Activates a committed configuration. Does nothing unless it is newer than the current one. */
   adopt(configuration: SealConfiguration): void {
     if (this.#configuration !== undefined && configuration.version <= this.#configuration.version) return;
     this.#configuration = configuration;
-    this.#adopted.set(configuration.version, digestOf(configuration));
+    this.#adopted.set(configuration.version, hashConfiguration(configuration));
     for (const version of this.#adopted.keys())
-      if (version <= configuration.version - adoptedKept) this.#adopted.delete(version);
+      if (version <= configuration.version - adoptedHistoryMax) this.#adopted.delete(version);
     this.#collection?.reset();
-    const shares = sharesOf(configuration);
+    const shares = findShamirSeal(configuration);
     this.#collection = shares === undefined ? undefined : new ShareCollection(shares, this.#random);
-    this.#follow(configuration);
+    this.#updateBarrier(configuration);
   }
 
   /** Passes a configuration to the barrier, which seals itself if it has missed a root key rotation. */
-  #follow(configuration: SealConfiguration): void {
+  #updateBarrier(configuration: SealConfiguration): void {
     const wasSealed = this.isSealed;
     this.barrier.adopt(configuration);
     if (!wasSealed && this.isSealed) this.#onSealed();
@@ -131,18 +131,18 @@ export class SealKeeper {
    * Submits a key share, and unseals once the threshold is reached. Throws if the share does not belong to this
    * cluster.
    */
-  giveShare(share: string): void {
+  submitShare(share: string): void {
     if (!this.isSealed) return;
     const configuration = this.#requireConfiguration();
-    const shares = sharesOf(configuration);
+    const shares = findShamirSeal(configuration);
     if (this.#collection === undefined || shares === undefined) {
       const names = configuration.seals.map(({ name }) => name).join(', ');
       throw new LockstepError('failed-precondition', `this cluster is sealed by ${names}, which takes no unseal keys`);
     }
-    const outcome = this.#collection.give(share);
+    const outcome = this.#collection.submit(share);
     if (outcome.kind !== 'complete') return;
     try {
-      this.#open(configuration, unwrapWithKey({ clusterId: configuration.clusterId, guarded: shares }, outcome.key));
+      this.#unseal(configuration, unwrapWithKey({ clusterId: configuration.clusterId, guarded: shares }, outcome.key));
     } finally {
       outcome.key.wipe();
     }
@@ -152,22 +152,22 @@ export class SealKeeper {
    * Unseals with one of the node's auto seals, if the cluster's configuration includes it. Propagates the seal's
    * errors.
    */
-  async openByItself(signal: AbortSignal): Promise<void> {
+  async autoUnseal(signal: AbortSignal): Promise<void> {
     const configuration = this.#configuration;
-    if (configuration === undefined || !this.opensByItself) return;
+    if (configuration === undefined || !this.canAutoUnseal) return;
     const rootKey = await openRootKey(configuration, this.autoSeals, signal);
-    if (this.opensByItself) this.#open(configuration, rootKey);
+    if (this.canAutoUnseal) this.#unseal(configuration, rootKey);
     else rootKey.wipe();
   }
 
   /** Re-enables auto-unseal after a manual seal. */
-  allowOpening(): void {
-    this.#isSealedByHand = false;
+  allowAutoUnseal(): void {
+    this.#isManuallySealed = false;
   }
 
   /** Seals the node and suspends auto-unseal until an operator unseals it or it restarts. */
-  sealByHand(): void {
-    this.#isSealedByHand = true;
+  sealManually(): void {
+    this.#isManuallySealed = true;
     this.#seal();
   }
 
@@ -177,11 +177,11 @@ export class SealKeeper {
     this.#onSealed();
   }
 
-  #open(configuration: SealConfiguration, rootKey: Secret): void {
+  #unseal(configuration: SealConfiguration, rootKey: Secret): void {
     this.barrier.unseal(configuration, rootKey);
-    this.#isSealedByHand = false;
+    this.#isManuallySealed = false;
     // A newer configuration may have committed while the root key was being unwrapped. Later entries need its keyring.
-    this.#follow(this.#requireConfiguration());
+    this.#updateBarrier(this.#requireConfiguration());
     if (!this.isSealed) this.#onUnsealed();
   }
 

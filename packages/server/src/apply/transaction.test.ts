@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { decodeTransaction, encodeTransaction, type Transaction } from './transaction.ts';
 
 const mount = MountId('m1');
-const whole: Transaction = {
+const transaction: Transaction = {
   expects: [
     { kind: 'unchanged', mount, key: 'role/web', version: 2 ** 40 },
     { kind: 'absent', mount, key: 'cert/01' },
@@ -16,12 +16,14 @@ const whole: Transaction = {
 };
 
 test('a transaction survives an encoding round trip', () => {
-  const back = decodeTransaction(encodeTransaction(whole));
-  expect({ ...back, facts: back.facts.map((fact) => ({ ...fact, fact: Buffer.from(fact.fact) })) }).toEqual(whole);
+  const decoded = decodeTransaction(encodeTransaction(transaction));
+  expect({ ...decoded, facts: decoded.facts.map((fact) => ({ ...fact, fact: Buffer.from(fact.fact) })) }).toEqual(
+    transaction,
+  );
 });
 
 test('a transaction without an idempotency key has no idempotency record', () => {
-  expect(decodeTransaction(encodeTransaction({ ...whole, idempotency: undefined })).idempotency).toBeUndefined();
+  expect(decodeTransaction(encodeTransaction({ ...transaction, idempotency: undefined })).idempotency).toBeUndefined();
 });
 
 test('rejects an expectation of an unknown kind', () => {

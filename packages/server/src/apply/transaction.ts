@@ -1,12 +1,12 @@
-import type { Expect } from '@lockstep/contract/engine';
+import type { Expectation } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
 import { type Expect as ExpectWire, type IdempotencyRequest, transactionCodec } from '@lockstep/contract/log.generated';
 
 import { OutdatedBuild } from './outdated-build.ts';
 
 /** A precondition of a transaction: an engine's expectation bound to its mount, or a condition that the host adds. */
-export type HostExpect =
-  | (Expect & { readonly mount: MountId })
+export type HostExpectation =
+  | (Expectation & { readonly mount: MountId })
   | { readonly kind: 'token-alive'; readonly tokenId: string }
   /** Holds while the log time is before `timeMs`. */
   | { readonly kind: 'before'; readonly timeMs: number };
@@ -19,7 +19,7 @@ export interface FactRecord {
 
 /** All changes of one request, applied atomically. */
 export interface Transaction {
-  readonly expects: readonly HostExpect[];
+  readonly expects: readonly HostExpectation[];
   readonly facts: readonly FactRecord[];
   readonly idempotency: IdempotencyRequest | undefined;
   /**
@@ -30,7 +30,7 @@ export interface Transaction {
 
 const kinds = ['unchanged', 'absent', 'below', 'token-alive', 'before'] as const;
 
-function toWire(expect: HostExpect): ExpectWire {
+function toWire(expect: HostExpectation): ExpectWire {
   const kind = kinds.indexOf(expect.kind) + 1;
   switch (expect.kind) {
     case 'unchanged':
@@ -48,7 +48,7 @@ function toWire(expect: HostExpect): ExpectWire {
   }
 }
 
-function fromWire(wire: ExpectWire): HostExpect {
+function fromWire(wire: ExpectWire): HostExpectation {
   const mount = wire.mount as MountId;
   const kind = kinds[wire.kind - 1];
   switch (kind) {

@@ -1,11 +1,14 @@
 import type { ReadableState } from '@lockstep/contract/state';
-import { versionLedFact } from '@lockstep/engine-system/version-history';
+import { buildVersionHistoryFact } from '@lockstep/engine-system/version-history';
 import { version } from '../version.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from './transaction.ts';
 
 /** Returns the fact that adds this build to the version history, unless it is already listed. */
-export function versionLed(system: Pick<ReadableState, 'get'>, factVersion: number): readonly FactRecord[] {
-  const fact = versionLedFact(system, version);
+export function buildLeaderVersionFacts(
+  system: Pick<ReadableState, 'get'>,
+  factVersion: number,
+): readonly FactRecord[] {
+  const fact = buildVersionHistoryFact(system, version);
   return fact === undefined || factVersion < 3 ? [] : [{ mount: rootMounts.system, factVersion, fact }];
 }

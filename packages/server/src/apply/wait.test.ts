@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { Waits } from './wait.ts';
+import { DeadlineTracker } from './wait.ts';
 
 /** Far longer than a test may run. */
 const hourMs = 3_600_000;
 
-function unanswered(waits: Waits, ms: number): Promise<string> {
+function waitForTimeout(waits: DeadlineTracker, ms: number): Promise<string> {
   return waits.until(
     performance.now() + ms,
     () => undefined,
@@ -13,26 +13,26 @@ function unanswered(waits: Waits, ms: number): Promise<string> {
 }
 
 test('shortening ends open waits and new ones', async () => {
-  const waits = new Waits();
-  const open = unanswered(waits, hourMs);
+  const waits = new DeadlineTracker();
+  const open = waitForTimeout(waits, hourMs);
   waits.shorten(1);
-  expect([await open, await unanswered(waits, hourMs)]).toEqual(['late', 'late']);
+  expect([await open, await waitForTimeout(waits, hourMs)]).toEqual(['late', 'late']);
 });
 
 test('shortening makes no wait longer', async () => {
-  const waits = new Waits();
-  const open = unanswered(waits, 1);
+  const waits = new DeadlineTracker();
+  const open = waitForTimeout(waits, 1);
   waits.shorten(hourMs);
   expect(await open).toBe('late');
 });
 
 test('a settled wait does not time out later', async () => {
-  const waits = new Waits();
+  const waits = new DeadlineTracker();
   let lateCount = 0;
   const late = (): void => void lateCount++;
   expect(await waits.until(hourMs, (resolve) => resolve('yes'), late)).toBe('yes');
   await expect(waits.until(hourMs, (_, reject) => reject(new Error('no')), late)).rejects.toThrow('no');
   waits.shorten(1);
-  await unanswered(waits, hourMs);
+  await waitForTimeout(waits, hourMs);
   expect(lateCount).toBe(0);
 });

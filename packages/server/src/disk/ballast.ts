@@ -3,10 +3,10 @@ import { open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
-import type { Log } from '../telemetry/log.ts';
-import { ballastChunkBytes, ballastRoom } from './limits.ts';
+import type { Logger } from '../telemetry/log.ts';
+import { ballastChunkBytes, ballastHeadroomFactor } from './limits.ts';
 
-export const ballastName = 'ballast';
+export const ballastFileName = 'ballast';
 
 /**
  * A filler file that reserves disk space. An operator can delete it on a full disk to make room for cleanup. It is
@@ -15,11 +15,11 @@ export const ballastName = 'ballast';
 export class Ballast {
   readonly #directory: string;
   readonly #bytes: number;
-  readonly #log: Log;
-  #making: Promise<void> | undefined;
+  readonly #log: Logger;
+  #creation: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(options: { readonly directory: string; readonly bytes: number; readonly log: Log }) {
+  constructor(options: { readonly directory: string; readonly bytes: number; readonly log: Logger }) {
     this.#directory = options.directory;
     this.#bytes = options.bytes;
     this.#log = options.log;
@@ -28,26 +28,26 @@ export class Ballast {
   /**
    * Creates the file in the background if it is missing and there is room. Called after each free space measurement.
    */
-  maybeMake({ level, freeBytes, warnBytes }: DiskSpace): void {
-    if (this.#bytes === 0 || this.#isClosed || this.#making !== undefined) return;
-    if (level !== 'ok' || freeBytes < warnBytes + ballastRoom * this.#bytes) return;
-    this.#making = this.#make()
+  maybeCreate({ level, freeBytes, warnBytes }: DiskSpace): void {
+    if (this.#bytes === 0 || this.#isClosed || this.#creation !== undefined) return;
+    if (level !== 'ok' || freeBytes < warnBytes + ballastHeadroomFactor * this.#bytes) return;
+    this.#creation = this.#create()
       // The ballast file is optional, so the node continues without it.
       .catch((cause: unknown) => this.#log.error('ballast-failed', { error: String(cause) }))
-      .finally(() => (this.#making = undefined));
+      .finally(() => (this.#creation = undefined));
   }
 
   /** Stops creating the file and waits for the pending write. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#making;
+    await this.#creation;
   }
 
-  async #make(): Promise<void> {
-    const path = join(this.#directory, ballastName);
-    if (await isThere(path)) return;
-    const unfinished = `${path}.new`;
-    const file = await open(unfinished, 'w', 0o600);
+  async #create(): Promise<void> {
+    const path = join(this.#directory, ballastFileName);
+    if (await fileExists(path)) return;
+    const tempPath = `${path}.new`;
+    const file = await open(tempPath, 'w', 0o600);
     try {
       for (let written = 0; written < this.#bytes && !this.#isClosed; ) {
         const length = Math.min(ballastChunkBytes, this.#bytes - written);
@@ -58,14 +58,14 @@ export class Ballast {
     } finally {
       await file.close();
     }
-    if (this.#isClosed) return await rm(unfinished, { force: true });
-    await rename(unfinished, path);
+    if (this.#isClosed) return await rm(tempPath, { force: true });
+    await rename(tempPath, path);
     await syncDirectory(this.#directory);
     this.#log.info('ballast-made', { file: path, bytes: this.#bytes });
   }
 }
 
-async function isThere(path: string): Promise<boolean> {
+async function fileExists(path: string): Promise<boolean> {
   try {
     await stat(path);
     return true;

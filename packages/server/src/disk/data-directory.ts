@@ -31,12 +31,12 @@ export class DataDirectory {
   readonly restoresDirectory: string;
   readonly #path: string;
   /** Directories that hold a copy of the NODE stamp file. */
-  readonly #stamped: readonly string[];
+  readonly #stampDirectories: readonly string[];
   readonly #stamp: string | undefined;
   /** Whether a log exists, even a corrupt one. */
   readonly hasLog: boolean;
   /** Whether the state once existed but is now missing. */
-  readonly isStateGone: boolean;
+  readonly isStateMissing: boolean;
 
   private constructor(path: string) {
     this.#path = path;
@@ -44,14 +44,14 @@ export class DataDirectory {
     this.logDirectory = join(path, 'log');
     this.restoresDirectory = join(path, 'restores');
     const identity = join(path, 'identity');
-    this.#stamped = existsSync(identity) ? [path, identity] : [path];
-    this.#stamp = this.#stamped
+    this.#stampDirectories = existsSync(identity) ? [path, identity] : [path];
+    this.#stamp = this.#stampDirectories
       .map((folder) => readStamp(join(folder, stampName)))
       .find((stamp) => stamp !== undefined);
     this.hasLog = existsSync(join(this.logDirectory, logPointer));
     const hasState = existsSync(join(this.stateDirectory, statePointer));
-    if (this.#stamp !== undefined && !this.hasLog) throw this.#notWhole('its log is gone');
-    this.isStateGone = (this.#stamp !== undefined || this.hasLog) && !hasState;
+    if (this.#stamp !== undefined && !this.hasLog) throw this.#incompleteError('its log is gone');
+    this.isStateMissing = (this.#stamp !== undefined || this.hasLog) && !hasState;
   }
 
   /** Creates the directory if needed and checks its contents. Call it before opening the log or state. */
@@ -61,26 +61,26 @@ export class DataDirectory {
   }
 
   /** Returns the identity of the node that owns the directory, or undefined if it has no NODE stamp file yet. */
-  static whose(path: string): LogIdentity | undefined {
+  static readIdentity(path: string): LogIdentity | undefined {
     const stamp = readStamp(join(path, stampName));
-    return stamp === undefined ? undefined : identityIn(stamp, path);
+    return stamp === undefined ? undefined : parseStamp(stamp, path);
   }
 
   /** Returns the id of the user that the node ran as on its first start. */
-  static ownerOf(path: string): number {
+  static getOwnerUid(path: string): number {
     return statSync(join(path, stampName)).uid;
   }
 
   /** Throws if the state is missing. Used by a single node, which has no peer to fetch it from. */
   requireState(): void {
-    if (this.isStateGone) throw this.#notWhole('its state is gone');
+    if (this.isStateMissing) throw this.#incompleteError('its state is gone');
   }
 
   /** Returns whether a new log may be created. Throws if `state` shows that a log existed and was lost. */
-  mayBegin(state: { readonly appliedIndex: number; readonly controlIndex: number }): boolean {
+  canCreateLog(state: { readonly appliedIndex: number; readonly controlIndex: number }): boolean {
     if (this.hasLog) return false;
     // An interrupted first start can leave a state without a log, but that state is empty.
-    if (state.appliedIndex > 0 || state.controlIndex > 0) throw this.#notWhole('its log is gone');
+    if (state.appliedIndex > 0 || state.controlIndex > 0) throw this.#incompleteError('its log is gone');
     return true;
   }
 
@@ -89,15 +89,17 @@ export class DataDirectory {
    * the log and before contacting peers.
    */
   async stamp({ clusterId, node, incarnation }: LogIdentity): Promise<void> {
-    const own = `${JSON.stringify({ cluster_id: clusterId, node, incarnation })}\n`;
-    if (this.#stamp !== undefined && this.#stamp !== own) throw this.#notWhole('its log belongs to another disk');
-    for (const folder of this.#stamped) if (!existsSync(join(folder, stampName))) await writeStamp(folder, own);
+    const expected = `${JSON.stringify({ cluster_id: clusterId, node, incarnation })}\n`;
+    if (this.#stamp !== undefined && this.#stamp !== expected)
+      throw this.#incompleteError('its log belongs to another disk');
+    for (const folder of this.#stampDirectories)
+      if (!existsSync(join(folder, stampName))) await writeStamp(folder, expected);
   }
 
-  #notWhole(what: string): LockstepError {
+  #incompleteError(reason: string): LockstepError {
     return new LockstepError(
       'damaged',
-      `data directory ${this.#path} is incomplete: ${what}. put back the missing files as they were when this node last ran; if they are lost, remove this node from the cluster through another node, and let a new node join with an empty directory`,
+      `data directory ${this.#path} is incomplete: ${reason}. put back the missing files as they were when this node last ran; if they are lost, remove this node from the cluster through another node, and let a new node join with an empty directory`,
     );
   }
 }
@@ -106,7 +108,7 @@ function readStamp(file: string): string | undefined {
   return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 }
 
-function identityIn(stamp: string, path: string): LogIdentity {
+function parseStamp(stamp: string, path: string): LogIdentity {
   const found: unknown = JSON.parse(stamp);
   if (isObject(found)) {
     const { cluster_id: clusterId, node, incarnation } = found;
@@ -118,14 +120,14 @@ function identityIn(stamp: string, path: string): LogIdentity {
 
 /** Writes the stamp file atomically and durably. */
 async function writeStamp(path: string, text: string): Promise<void> {
-  const unfinished = join(path, `${stampName}.new`);
-  const file = await open(unfinished, 'w', 0o600);
+  const temporaryPath = join(path, `${stampName}.new`);
+  const file = await open(temporaryPath, 'w', 0o600);
   try {
     await file.writeFile(text);
     await file.sync();
   } finally {
     await file.close();
   }
-  await rename(unfinished, join(path, stampName));
+  await rename(temporaryPath, join(path, stampName));
   await syncDirectory(path);
 }

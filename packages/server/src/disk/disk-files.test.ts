@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { NodeId } from '@lockstep/contract/ids';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { openLog } from '../telemetry/log.ts';
-import { Ballast, ballastName } from './ballast.ts';
-import { FootprintFile, footprintsName } from './footprint-file.ts';
-import { ballastRoom, footprintsBytesMax } from './limits.ts';
+import { createLogger } from '../telemetry/log.ts';
+import { Ballast, ballastFileName } from './ballast.ts';
+import { HighWaterMarkFile, highWaterMarkFileName } from './footprint-file.ts';
+import { ballastHeadroomFactor, highWaterMarkFileBytesMax } from './limits.ts';
 import { readQuarantine, writeQuarantine } from './quarantine-file.ts';
 
 let directory: string;
@@ -18,7 +18,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-const log = openLog({ node: 'n', wallMs: () => 0, write: (line) => logged.push(line) });
+const log = createLogger({ node: 'n', wallMs: () => 0, write: (line) => logged.push(line) });
 const n2 = NodeId(2);
 
 describe('high-water mark file', () => {
@@ -27,29 +27,29 @@ describe('high-water mark file', () => {
     ['not an object', '[1]'],
     ['a malformed row', '{"2":{"term":1}}'],
     ['a negative number', '{"2":{"term":1,"floor":-1}}'],
-    ['too large', ' '.repeat(footprintsBytesMax + 1)],
+    ['too large', ' '.repeat(highWaterMarkFileBytesMax + 1)],
   ])('starts empty and logs an error if unreadable (%s)', async (_name, text) => {
-    writeFileSync(join(directory, footprintsName), text);
-    const file = new FootprintFile(directory, log);
-    expect(file.footprints.size).toBe(0);
+    writeFileSync(join(directory, highWaterMarkFileName), text);
+    const file = new HighWaterMarkFile(directory, log);
+    expect(file.highWaterMarks.size).toBe(0);
     expect(logged.join()).toContain('footprints-unreadable');
-    file.remember(n2, { term: 1, floor: 2 });
+    file.save(n2, { term: 1, floor: 2 });
     await file.close();
-    expect(new FootprintFile(directory, log).footprints.get(n2)).toEqual({ term: 1, floor: 2 });
+    expect(new HighWaterMarkFile(directory, log).highWaterMarks.get(n2)).toEqual({ term: 1, floor: 2 });
   });
 
   test('keeps the latest mark of each node across a restart', async () => {
-    const file = new FootprintFile(directory, log);
-    file.remember(n2, { term: 1, floor: 2 });
-    file.remember(NodeId(3), { term: 4, floor: 9 });
-    file.remember(n2, { term: 2, floor: 7 });
+    const file = new HighWaterMarkFile(directory, log);
+    file.save(n2, { term: 1, floor: 2 });
+    file.save(NodeId(3), { term: 4, floor: 9 });
+    file.save(n2, { term: 2, floor: 7 });
     await file.close();
-    const again = new FootprintFile(directory, log);
-    expect([...again.footprints]).toEqual([
+    const reopened = new HighWaterMarkFile(directory, log);
+    expect([...reopened.highWaterMarks]).toEqual([
       [2, { term: 2, floor: 7 }],
       [3, { term: 4, floor: 9 }],
     ]);
-    expect(readdirSync(directory)).toEqual([footprintsName]);
+    expect(readdirSync(directory)).toEqual([highWaterMarkFileName]);
     expect(logged).toEqual([]);
   });
 });
@@ -66,38 +66,38 @@ describe('quarantine file', () => {
 describe('ballast file', () => {
   const bytes = 1_500_000;
   const space = (freeBytes: number): DiskSpace => ({ level: 'ok', freeBytes, warnBytes: 1_000, stopBytes: 500 });
-  const enough = 1_000 + ballastRoom * bytes;
+  const enough = 1_000 + ballastHeadroomFactor * bytes;
 
   test('is created only if twice its size is free above the warning threshold', async () => {
     const ballast = new Ballast({ directory, bytes, log });
-    ballast.maybeMake(space(enough - 1));
+    ballast.maybeCreate(space(enough - 1));
     await ballast.close();
     expect(readdirSync(directory)).toEqual([]);
     const another = new Ballast({ directory, bytes, log });
-    another.maybeMake(space(enough));
-    await expect.poll(() => existsSync(join(directory, ballastName)), { timeout: 5_000 }).toBe(true);
-    expect(readFileSync(join(directory, ballastName)).length).toBe(bytes);
+    another.maybeCreate(space(enough));
+    await expect.poll(() => existsSync(join(directory, ballastFileName)), { timeout: 5_000 }).toBe(true);
+    expect(readFileSync(join(directory, ballastFileName)).length).toBe(bytes);
     await another.close();
-    expect(readdirSync(directory)).toEqual([ballastName]);
+    expect(readdirSync(directory)).toEqual([ballastFileName]);
   });
 
   test('is not created if its size is zero', async () => {
     const ballast = new Ballast({ directory, bytes: 0, log });
-    ballast.maybeMake(space(2 ** 40));
+    ballast.maybeCreate(space(2 ** 40));
     await ballast.close();
     expect(readdirSync(directory)).toEqual([]);
   });
 
   test('leaves no partial file if the node stops during creation', async () => {
     const ballast = new Ballast({ directory, bytes: 200 * bytes, log });
-    ballast.maybeMake(space(2 ** 40));
+    ballast.maybeCreate(space(2 ** 40));
     await ballast.close();
     expect(readdirSync(directory)).toEqual([]);
   });
 
   test('logs a creation failure without throwing', async () => {
     const ballast = new Ballast({ directory: join(directory, 'none'), bytes, log });
-    ballast.maybeMake(space(enough));
+    ballast.maybeCreate(space(enough));
     await ballast.close();
     expect(logged.join()).toContain('ballast-failed');
   });

@@ -3,34 +3,34 @@ import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
-import type { Footprint, PeerMemory } from '@lockstep/core/members/member-reports';
-import { faultFields, type Log } from '../telemetry/log.ts';
-import { footprintsBytesMax, footprintsEveryMs } from './limits.ts';
+import type { HighWaterMark, HighWaterMarkStore } from '@lockstep/core/members/member-reports';
+import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
+import { highWaterMarkFileBytesMax, highWaterMarkFlushIntervalMs } from './limits.ts';
 
-export const footprintsName = 'FOOTPRINTS';
+export const highWaterMarkFileName = 'FOOTPRINTS';
 
 /**
  * Persists the durable log position that each peer has reported, so that this node can detect a peer's rolled-back disk
  * even after a restart. A missing or unreadable file is treated as empty.
  */
-export class FootprintFile implements PeerMemory {
-  readonly footprints: ReadonlyMap<NodeId, Footprint>;
+export class HighWaterMarkFile implements HighWaterMarkStore {
+  readonly highWaterMarks: ReadonlyMap<NodeId, HighWaterMark>;
   readonly #path: string;
-  readonly #log: Log;
-  readonly #newest: Map<NodeId, Footprint>;
+  readonly #log: Logger;
+  readonly #newest: Map<NodeId, HighWaterMark>;
   #timer: NodeJS.Timeout | undefined;
   #writing: Promise<void> | undefined;
 
-  constructor(directory: string, log: Log) {
-    this.#path = join(directory, footprintsName);
+  constructor(directory: string, log: Logger) {
+    this.#path = join(directory, highWaterMarkFileName);
     this.#log = log;
-    this.footprints = readFootprints(this.#path, log);
-    this.#newest = new Map(this.footprints);
+    this.highWaterMarks = readHighWaterMarks(this.#path, log);
+    this.#newest = new Map(this.highWaterMarks);
   }
 
-  remember(node: NodeId, footprint: Footprint): void {
-    this.#newest.set(node, footprint);
-    this.#timer ??= setTimeout(() => this.#write(), footprintsEveryMs).unref();
+  save(node: NodeId, mark: HighWaterMark): void {
+    this.#newest.set(node, mark);
+    this.#timer ??= setTimeout(() => this.#write(), highWaterMarkFlushIntervalMs).unref();
   }
 
   /** Flushes pending changes to disk. */
@@ -46,27 +46,27 @@ export class FootprintFile implements PeerMemory {
     this.#writing = (this.#writing ?? Promise.resolve())
       .then(() => replaceFile(this.#path, text))
       // This file is best effort. A failing disk is detected when the Raft log is written.
-      .catch((cause: unknown) => this.#log.error('footprints-failed', faultFields(cause)));
+      .catch((cause: unknown) => this.#log.error('footprints-failed', toErrorLogFields(cause)));
   }
 }
 
-function readFootprints(path: string, log: Log): ReadonlyMap<NodeId, Footprint> {
-  const footprints = new Map<NodeId, Footprint>();
+function readHighWaterMarks(path: string, log: Logger): ReadonlyMap<NodeId, HighWaterMark> {
+  const marks = new Map<NodeId, HighWaterMark>();
   try {
-    const found = statSync(path, { throwIfNoEntry: false });
-    if (found === undefined) return footprints;
-    if (found.size > footprintsBytesMax) throw new Error(`${path} has ${found.size} bytes`);
+    const stats = statSync(path, { throwIfNoEntry: false });
+    if (stats === undefined) return marks;
+    if (stats.size > highWaterMarkFileBytesMax) throw new Error(`${path} has ${stats.size} bytes`);
     const rows: unknown = JSON.parse(readFileSync(path, 'utf8'));
     if (!isObject(rows)) throw new Error(`${path} is not a JSON object`);
-    for (const [node, row] of Object.entries(rows)) footprints.set(NodeId(Number(node)), footprintOf(row, path));
-    return footprints;
+    for (const [node, row] of Object.entries(rows)) marks.set(NodeId(Number(node)), parseHighWaterMark(row, path));
+    return marks;
   } catch (cause) {
-    log.error('footprints-unreadable', faultFields(cause));
+    log.error('footprints-unreadable', toErrorLogFields(cause));
     return new Map();
   }
 }
 
-function footprintOf(row: unknown, path: string): Footprint {
+function parseHighWaterMark(row: unknown, path: string): HighWaterMark {
   const isCount = (value: unknown): value is number =>
     typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
   if (!isObject(row) || !isCount(row['term']) || !isCount(row['floor'])) throw new Error(`${path} has a malformed row`);
@@ -75,13 +75,13 @@ function footprintOf(row: unknown, path: string): Footprint {
 
 /** Replaces a file atomically. */
 async function replaceFile(path: string, text: string): Promise<void> {
-  const unfinished = `${path}.new`;
-  const file = await open(unfinished, 'w', 0o600);
+  const tempPath = `${path}.new`;
+  const file = await open(tempPath, 'w', 0o600);
   try {
     await file.writeFile(text);
     await file.datasync();
   } finally {
     await file.close();
   }
-  await rename(unfinished, path);
+  await rename(tempPath, path);
 }

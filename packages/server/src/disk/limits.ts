@@ -28,12 +28,12 @@ export const ballastChunkBytes: number = 1 * MiB;
  * Free space required above the warning threshold to create the ballast file, as a multiple of its size. Prevents the
  * ballast from filling the disk.
  */
-export const ballastRoom = 2;
+export const ballastHeadroomFactor = 2;
 
 /**
  * Interval between writes of changed peer high-water marks. A lost update only makes a disk rollback harder to detect.
  */
-export const footprintsEveryMs = 5_000;
+export const highWaterMarkFlushIntervalMs = 5_000;
 
 /** Maximum size of the high-water mark file, far above the needs of any cluster. */
-export const footprintsBytesMax: number = 1 * MiB;
+export const highWaterMarkFileBytesMax: number = 1 * MiB;

@@ -1,9 +1,9 @@
 import { statfs } from 'node:fs/promises';
-import { FreeSpace } from '@lockstep/core/disk/free-space';
+import { FreeSpaceMonitor } from '@lockstep/core/disk/free-space';
 import type { NodeOptions } from '@lockstep/core/node-options';
-import type { Log } from '../telemetry/log.ts';
+import type { Logger } from '../telemetry/log.ts';
 import { Ballast } from './ballast.ts';
-import { FootprintFile } from './footprint-file.ts';
+import { HighWaterMarkFile } from './footprint-file.ts';
 import { readQuarantine, writeQuarantine } from './quarantine-file.ts';
 
 /** Free disk space thresholds; see docs/operations/disk.md. */
@@ -17,9 +17,9 @@ export interface DiskConfig {
 export interface NodeDiskOptions {
   readonly directory: string;
   /** Subdirectories that may be on separate file systems. */
-  readonly parts: readonly string[];
+  readonly subdirectories: readonly string[];
   readonly config: DiskConfig;
-  readonly log: Log;
+  readonly log: Logger;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   /** Returns the bytes available to this process in a directory. */
   readonly freeBytes: (directory: string) => Promise<number>;
@@ -32,31 +32,31 @@ export type NodeDisk = Required<Pick<NodeOptions, 'diskSpace' | 'memory' | 'onQu
 
 /** Starts monitoring the disk of the data directory, and registers cleanup with `opened`. */
 export async function openNodeDisk(options: NodeDiskOptions, opened: AsyncDisposableStack): Promise<NodeDisk> {
-  const { directory, parts, config, log, setTimer, freeBytes } = options;
+  const { directory, subdirectories, config, log, setTimer, freeBytes } = options;
   const ballast = new Ballast({ directory, bytes: config.ballastBytes, log });
   opened.defer(() => ballast.close());
-  const memory = new FootprintFile(directory, log);
+  const memory = new HighWaterMarkFile(directory, log);
   opened.defer(() => memory.close());
-  const space = await FreeSpace.watch({
-    directories: [directory, ...parts],
+  const space = await FreeSpaceMonitor.watch({
+    directories: [directory, ...subdirectories],
     warnBytes: config.warnFreeBytes,
     stopBytes: config.stopFreeBytes,
     freeBytes,
     clock: { setTimer },
     log: (event, fields) => log.info(event, fields),
-    onMeasured: (measured) => ballast.maybeMake(measured),
+    onMeasured: (measured) => ballast.maybeCreate(measured),
   });
   opened.defer(() => space.stop());
   return {
     diskSpace: () => space.space,
     memory,
     quarantine: readQuarantine(directory),
-    onQuarantine: (why) => writeQuarantine(directory, why),
+    onQuarantine: (reason) => writeQuarantine(directory, reason),
   };
 }
 
 /** Returns the bytes available to unprivileged processes on the directory's file system. */
-export async function freeBytesOf(directory: string): Promise<number> {
+export async function getFreeDiskBytes(directory: string): Promise<number> {
   const { bavail, bsize } = await statfs(directory);
   return bavail * bsize;
 }

@@ -1,11 +1,11 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const quarantineName = 'QUARANTINED';
+export const quarantineFileName = 'QUARANTINED';
 
 /** Returns the reason that the node is quarantined, or undefined if it is not. */
 export function readQuarantine(directory: string): string | undefined {
-  const path = join(directory, quarantineName);
+  const path = join(directory, quarantineFileName);
   return existsSync(path) ? readFileSync(path, 'utf8').trim() : undefined;
 }
 
@@ -13,11 +13,11 @@ export function readQuarantine(directory: string): string | undefined {
  * Durably records the quarantine before returning. A node that lost acknowledged data must stay out of consensus after
  * a restart too.
  */
-export function writeQuarantine(directory: string, why: string): void {
-  const path = join(directory, quarantineName);
+export function writeQuarantine(directory: string, reason: string): void {
+  const path = join(directory, quarantineFileName);
   const file = openSync(`${path}.new`, 'w', 0o600);
   try {
-    writeSync(file, `${why}\n`);
+    writeSync(file, `${reason}\n`);
     fsyncSync(file);
   } finally {
     closeSync(file);

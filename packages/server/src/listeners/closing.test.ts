@@ -3,41 +3,41 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { expect, test } from 'vitest';
 import { drainingWaitMs, stoppingWaitMs, stopMsMax } from '../limits.ts';
-import { openGrpcDoor } from './grpc/grpc-door.ts';
-import { type HttpDoorOptions, openHttpDoor } from './http/http-door.ts';
+import { startGrpcListener } from './grpc/grpc-door.ts';
+import { type HttpListenerOptions, startHttpListener } from './http/http-door.ts';
 import { closeGraceMs } from './limits.ts';
 import { testCertificate } from './test-certificate.fixture.ts';
 
 const host = '127.0.0.1';
-const common: HttpDoorOptions = {
+const common: HttpListenerOptions = {
   host,
   port: 0,
   tls: testCertificate,
   handle: async ({ requestId }) => ({ kind: 'reply', requestId, reply: {} }),
-  onRefused: async ({ refusal }) => refusal,
-  onFault: (fault) => expect.unreachable(String(fault)),
+  onRefused: async ({ refusal: rejection }) => rejection,
+  onFault: (error) => expect.unreachable(String(error)),
 };
 const grpc = { ...common, isServing: () => true, nowMs: () => Date.now() };
 
-const closed = (socket: Socket): Promise<unknown> =>
+const waitForClose = (socket: Socket): Promise<unknown> =>
   new Promise((resolve) => socket.on('error', resolve).on('close', resolve).resume());
 
 // The time limit is below the TLS handshake timeout, which would also end the first connection.
 test.each([
-  ['HTTP', () => openHttpDoor({ ...common, limits: { closeGraceMs: 10 } })],
-  ['gRPC', () => openGrpcDoor({ ...grpc, closeGraceMs: 10 })],
+  ['HTTP', () => startHttpListener({ ...common, limits: { closeGraceMs: 10 } })],
+  ['gRPC', () => startGrpcListener({ ...grpc, closeGraceMs: 10 })],
 ])('a closing %s listener drops silent clients', { timeout: 4_500 }, async (_, open) => {
   const { port, close } = await open();
   const beforeHandshake = connect(port, host);
   await once(beforeHandshake, 'connect');
   const afterHandshake = connectTls({ host, port, rejectUnauthorized: false, ALPNProtocols: ['h2', 'http/1.1'] });
   await once(afterHandshake, 'secureConnect');
-  await Promise.all([close(), closed(beforeHandshake), closed(afterHandshake)]);
+  await Promise.all([close(), waitForClose(beforeHandshake), waitForClose(afterHandshake)]);
 });
 
 test('the gRPC listener drops a client that does not finish its TLS handshake', async () => {
-  const { port, close } = await openGrpcDoor({ ...grpc, handshakeTimeoutMs: 10 });
-  await closed(connect(port, host));
+  const { port, close } = await startGrpcListener({ ...grpc, handshakeTimeoutMs: 10 });
+  await waitForClose(connect(port, host));
   await close();
 });
 

@@ -8,12 +8,15 @@ import { tokenBytesMax } from './limits.ts';
  *
  * @throws {LockstepError} `invalid-input` if the two tokens differ or the token is malformed.
  */
-export function callerToken(own: string | undefined, authorization: string | undefined): Secret | undefined {
+export function parseClientToken(
+  vaultToken: string | undefined,
+  authorization: string | undefined,
+): Secret | undefined {
   const bearer =
     authorization !== undefined && /^bearer /i.test(authorization) ? authorization.slice(7).trim() : undefined;
-  if (own !== undefined && own !== '' && bearer !== undefined && own !== bearer)
+  if (vaultToken !== undefined && vaultToken !== '' && bearer !== undefined && vaultToken !== bearer)
     throw new LockstepError('invalid-input', 'conflicting credentials: X-Vault-Token and Authorization differ');
-  const token = own !== undefined && own !== '' ? own : bearer;
+  const token = vaultToken !== undefined && vaultToken !== '' ? vaultToken : bearer;
   if (token === undefined || token === '') return undefined;
   // Allow printable ASCII except the comma, which Node uses to join repeated headers.
   if (token.length > tokenBytesMax || !/^[\u0021-\u002b\u002d-\u007e]+$/.test(token))
@@ -22,7 +25,7 @@ export function callerToken(own: string | undefined, authorization: string | und
 }
 
 /** Returns a header value unchanged. Throws `invalid-input` if it is too long or not printable ASCII. */
-export function passedOn(name: string, value: string | undefined, bytesMax: number): string | undefined {
+export function validateHeaderValue(name: string, value: string | undefined, bytesMax: number): string | undefined {
   if (value === undefined) return undefined;
   if (value.length > bytesMax)
     throw new LockstepError('invalid-input', `header ${name} is longer than ${bytesMax} bytes`);
@@ -30,7 +33,7 @@ export function passedOn(name: string, value: string | undefined, bytesMax: numb
   return value;
 }
 
-export function remoteAddress(address: string | undefined): string {
+export function normalizeRemoteAddress(address: string | undefined): string {
   if (address === undefined) return '';
   return address.startsWith('::ffff:') ? address.slice(7) : address;
 }

@@ -2,30 +2,30 @@ import { ChannelCredentials, Client, type ServiceError, status } from '@grpc/grp
 import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
 import protobuf from 'protobufjs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { DoorReply, RefusedRequest } from '../request/door.ts';
-import { type GrpcDoor, openGrpcDoor } from './grpc/grpc-door.ts';
-import { loadProtos, serviceOf } from './grpc/protos.ts';
-import { type HttpDoor, openHttpDoor } from './http/http-door.ts';
+import type { ApiResponse, RejectedRequest } from '../request/door.ts';
+import { type GrpcListener, startGrpcListener } from './grpc/grpc-door.ts';
+import { loadProtos, getServiceDefinition } from './grpc/protos.ts';
+import { type HttpListener, startHttpListener } from './http/http-door.ts';
 
 // Checks that the HTTP and gRPC listeners report each handler error equivalently.
-let http: HttpDoor;
-let grpc: GrpcDoor;
+let http: HttpListener;
+let grpc: GrpcListener;
 let client: Client;
-let answer: DoorReply;
+let nextResponse: ApiResponse;
 
 beforeAll(async () => {
   const common = {
     host: '127.0.0.1',
     port: 0,
-    handle: async () => answer,
-    onRefused: async ({ refusal }: RefusedRequest) => refusal,
+    handle: async () => nextResponse,
+    onRefused: async ({ refusal: rejection }: RejectedRequest) => rejection,
     newRequestId: () => 'r-1',
-    onFault: (fault: unknown) => {
-      throw fault;
+    onFault: (error: unknown) => {
+      throw error;
     },
   };
-  http = await openHttpDoor(common);
-  grpc = await openGrpcDoor({ ...common, isServing: () => true, nowMs: Date.now });
+  http = await startHttpListener(common);
+  grpc = await startGrpcListener({ ...common, isServing: () => true, nowMs: Date.now });
   client = new Client(`127.0.0.1:${grpc.port}`, ChannelCredentials.createInsecure());
 });
 afterAll(async () => {
@@ -46,13 +46,13 @@ const google = protobuf.parse(
 `,
   { keepCase: true },
 ).root;
-const decoded = (type: string, bytes: Uint8Array): Record<string, unknown> => {
+const decodeRpcMessage = (type: string, bytes: Uint8Array): Record<string, unknown> => {
   const message = google.lookupType(`google.rpc.${type}`);
   return message.toObject(message.decode(bytes), { longs: Number });
 };
 
-async function overGrpc(): Promise<ServiceError> {
-  const definition = serviceOf(loadProtos(), 'lockstep.sys.v1.SysService')['Call'];
+async function callGrpc(): Promise<ServiceError> {
+  const definition = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService')['Call'];
   if (definition === undefined) throw new Error('no Call');
   return await new Promise((resolve, reject) => {
     client.makeUnaryRequest(
@@ -60,7 +60,7 @@ async function overGrpc(): Promise<ServiceError> {
       definition.requestSerialize,
       definition.responseDeserialize,
       { operation: 'OPERATION_READ', path: 'x' },
-      (fault) => (fault === null ? reject(new Error('expected the call to fail')) : resolve(fault)),
+      (error) => (error === null ? reject(new Error('expected the call to fail')) : resolve(error)),
     );
   });
 }
@@ -69,20 +69,20 @@ interface Detail {
   readonly type: string;
   readonly fields: Record<string, unknown>;
 }
-function detailsOf(fault: ServiceError): {
+function decodeStatusDetails(error: ServiceError): {
   readonly code: unknown;
   readonly message: unknown;
   readonly details: readonly Detail[];
 } {
-  const [bytes] = fault.metadata.get('grpc-status-details-bin');
+  const [bytes] = error.metadata.get('grpc-status-details-bin');
   if (!Buffer.isBuffer(bytes)) throw new Error('no details');
-  const { code, message, details } = decoded('Status', bytes);
+  const { code, message, details } = decodeRpcMessage('Status', bytes);
   return {
     code,
     message,
     details: (details as { type_url: string; value: Uint8Array }[]).map(({ type_url, value }) => {
       const type = type_url.replace('type.googleapis.com/google.rpc.', '');
-      return { type, fields: decoded(type, value) };
+      return { type, fields: decodeRpcMessage(type, value) };
     }),
   };
 }
@@ -91,16 +91,16 @@ const codes = Object.keys(errorTable) as readonly ErrorCode[];
 
 describe('maps each error code consistently on both transports', () => {
   test.each(codes)('%s', async (code) => {
-    answer = { kind: 'error', code, messages: [`it is ${code}`] };
-    const got = await fetch(`http://127.0.0.1:${http.port}/v1/x`);
-    expect(got.status).toBe(errorTable[code].http);
-    expect(await got.json()).toEqual({ errors: [`it is ${code}`] });
-    expect(got.headers.get('content-type')).toBe('application/json');
-    expect(got.headers.get('x-lockstep-error')).toBe(code);
+    nextResponse = { kind: 'error', code, messages: [`it is ${code}`] };
+    const received = await fetch(`http://127.0.0.1:${http.port}/v1/x`);
+    expect(received.status).toBe(errorTable[code].http);
+    expect(await received.json()).toEqual({ errors: [`it is ${code}`] });
+    expect(received.headers.get('content-type')).toBe('application/json');
+    expect(received.headers.get('x-lockstep-error')).toBe(code);
 
-    const fault = await overGrpc();
-    expect(fault).toMatchObject({ code: status[errorTable[code].grpc], details: `it is ${code}` });
-    expect(detailsOf(fault)).toEqual({
+    const error = await callGrpc();
+    expect(error).toMatchObject({ code: status[errorTable[code].grpc], details: `it is ${code}` });
+    expect(decodeStatusDetails(error)).toEqual({
       code: status[errorTable[code].grpc],
       message: `it is ${code}`,
       details: [
@@ -118,27 +118,27 @@ describe('maps each error code consistently on both transports', () => {
 });
 
 test('reports the retry delay and the invalid field', async () => {
-  answer = { kind: 'error', code: 'rate-limited', messages: ['slow down'], retryAfterSeconds: 1.5, field: 'ttl' };
+  nextResponse = { kind: 'error', code: 'rate-limited', messages: ['slow down'], retryAfterSeconds: 1.5, field: 'ttl' };
   const { headers } = await fetch(`http://127.0.0.1:${http.port}/v1/x`);
   expect([headers.get('retry-after'), headers.get('x-lockstep-field')]).toEqual(['2', 'ttl']);
-  expect(detailsOf(await overGrpc()).details.slice(1)).toEqual([
+  expect(decodeStatusDetails(await callGrpc()).details.slice(1)).toEqual([
     { type: 'RetryInfo', fields: { retry_delay: { seconds: 1, nanos: 500_000_000 } } },
     { type: 'BadRequest', fields: { field_violations: [{ field: 'ttl', description: 'slow down' }] } },
   ]);
 });
 
 test('reports a field name that is invalid in a header over gRPC only', async () => {
-  answer = { kind: 'error', code: 'invalid-input', messages: ['no'], field: 'meta.é\r\nX-Evil: 1' };
-  const { status: got, headers } = await fetch(`http://127.0.0.1:${http.port}/v1/x`);
-  expect([got, headers.get('x-lockstep-field'), headers.get('x-evil')]).toEqual([400, null, null]);
-  expect(detailsOf(await overGrpc()).details[1]?.fields).toMatchObject({
+  nextResponse = { kind: 'error', code: 'invalid-input', messages: ['no'], field: 'meta.é\r\nX-Evil: 1' };
+  const { status: received, headers } = await fetch(`http://127.0.0.1:${http.port}/v1/x`);
+  expect([received, headers.get('x-lockstep-field'), headers.get('x-evil')]).toEqual([400, null, null]);
+  expect(decodeStatusDetails(await callGrpc()).details[1]?.fields).toMatchObject({
     field_violations: [{ field: 'meta.é\r\nX-Evil: 1' }],
   });
 });
 
 test('truncates a message that is too long for the trailers', async () => {
-  answer = { kind: 'error', code: 'invalid-input', messages: ['é'.repeat(5000)] };
-  const { details } = await overGrpc();
+  nextResponse = { kind: 'error', code: 'invalid-input', messages: ['é'.repeat(5000)] };
+  const { details } = await callGrpc();
   expect(details).toMatch(/^é+…$/);
   expect(Buffer.byteLength(details)).toBeLessThan(1100);
 });

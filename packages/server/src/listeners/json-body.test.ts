@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseJsonObject, scanJson } from './json-body.ts';
-import { jsonDepthMax, jsonLooksPerByteMax, jsonTokensMax } from './limits.ts';
+import { jsonDepthMax, jsonReadsPerByteMax, jsonTokensMax } from './limits.ts';
 
-const parsed = (text: string): unknown => parseJsonObject(Buffer.from(text));
-const nested = (depth: number): string => `${'{"a":'.repeat(depth)}1${'}'.repeat(depth)}`;
+const parse = (text: string): unknown => parseJsonObject(Buffer.from(text));
+const buildNested = (depth: number): string => `${'{"a":'.repeat(depth)}1${'}'.repeat(depth)}`;
 
 describe('invalid bodies', () => {
   test.each([
@@ -32,7 +32,7 @@ describe('invalid bodies', () => {
     ['{"n":90071992547409930e-1}', 'has a number that a double cannot hold'],
     [`{"n":0.${'1'.repeat(500)}}`, 'has a number with too many digits'],
   ])('%s: %s', (text, message) => {
-    expect(() => parsed(text)).toThrow(`request body ${message}`);
+    expect(() => parse(text)).toThrow(`request body ${message}`);
   });
 
   test('rejects invalid UTF-8', () => {
@@ -42,9 +42,9 @@ describe('invalid bodies', () => {
   test('a parse error never quotes the body', () => {
     const message = (() => {
       try {
-        parsed('{"password": hunter2}');
-      } catch (fault) {
-        return String(fault) + JSON.stringify(fault);
+        parse('{"password": hunter2}');
+      } catch (error) {
+        return String(error) + JSON.stringify(error);
       }
       return '';
     })();
@@ -61,14 +61,14 @@ describe('numbers round-trip exactly', () => {
     ['-1.50E+3', -1500],
     ['0e999', 0],
     ['-0.0000000000000000', -0],
-  ])('%s', (text, value) => expect(parsed(`{"n":${text}}`)).toEqual({ n: value }));
+  ])('%s', (text, value) => expect(parse(`{"n":${text}}`)).toEqual({ n: value }));
 
   test('accepts every finite double', () => {
     fc.assert(
       fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (n) => {
         // String conversion drops the sign of -0.
         const text = Object.is(n, -0) ? '-0' : String(n);
-        expect(parsed(`{"n":${text}}`)).toEqual({ n });
+        expect(parse(`{"n":${text}}`)).toEqual({ n });
       }),
     );
   });
@@ -76,14 +76,14 @@ describe('numbers round-trip exactly', () => {
 
 describe('bounds', () => {
   test('depth', () => {
-    expect(parsed(nested(jsonDepthMax))).toBeDefined();
-    expect(() => parsed(nested(jsonDepthMax + 1))).toThrow(`nests deeper than ${jsonDepthMax} levels`);
+    expect(parse(buildNested(jsonDepthMax))).toBeDefined();
+    expect(() => parse(buildNested(jsonDepthMax + 1))).toThrow(`nests deeper than ${jsonDepthMax} levels`);
   });
 
   test('values', () => {
     const list = (length: number): string => `{"a":[${Array.from({ length }, () => 1).join(',')}]}`;
-    expect(parsed(list(jsonTokensMax - 3))).toBeDefined();
-    expect(() => parsed(list(jsonTokensMax - 2))).toThrow(`holds more than ${jsonTokensMax} values`);
+    expect(parse(list(jsonTokensMax - 3))).toBeDefined();
+    expect(() => parse(list(jsonTokensMax - 2))).toThrow(`holds more than ${jsonTokensMax} values`);
   });
 
   test.each([
@@ -97,8 +97,8 @@ describe('bounds', () => {
   ])('rejects a megabyte of %s in linear time', (_name, text) => {
     const bytes = Buffer.from(text);
     expect(() => parseJsonObject(bytes)).toThrow('request body');
-    expect(looksAt(bytes)).toBeGreaterThan(jsonDepthMax);
-    expect(looksAt(bytes)).toBeLessThanOrEqual(bytes.length * jsonLooksPerByteMax);
+    expect(countByteReads(bytes)).toBeGreaterThan(jsonDepthMax);
+    expect(countByteReads(bytes)).toBeLessThanOrEqual(bytes.length * jsonReadsPerByteMax);
   });
 
   test('scans arbitrary input in linear time', () => {
@@ -106,7 +106,7 @@ describe('bounds', () => {
     fc.assert(
       fc.property(fc.array(pieces, { maxLength: 400 }), (parts) => {
         const bytes = Buffer.from(parts.join(''));
-        expect(looksAt(bytes)).toBeLessThanOrEqual(bytes.length * jsonLooksPerByteMax);
+        expect(countByteReads(bytes)).toBeLessThanOrEqual(bytes.length * jsonReadsPerByteMax);
       }),
       { numRuns: 2_000 },
     );
@@ -114,18 +114,18 @@ describe('bounds', () => {
 });
 
 /** Returns the number of byte reads in a scan, even if the scan throws. */
-function looksAt(bytes: Buffer): number {
+function countByteReads(bytes: Buffer): number {
   const cost = { byteReads: 0 };
   try {
     scanJson(bytes, cost);
-  } catch (fault) {
-    expect(fault).toBeInstanceOf(LockstepError);
+  } catch (error) {
+    expect(error).toBeInstanceOf(LockstepError);
   }
   return cost.byteReads;
 }
 
 test('accepts harmless constructor and prototype keys', () => {
-  expect(parsed(' {"constructor":"x","prototype":1,"a":{"constructor":{"b":1}}} ')).toEqual({
+  expect(parse(' {"constructor":"x","prototype":1,"a":{"constructor":{"b":1}}} ')).toEqual({
     constructor: 'x',
     prototype: 1,
     a: { constructor: { b: 1 } },
@@ -133,8 +133,8 @@ test('accepts harmless constructor and prototype keys', () => {
 });
 
 test('treats null as an empty object and keeps the last duplicate key', () => {
-  expect(parsed('null')).toEqual({});
-  expect(parsed('{"a":1,"a":2}')).toEqual({ a: 2 });
+  expect(parse('null')).toEqual({});
+  expect(parse('{"a":1,"a":2}')).toEqual({ a: 2 });
 });
 
 test('agrees with JSON.parse on any object that round-trips', () => {
@@ -143,7 +143,7 @@ test('agrees with JSON.parse on any object that round-trips', () => {
       const text = JSON.stringify(value);
       fc.pre(!text.includes('__proto__') && !text.includes('constructor'));
       const unsafe = /(?<![\d.e+-])-?\d{16,}(?![\d.e])/i.test(text);
-      if (!unsafe) expect(parsed(text)).toEqual(JSON.parse(text));
+      if (!unsafe) expect(parse(text)).toEqual(JSON.parse(text));
     }),
     { numRuns: 300 },
   );

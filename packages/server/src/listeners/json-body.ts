@@ -11,26 +11,28 @@ import { jsonDepthMax, jsonTokensMax } from './limits.ts';
  * that a double cannot represent.
  */
 export function parseJsonObject(bytes: Buffer): { readonly [name: string]: unknown } {
-  if (!isUtf8(bytes)) refuse('is not UTF-8');
-  const found = scanJson(bytes, { looks: 0 });
+  if (!isUtf8(bytes)) throwInvalidBody('is not UTF-8');
+  const found = scanJson(bytes, { byteReads: 0 });
   const value = parse(bytes);
   if (value === null) return {};
-  if (!isObject(value)) return refuse('must be a JSON object');
-  if (found.isSuspicious) refuseForbiddenKeys(value);
+  if (!isObject(value)) return throwInvalidBody('must be a JSON object');
+  if (found.isSuspicious) rejectForbiddenKeys(value);
   return value;
 }
 
-function refuse(rule: string): never {
+function throwInvalidBody(rule: string): never {
   throw new LockstepError('invalid-input', `request body ${rule}`);
 }
 
 function parse(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString('utf8'));
-  } catch (fault) {
+  } catch (error) {
     // The parser's message quotes the body, which may contain a secret. Report only the position and drop the cause.
-    const position = fault instanceof Error ? / at position (\d+)/.exec(fault.message)?.[1] : undefined;
-    return refuse(position === undefined ? 'is not valid JSON' : `is not valid JSON (at character ${position})`);
+    const position = error instanceof Error ? / at position (\d+)/.exec(error.message)?.[1] : undefined;
+    return throwInvalidBody(
+      position === undefined ? 'is not valid JSON' : `is not valid JSON (at character ${position})`,
+    );
   }
 }
 
@@ -38,15 +40,15 @@ const quote = 0x22;
 const backslash = 0x5c;
 
 /** Machine-independent cost of a JSON scan, counted in byte reads. */
-export interface ScanCost {
-  looks: number;
+export interface JsonScanCost {
+  byteReads: number;
 }
 
 /**
  * Enforces the depth and token limits, validates numbers, and reports whether any string could be a prototype-polluting
  * key. Reads each byte at most `jsonReadsPerByteMax` times.
  */
-export function scanJson(bytes: Buffer, cost: ScanCost): { readonly isSuspicious: boolean } {
+export function scanJson(bytes: Buffer, cost: JsonScanCost): { readonly isSuspicious: boolean } {
   let depth = 0;
   let tokens = 0;
   let isSuspicious = false;
@@ -54,48 +56,48 @@ export function scanJson(bytes: Buffer, cost: ScanCost): { readonly isSuspicious
   let at = 0;
   while (at < bytes.length) {
     const byte = bytes[at] ?? 0;
-    cost.looks += 1;
+    cost.byteReads += 1;
     if (byte === quote) {
-      const end = endOfString(bytes, at + 1, cost);
+      const end = findStringEnd(bytes, at + 1, cost);
       isSuspicious ||= mayBeForbiddenKey(bytes, { start: at + 1, end, hasEscapes });
       at = end + 1;
       tokens += 1;
     } else if (byte === 0x7b || byte === 0x5b) {
       depth += 1;
       tokens += 1;
-      if (depth > jsonDepthMax) refuse(`nests deeper than ${jsonDepthMax} levels`);
+      if (depth > jsonDepthMax) throwInvalidBody(`nests deeper than ${jsonDepthMax} levels`);
       at += 1;
     } else if (byte === 0x7d || byte === 0x5d) {
       depth -= 1;
       at += 1;
     } else if (byte <= 0x20 || byte === 0x2c || byte === 0x3a) at += 1;
     else {
-      const end = endOfWord(bytes, at);
-      cost.looks += end - at;
+      const end = findLiteralEnd(bytes, at);
+      cost.byteReads += end - at;
       if (byte === 0x2d || (byte >= 0x30 && byte <= 0x39)) checkNumber(bytes, at, end);
       at = end;
       tokens += 1;
     }
-    if (tokens > jsonTokensMax) refuse(`holds more than ${jsonTokensMax} values`);
+    if (tokens > jsonTokensMax) throwInvalidBody(`holds more than ${jsonTokensMax} values`);
   }
   return { isSuspicious };
 }
 
-function endOfString(bytes: Buffer, start: number, cost: ScanCost): number {
+function findStringEnd(bytes: Buffer, start: number, cost: JsonScanCost): number {
   for (let at = start; ; at++) {
     const found = bytes.indexOf(quote, at);
     const end = found < 0 ? bytes.length : found;
-    cost.looks += end - at;
+    cost.byteReads += end - at;
     if (found < 0) return end;
     let escapes = 0;
     while (bytes[end - 1 - escapes] === backslash && end - 1 - escapes >= start) escapes += 1;
-    cost.looks += escapes + 1;
+    cost.byteReads += escapes + 1;
     if (escapes % 2 === 0) return end;
     at = end;
   }
 }
 
-function endOfWord(bytes: Buffer, start: number): number {
+function findLiteralEnd(bytes: Buffer, start: number): number {
   let at = start + 1;
   while (at < bytes.length) {
     const byte = bytes[at] ?? 0;
@@ -115,16 +117,16 @@ const digitsMax = 400;
 function checkNumber(bytes: Buffer, start: number, end: number): void {
   const digits = bytes.subarray(start, end);
   if (digits.length <= digitsAlwaysExact && !digits.includes(0x65) && !digits.includes(0x45)) return;
-  if (digits.length > digitsMax) refuse('has a number with too many digits');
+  if (digits.length > digitsMax) throwInvalidBody('has a number with too many digits');
   const text = digits.toString('latin1');
-  const sent = decimalOf(text);
+  const sent = normalizeDecimal(text);
   // Malformed numbers are left for the parser to reject.
-  if (sent !== undefined && sent !== decimalOf(String(Number(text))))
-    refuse('has a number that a double cannot hold; send it as a string');
+  if (sent !== undefined && sent !== normalizeDecimal(String(Number(text))))
+    throwInvalidBody('has a number that a double cannot hold; send it as a string');
 }
 
 /** Returns a number's canonical form (significant digits and exponent), or undefined if it is malformed. */
-function decimalOf(text: string): string | undefined {
+function normalizeDecimal(text: string): string | undefined {
   const [, whole = '', fraction = '', exponent = '0'] = /^-?(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(text) ?? [];
   if (whole === '') return undefined;
   const digits = (whole + fraction).replace(/^0+/, '');
@@ -132,29 +134,30 @@ function decimalOf(text: string): string | undefined {
   return `${digits.replace(/0+$/, '')}e${Number(exponent) - fraction.length + digits.length}`;
 }
 
-const forbidden = '__proto__';
-const suspicious = 'constructor';
+const protoKey = '__proto__';
+const constructorKey = 'constructor';
 
 function mayBeForbiddenKey(
   bytes: Buffer,
   { start, end, hasEscapes }: { readonly start: number; readonly end: number; readonly hasEscapes: boolean },
 ): boolean {
   const length = end - start;
-  if (length < forbidden.length) return false;
-  if (length === forbidden.length && bytes[start] === 0x5f) return bytes.toString('latin1', start, end) === forbidden;
-  if (length === suspicious.length && bytes[start] === 0x63) return bytes.toString('latin1', start, end) === suspicious;
+  if (length < protoKey.length) return false;
+  if (length === protoKey.length && bytes[start] === 0x5f) return bytes.toString('latin1', start, end) === protoKey;
+  if (length === constructorKey.length && bytes[start] === 0x63)
+    return bytes.toString('latin1', start, end) === constructorKey;
   // Every character could be written as \u00XX: six bytes.
-  return hasEscapes && length <= suspicious.length * 6 && bytes.subarray(start, end).includes(backslash);
+  return hasEscapes && length <= constructorKey.length * 6 && bytes.subarray(start, end).includes(backslash);
 }
 
 /** Rejects the keys used for prototype pollution, `__proto__` and `constructor.prototype`, at any depth. */
-function refuseForbiddenKeys(value: unknown): void {
-  if (Array.isArray(value)) for (const element of value) refuseForbiddenKeys(element);
+function rejectForbiddenKeys(value: unknown): void {
+  if (Array.isArray(value)) for (const element of value) rejectForbiddenKeys(element);
   if (!isObject(value)) return;
   for (const [key, member] of Object.entries(value)) {
-    if (key === forbidden) refuse('has the forbidden key "__proto__"');
-    if (key === suspicious && isObject(member) && Object.hasOwn(member, 'prototype'))
-      refuse('has the forbidden key "constructor.prototype"');
-    refuseForbiddenKeys(member);
+    if (key === protoKey) throwInvalidBody('has the forbidden key "__proto__"');
+    if (key === constructorKey && isObject(member) && Object.hasOwn(member, 'prototype'))
+      throwInvalidBody('has the forbidden key "constructor.prototype"');
+    rejectForbiddenKeys(member);
   }
 }

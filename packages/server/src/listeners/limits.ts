@@ -6,28 +6,28 @@ const MiB = 1024 * KiB;
 /** Maximum HTTP or gRPC request body size: a 1 MiB KV value plus 50% for escapes and whitespace. */
 export const bodyBytesMax: number = 1.5 * MiB;
 /** Maximum body size without a valid token: twice what a login, unseal or join request needs. */
-export const strangerBodyBytesMax: number = 64 * KiB;
+export const unauthenticatedBodyBytesMax: number = 64 * KiB;
 /**
  * Maximum memory for authenticated requests in flight per listener, sized for a few hundred busy clients with large
  * bodies.
  */
-export const heldBytesMax: number = 256 * MiB;
+export const inFlightBytesMax: number = 256 * MiB;
 /** Estimated memory of a request in flight besides its body: headers and objects in Node and grpc-js. */
-export const requestBytes: number = 16 * KiB;
+export const requestOverheadBytes: number = 16 * KiB;
 /**
  * Maximum memory for unauthenticated requests in flight. Beyond it, the unauthenticated connection that uses the most
  * is closed.
  */
-export const strangerHeldBytesMax: number = 32 * MiB;
+export const unauthenticatedInFlightBytesMax: number = 32 * MiB;
 /**
  * Maximum bytes discarded from a rejected body so that the client can read the error. Beyond it, the connection is
  * closed.
  */
 export const bodyDrainBytesMax: number = 16 * MiB;
 /** Number of chunks or frames allowed for a body of any size. Each costs about 4 µs. */
-export const bodyPiecesMax: number = 2 * KiB;
+export const bodyChunksMax: number = 2 * KiB;
 /** Body bytes required for each chunk beyond `bodyChunksMax`. */
-export const pieceBytesMin = 64;
+export const bytesPerExtraChunk = 64;
 /** Maximum total header size. Service meshes send 20 KiB or more, which exceeds Node's default of 16 KiB. */
 export const headerBytesMax: number = 64 * KiB;
 /** Maximum size of the request target (path and query), as in most servers and proxies. */
@@ -50,7 +50,7 @@ export const jsonDepthMax = 64;
 export const jsonTokensMax: number = 32 * KiB;
 
 /** Maximum number of times the JSON scan reads each byte, which keeps its cost linear. Enforced by tests. */
-export const jsonLooksPerByteMax = 3;
+export const jsonReadsPerByteMax = 3;
 
 /** Cap on client timeouts. It is below `socketIdleMs`, so that the socket is still open for the response. */
 export const deadlineMsMax = 90_000;
@@ -70,7 +70,7 @@ export const socketIdleMs = 120_000;
  * Timeout for responding to an upload. A snapshot of tens of gigabytes must first be verified, replicated and
  * installed.
  */
-export const uploadAnswerMs: number = 30 * 60_000;
+export const uploadResponseTimeoutMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
 /** Interval between Node's checks for timed-out requests. */
 export const connectionsCheckMs = 1_000;
@@ -80,7 +80,7 @@ export const connectionsMax = 4_096;
  * Maximum unauthenticated connections per listener (health checks, logins, CRL downloads). Beyond it, the longest idle
  * one is closed.
  */
-export const strangerConnectionsMax = 1_024;
+export const unauthenticatedConnectionsMax = 1_024;
 /** Maximum requests per connection, so that clients rebalance after nodes join or leave. */
 export const requestsPerConnectionMax = 100_000;
 /** Time that a closing listener waits for requests in flight. The rest of `stopMsMax` is for closing the node. */
@@ -110,12 +110,12 @@ export const healthWatchMs = 500;
 /** Maximum size of a gRPC status message. Trailers must fit in the 16 KiB of headers that clients accept. */
 export const statusMessageBytesMax: number = 1 * KiB;
 /** Maximum number of CA certificates read from a client's chain. Real chains are shorter. */
-export const authoritiesShownMax = 8;
+export const clientIntermediatesMax = 8;
 
 /** Maximum WebSocket message size from an event subscriber, which only needs to respond to pings. */
 export const subscriberMessageBytesMax = 1_024;
 /** Maximum bytes of events buffered for one client. Further events are read from the state as the client catches up. */
-export const eventBytesWaitingMax: number = 64 * KiB;
+export const eventBufferBytesMax: number = 64 * KiB;
 /** Time after which a subscriber that does not read is disconnected. It can resume from its last position. */
 export const slowSubscriberMs = 30_000;
 /** Interval between pings to subscribers. A WebSocket that has not responded by the next ping is closed. */

@@ -1,16 +1,16 @@
 import vault from 'node-vault';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { DoorReply, DoorRequest } from '../request/door.ts';
-import { type HttpDoor, openHttpDoor } from './http/http-door.ts';
+import type { ApiResponse, ApiRequest } from '../request/door.ts';
+import { type HttpListener, startHttpListener } from './http/http-door.ts';
 import { testCertificate } from './test-certificate.fixture.ts';
 
 // Tests the node-vault client against the HTTP listener over TLS, with a stub handler that stores one secret.
-let door: HttpDoor;
+let listener: HttpListener;
 let client: vault.client;
-let kept: { readonly [name: string]: unknown } | undefined;
+let stored: { readonly [name: string]: unknown } | undefined;
 
-async function handle(request: DoorRequest): Promise<DoorReply> {
-  const reply = (data?: object): DoorReply => ({
+async function handle(request: ApiRequest): Promise<ApiResponse> {
+  const reply = (data?: object): ApiResponse => ({
     kind: 'reply',
     requestId: request.requestId,
     reply: data === undefined ? {} : { data: JSON.parse(JSON.stringify(data)) },
@@ -24,37 +24,37 @@ async function handle(request: DoorRequest): Promise<DoorReply> {
   switch (request.operation) {
     case 'write':
     case 'patch':
-      kept = { ...kept, ...request.data };
+      stored = { ...stored, ...request.data };
       return reply();
     case 'delete':
-      kept = undefined;
+      stored = undefined;
       return reply();
     case 'list':
     case 'scan':
-      return reply({ keys: kept === undefined ? [] : ['a'] });
+      return reply({ keys: stored === undefined ? [] : ['a'] });
     case 'read':
-      return reply(kept);
+      return reply(stored);
   }
 }
 
 beforeAll(async () => {
-  door = await openHttpDoor({
+  listener = await startHttpListener({
     host: '127.0.0.1',
     port: 0,
     tls: testCertificate,
     handle,
-    onRefused: async ({ refusal }) => refusal,
-    onFault: (fault) => {
-      throw fault;
+    onRefused: async ({ refusal: rejection }) => rejection,
+    onFault: (error) => {
+      throw error;
     },
   });
   client = vault({
-    endpoint: `https://127.0.0.1:${door.port}`,
+    endpoint: `https://127.0.0.1:${listener.port}`,
     token: 'hvs.root',
     requestOptions: { ca: testCertificate.cert },
   });
 });
-afterAll(() => door.close());
+afterAll(() => listener.close());
 
 test('writes, reads, lists and deletes', async () => {
   await client.write('secret/a', { value: 'x' });
@@ -77,10 +77,10 @@ test('reads top-level mount data and the seal status', async () => {
 });
 
 test('receives error messages', async () => {
-  const stranger = vault({
-    endpoint: `https://127.0.0.1:${door.port}`,
+  const unauthorizedClient = vault({
+    endpoint: `https://127.0.0.1:${listener.port}`,
     token: 'hvs.other',
     requestOptions: { ca: testCertificate.cert },
   });
-  await expect(stranger.read('secret/a')).rejects.toThrow('permission denied');
+  await expect(unauthorizedClient.read('secret/a')).rejects.toThrow('permission denied');
 });

@@ -1,17 +1,17 @@
-import { bodyPiecesMax, pieceBytesMin } from './limits.ts';
+import { bodyChunksMax, bytesPerExtraChunk } from './limits.ts';
 
 /**
  * Counts the chunks of a request body. Each has a fixed CPU cost, so millions of one-byte chunks would block a node for
  * seconds.
  */
-export class Pieces {
+export class ChunkCounter {
   #count = 0;
   #bytes = 0;
 
   /** Counts the next chunk and returns whether the body has too many chunks for its size. */
-  areTooMany(next: Uint8Array): boolean {
+  exceedsLimit(next: Uint8Array): boolean {
     this.#count += 1;
     this.#bytes += next.length;
-    return this.#count > bodyPiecesMax + this.#bytes / pieceBytesMin;
+    return this.#count > bodyChunksMax + this.#bytes / bytesPerExtraChunk;
   }
 }

@@ -11,8 +11,8 @@ export function parseQuery(query: string): { readonly [name: string]: string | r
   for (const pair of pairs) {
     if (pair === '') continue;
     const at = pair.indexOf('=');
-    const name = decoded(at < 0 ? pair : pair.slice(0, at));
-    const value = at < 0 ? '' : decoded(pair.slice(at + 1));
+    const name = decodeComponent(at < 0 ? pair : pair.slice(0, at));
+    const value = at < 0 ? '' : decodeComponent(pair.slice(at + 1));
     if (name === '__proto__') throw new LockstepError('invalid-input', 'query has the forbidden parameter "__proto__"');
     const before = Object.hasOwn(parameters, name) ? parameters[name] : undefined;
     if (before === undefined) parameters[name] = value;
@@ -22,7 +22,7 @@ export function parseQuery(query: string): { readonly [name: string]: string | r
   return parameters;
 }
 
-function decoded(text: string): string {
+function decodeComponent(text: string): string {
   try {
     return decodeURIComponent(text.replaceAll('+', ' '));
   } catch (cause) {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { segmentBytesMax } from './limits.ts';
-import { checkedPath, pathOfTarget } from './request-path.ts';
+import { normalizeRequestPath, parseRequestPath } from './request-path.ts';
 import { pathBytesMax, segmentsMax } from '../limits.ts';
 
 describe('rejects ambiguous paths', () => {
@@ -31,7 +31,7 @@ describe('rejects ambiguous paths', () => {
     ['/v1/kv/%ed%a0%80', 'path has an invalid percent-encoding or is not UTF-8'],
     ['/v1/kv/e%cc%81', 'path must be Unicode in normal form C'],
   ])('%s: %s', (target, message) => {
-    expect(() => pathOfTarget(target)).toThrow(message);
+    expect(() => parseRequestPath(target)).toThrow(message);
   });
 });
 
@@ -47,26 +47,32 @@ test.each([
   ['/v1/kv/data/100%25', 'kv/data/100%'],
   ['/v1/', ''],
 ])('parses %s as %s', (target, path) => {
-  expect(pathOfTarget(target)).toBe(path);
+  expect(parseRequestPath(target)).toBe(path);
 });
 
 test.each(['/', '/v1', '/v2/x', '/ui/', '//v1/x'])('%s is outside /v1/', (target) => {
-  expect(pathOfTarget(target)).toBeUndefined();
+  expect(parseRequestPath(target)).toBeUndefined();
 });
 
 describe('accepts each length at its limit and rejects one more', () => {
   test('segments', () => {
-    expect(checkedPath('a/'.repeat(segmentsMax))).toHaveLength(segmentsMax * 2 - 1);
-    expect(() => checkedPath('a/'.repeat(segmentsMax + 1))).toThrow(`path has more than ${segmentsMax} segments`);
+    expect(normalizeRequestPath('a/'.repeat(segmentsMax))).toHaveLength(segmentsMax * 2 - 1);
+    expect(() => normalizeRequestPath('a/'.repeat(segmentsMax + 1))).toThrow(
+      `path has more than ${segmentsMax} segments`,
+    );
   });
   test('segment size', () => {
-    expect(checkedPath('é'.repeat(segmentBytesMax / 2))).toHaveLength(segmentBytesMax / 2);
-    expect(() => checkedPath(`${'é'.repeat(segmentBytesMax / 2)}a`)).toThrow(`longer than ${segmentBytesMax} bytes`);
+    expect(normalizeRequestPath('é'.repeat(segmentBytesMax / 2))).toHaveLength(segmentBytesMax / 2);
+    expect(() => normalizeRequestPath(`${'é'.repeat(segmentBytesMax / 2)}a`)).toThrow(
+      `longer than ${segmentBytesMax} bytes`,
+    );
   });
   test('path size', () => {
     const long = `${`${'a'.repeat(500)}/`.repeat(8)}`;
     const rest = pathBytesMax - long.length;
-    expect(checkedPath(long + 'b'.repeat(rest))).toHaveLength(pathBytesMax);
-    expect(() => checkedPath(long + 'b'.repeat(rest + 1))).toThrow(`path is longer than ${pathBytesMax} bytes`);
+    expect(normalizeRequestPath(long + 'b'.repeat(rest))).toHaveLength(pathBytesMax);
+    expect(() => normalizeRequestPath(long + 'b'.repeat(rest + 1))).toThrow(
+      `path is longer than ${pathBytesMax} bytes`,
+    );
   });
 });

@@ -8,14 +8,14 @@ import { pathBytesMax, segmentsMax } from '../limits.ts';
  *
  * @param target - The raw request target. A URL object would resolve dot segments before they could be rejected.
  */
-export function pathOfTarget(target: string): string | undefined {
+export function parseRequestPath(target: string): string | undefined {
   if (!target.startsWith('/v1/')) return undefined;
   const query = target.indexOf('?');
   const raw = query < 0 ? target.slice(4) : target.slice(4, query);
-  return checkedPath(raw.includes('%') ? decoded(raw) : raw);
+  return normalizeRequestPath(raw.includes('%') ? decodePath(raw) : raw);
 }
 
-function decoded(raw: string): string {
+function decodePath(raw: string): string {
   try {
     return decodeURIComponent(raw);
   } catch (cause) {
@@ -29,27 +29,27 @@ function decoded(raw: string): string {
  * @throws {LockstepError} `invalid-input` if the path is too long or ambiguous: dot segments in any encoding,
  * backslashes, control characters, or text that is not in Unicode NFC.
  */
-export function checkedPath(path: string): string {
-  if (path.includes('\\')) refuse('contains a backslash');
+export function normalizeRequestPath(path: string): string {
+  if (path.includes('\\')) throwInvalidPath('contains a backslash');
   // Fast path: nearly all paths are printable ASCII.
   if (!/^[ -~]*$/.test(path)) checkCharacters(path);
-  if (Buffer.byteLength(path) > pathBytesMax) refuse(`is longer than ${pathBytesMax} bytes`);
+  if (Buffer.byteLength(path) > pathBytesMax) throwInvalidPath(`is longer than ${pathBytesMax} bytes`);
   const segments = path.split('/').filter((segment) => segment !== '');
-  if (segments.length > segmentsMax) refuse(`has more than ${segmentsMax} segments`);
+  if (segments.length > segmentsMax) throwInvalidPath(`has more than ${segmentsMax} segments`);
   for (const segment of segments) {
-    if (isDotSegment(segment)) refuse('contains relative segments');
+    if (isDotSegment(segment)) throwInvalidPath('contains relative segments');
     if (segment.length * 3 > segmentBytesMax && Buffer.byteLength(segment) > segmentBytesMax)
-      refuse(`has a segment longer than ${segmentBytesMax} bytes`);
+      throwInvalidPath(`has a segment longer than ${segmentBytesMax} bytes`);
   }
   return segments.join('/');
 }
 
 function checkCharacters(path: string): void {
   // oxlint-disable-next-line no-control-regex -- refusing them is the purpose.
-  if (/[\u0000-\u001f\u007f-\u009f]/.test(path)) refuse('contains a control character');
+  if (/[\u0000-\u001f\u007f-\u009f]/.test(path)) throwInvalidPath('contains a control character');
   // Like Vault, reject invisible and bidirectional control characters, which let one name impersonate another.
-  if (/[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u.test(path)) refuse('contains a character that can not be printed');
-  if (!path.isWellFormed() || path !== path.normalize('NFC')) refuse('must be Unicode in normal form C');
+  if (/[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u.test(path)) throwInvalidPath('contains a character that can not be printed');
+  if (!path.isWellFormed() || path !== path.normalize('NFC')) throwInvalidPath('must be Unicode in normal form C');
 }
 
 /**
@@ -60,6 +60,6 @@ function isDotSegment(segment: string): boolean {
   return (first === 0x2e || first === 0x25) && /^(?:\.|%(?:25)*2e){1,2}(?:;.*|%(?:25)*3b.*)?$/i.test(segment);
 }
 
-function refuse(rule: string): never {
+function throwInvalidPath(rule: string): never {
   throw new LockstepError('invalid-input', `path ${rule}`);
 }

@@ -3,37 +3,37 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import { afterEach, describe, expect, test } from 'vitest';
-import { type GrpcDoor, openGrpcDoor } from './grpc/grpc-door.ts';
-import { type HttpDoor, openHttpDoor } from './http/http-door.ts';
+import { type GrpcListener, startGrpcListener } from './grpc/grpc-door.ts';
+import { type HttpListener, startHttpListener } from './http/http-door.ts';
 import {
-  bodyPiecesMax,
+  bodyChunksMax,
   healthWatchesMax,
-  requestBytes,
-  strangerBodyBytesMax,
-  strangerConnectionsMax,
-  strangerHeldBytesMax,
+  requestOverheadBytes,
+  unauthenticatedBodyBytesMax,
+  unauthenticatedConnectionsMax,
+  unauthenticatedInFlightBytesMax,
 } from './limits.ts';
 import { testCertificate } from './test-certificate.fixture.ts';
-import type { Callers } from './visitors.ts';
+import type { TokenChecker } from './visitors.ts';
 
-const opened: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
-  for (const close of opened.splice(0).toReversed()) await close();
+  for (const close of cleanups.splice(0).toReversed()) await close();
 });
 
 /** A generous timeout for busy machines. */
-const patience = { timeout: 10_000 };
+const pollOptions = { timeout: 10_000 };
 
-const callers: Callers = {
+const callers: TokenChecker = {
   isAlive: (token) => token.revealText() === 'alive',
   catchUp: () => Promise.resolve(),
 };
-const common: Omit<Parameters<typeof openHttpDoor>[0], 'limits'> = {
+const common: Omit<Parameters<typeof startHttpListener>[0], 'limits'> = {
   host: '127.0.0.1',
   port: 0,
   callers,
-  onFault: (fault) => expect.unreachable(String(fault)),
-  onRefused: async ({ refusal }) => refusal,
+  onFault: (error) => expect.unreachable(String(error)),
+  onRefused: async ({ refusal: rejection }) => rejection,
   handle: async ({ requestId, data }) => ({
     kind: 'reply',
     requestId,
@@ -41,21 +41,26 @@ const common: Omit<Parameters<typeof openHttpDoor>[0], 'limits'> = {
   }),
 };
 
-async function httpDoor(options: Partial<Parameters<typeof openHttpDoor>[0]> = {}): Promise<HttpDoor> {
-  const door = await openHttpDoor({ ...common, ...options });
-  opened.push(() => door.close());
-  return door;
+async function startHttp(options: Partial<Parameters<typeof startHttpListener>[0]> = {}): Promise<HttpListener> {
+  const listener = await startHttpListener({ ...common, ...options });
+  cleanups.push(() => listener.close());
+  return listener;
 }
 
-async function grpcDoor(strangersMax = strangerConnectionsMax): Promise<GrpcDoor> {
-  const door = await openGrpcDoor({ ...common, strangersMax, isServing: () => true, nowMs: () => Date.now() });
-  opened.push(() => door.close());
-  return door;
+async function startGrpc(unauthenticatedMax = unauthenticatedConnectionsMax): Promise<GrpcListener> {
+  const listener = await startGrpcListener({
+    ...common,
+    unauthenticatedMax,
+    isServing: () => true,
+    nowMs: () => Date.now(),
+  });
+  cleanups.push(() => listener.close());
+  return listener;
 }
 
 async function open(port: number): Promise<Socket> {
   const socket = connect(port, '127.0.0.1').on('error', () => undefined);
-  opened.push(() => socket.destroy());
+  cleanups.push(() => socket.destroy());
   await new Promise((resolve) => socket.once('connect', resolve).once('close', resolve));
   return socket;
 }
@@ -80,68 +85,72 @@ describe('unauthenticated HTTP clients', () => {
   test.each([undefined, testCertificate])(
     'evicts idle connections at the limit and keeps authenticated ones',
     async (tls) => {
-      const { port } = await httpDoor({ limits: { strangersMax: 3 }, tls });
-      const come = async (): Promise<Socket> => {
+      const { port } = await startHttp({ limits: { unauthenticatedMax: 3 }, tls });
+      const connectClient = async (): Promise<Socket> => {
         const socket = await open(port);
         if (tls === undefined) return socket;
         const secured = connectTls({ socket, ca: tls.cert, host: '127.0.0.1' }).on('error', () => undefined);
         await new Promise((resolve) => secured.once('secureConnect', resolve));
         return secured;
       };
-      const known = await come();
+      const known = await connectClient();
       expect(await send(known, get('alive'))).toBe('200');
-      const silent = [await come(), await come(), await come()];
-      const next = await come();
+      const silent = [await connectClient(), await connectClient(), await connectClient()];
+      const next = await connectClient();
       expect(await send(next, get('dead'))).toBe('200');
       for (const socket of silent) socket.resume();
-      await expect.poll(() => silent.map(({ closed }) => closed), patience).toEqual([true, false, false]);
+      await expect.poll(() => silent.map(({ closed }) => closed), pollOptions).toEqual([true, false, false]);
       expect(await send(known, get())).toBe('200');
     },
   );
 
   test('closes a connection that pipelines thousands of requests, without affecting others', async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
-    opened.push(resolve);
+    cleanups.push(resolve);
     const handle: typeof common.handle = async (request) => {
       if (request.path === 'slow') await promise;
       return await common.handle(request);
     };
-    const { port } = await httpDoor({ handle });
+    const { port } = await startHttp({ handle });
     const greedy = (await open(port)).resume();
-    greedy.write('GET /v1/slow HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(strangerHeldBytesMax / requestBytes + 1));
-    await expect.poll(() => greedy.closed, patience).toBe(true);
+    greedy.write(
+      'GET /v1/slow HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(unauthenticatedInFlightBytesMax / requestOverheadBytes + 1),
+    );
+    await expect.poll(() => greedy.closed, pollOptions).toBe(true);
     expect(await send(await open(port), get())).toBe('200');
   });
 
   test('requires a valid token for a large body', async () => {
-    const { port } = await httpDoor();
-    expect(await send(await open(port), post(strangerBodyBytesMax - 100))).toBe('200');
-    expect(await send(await open(port), post(strangerBodyBytesMax))).toBe('413');
-    expect(await send(await open(port), post(strangerBodyBytesMax, 'dead'))).toBe('403');
-    expect(await send(await open(port), post(strangerBodyBytesMax, 'alive'))).toBe('200');
+    const { port } = await startHttp();
+    expect(await send(await open(port), post(unauthenticatedBodyBytesMax - 100))).toBe('200');
+    expect(await send(await open(port), post(unauthenticatedBodyBytesMax))).toBe('413');
+    expect(await send(await open(port), post(unauthenticatedBodyBytesMax, 'dead'))).toBe('403');
+    expect(await send(await open(port), post(unauthenticatedBodyBytesMax, 'alive'))).toBe('200');
   });
 
   test('closes a connection that sends too many tiny chunks, even after rejecting the request', async () => {
-    const { port } = await httpDoor();
+    const { port } = await startHttp();
     const head = 'POST /v1/a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n';
-    const crumbs = (count: number): string => `\r\n2\r\n{}\r\n${'1\r\n \r\n'.repeat(count)}0\r\n\r\n`;
-    expect(await send(await open(port), head + crumbs(bodyPiecesMax - 1))).toBe('200');
-    expect(await send(await open(port), head + crumbs(1.1 * bodyPiecesMax))).toBe('closed');
+    const buildTinyChunks = (count: number): string => `\r\n2\r\n{}\r\n${'1\r\n \r\n'.repeat(count)}0\r\n\r\n`;
+    expect(await send(await open(port), head + buildTinyChunks(bodyChunksMax - 1))).toBe('200');
+    expect(await send(await open(port), head + buildTinyChunks(1.1 * bodyChunksMax))).toBe('closed');
     const refused = await open(port);
-    expect(await send(refused, `${head}X-Vault-MFA: x\r\n${crumbs(1.1 * bodyPiecesMax)}`)).toMatch(/400|closed/);
-    await expect.poll(() => refused.resume().closed, patience).toBe(true);
+    expect(await send(refused, `${head}X-Vault-MFA: x\r\n${buildTinyChunks(1.1 * bodyChunksMax)}`)).toMatch(
+      /400|closed/,
+    );
+    await expect.poll(() => refused.resume().closed, pollOptions).toBe(true);
   });
 
   test('catches up to verify a new token, and returns the error if that fails', async () => {
     let known = '';
-    const isAlive: Callers['isAlive'] = (token) => token.revealText() === known;
+    const isAlive: TokenChecker['isAlive'] = (token) => token.revealText() === known;
     const catchUp = async (): Promise<void> => void (known = 'new');
-    const late = await httpDoor({ callers: { isAlive, catchUp } });
-    expect(await send(await open(late.port), post(strangerBodyBytesMax, 'new'))).toBe('200');
-    const sealed = await httpDoor({
+    const late = await startHttp({ callers: { isAlive, catchUp } });
+    expect(await send(await open(late.port), post(unauthenticatedBodyBytesMax, 'new'))).toBe('200');
+    const sealed = await startHttp({
       callers: { isAlive: () => false, catchUp: () => Promise.reject(new LockstepError('sealed', 'Vault is sealed')) },
     });
-    expect(await send(await open(sealed.port), post(strangerBodyBytesMax, 'alive'))).toBe('503');
+    expect(await send(await open(sealed.port), post(unauthenticatedBodyBytesMax, 'alive'))).toBe('503');
   });
 });
 
@@ -153,16 +162,16 @@ describe('unauthenticated gRPC clients', () => {
     te: 'trailers',
   };
   const session = (port: number): ClientHttp2Session => {
-    const made = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => undefined);
-    opened.push(() => made.destroy());
-    return made;
+    const created = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => undefined);
+    cleanups.push(() => created.destroy());
+    return created;
   };
   /** Sends an incomplete message and resolves with the resulting gRPC status. */
   const begin = (on: ClientHttp2Session, bytes: number, token?: string, flag = 0): Promise<string> =>
     new Promise((resolve) => {
       const stream = on.request({ ...headers, ...(token === undefined ? {} : { 'x-vault-token': token }) });
       stream.on('error', () => undefined);
-      stream.on('response', (got) => resolve(String(got['grpc-status'])));
+      stream.on('response', (received) => resolve(String(received['grpc-status'])));
       stream.on('close', () => resolve('closed'));
       const length = Buffer.alloc(5);
       length[0] = flag;
@@ -171,67 +180,67 @@ describe('unauthenticated gRPC clients', () => {
     });
 
   test('closes the largest consumer when incomplete messages exceed the memory limit', async () => {
-    const { port } = await grpcDoor();
+    const { port } = await startGrpc();
     const greedy = session(port);
     const modest = session(port);
     void begin(modest, 100);
-    const each = strangerBodyBytesMax - 100;
+    const each = unauthenticatedBodyBytesMax - 100;
     const closed = new Promise((resolve) => greedy.once('close', resolve));
     // A connection allows at most 128 concurrent streams.
     const others = Array.from({ length: 5 }, () => session(port));
-    for (let held = 0; held < strangerHeldBytesMax; held += each)
+    for (let held = 0; held < unauthenticatedInFlightBytesMax; held += each)
       void begin(held < 128 * each ? greedy : (others[Math.floor(held / each / 128)] ?? greedy), each);
     await closed;
     expect(modest.closed).toBe(false);
   });
 
   test('requires a valid token for a large message and rejects a compressed one', async () => {
-    const { port } = await grpcDoor();
-    expect(await begin(session(port), strangerBodyBytesMax + 1)).toBe('8');
-    expect(await begin(session(port), strangerBodyBytesMax + 1, 'dead')).toBe('7');
+    const { port } = await startGrpc();
+    expect(await begin(session(port), unauthenticatedBodyBytesMax + 1)).toBe('8');
+    expect(await begin(session(port), unauthenticatedBodyBytesMax + 1, 'dead')).toBe('7');
     expect(await begin(session(port), 10, 'alive', 1)).toBe('12');
   });
 
   test('closes a connection that sends too many tiny frames', async () => {
-    const { port } = await grpcDoor();
-    const crumbling = session(port);
-    const stream = crumbling.request(headers).on('error', () => undefined);
+    const { port } = await startGrpc();
+    const fragmenting = session(port);
+    const stream = fragmenting.request(headers).on('error', () => undefined);
     stream.write(Buffer.from([0, 0, 0, 255, 255]));
     // Write sequentially, because queued writes are merged into one frame.
-    const sendMore = (): void => void (crumbling.destroyed || stream.write(Buffer.alloc(1), sendMore));
+    const sendMore = (): void => void (fragmenting.destroyed || stream.write(Buffer.alloc(1), sendMore));
     sendMore();
-    await new Promise((resolve) => crumbling.once('close', resolve));
-    expect(await begin(session(port), strangerBodyBytesMax + 1)).toBe('8');
+    await new Promise((resolve) => fragmenting.once('close', resolve));
+    expect(await begin(session(port), unauthenticatedBodyBytesMax + 1)).toBe('8');
   });
 
   test('limits the number of connections', async () => {
-    const { port } = await grpcDoor(2);
+    const { port } = await startGrpc(2);
     const first = (await open(port)).resume();
     await open(port);
     await open(port);
-    await expect.poll(() => first.closed, patience).toBe(true);
+    await expect.poll(() => first.closed, pollOptions).toBe(true);
   });
 
   test('health watches from one network do not evict those from another', async (context) => {
     if (process.platform !== 'linux') context.skip('only Linux has 127.0.0.2 by default');
-    const { port } = await grpcDoor();
+    const { port } = await startGrpc();
     const watch = (on: ClientHttp2Session): ClientHttp2Stream => {
       const stream = on.request({ ...headers, ':path': '/grpc.health.v1.Health/Watch' });
       return stream.on('error', () => undefined).end(Buffer.alloc(5));
     };
-    const told = (stream: ClientHttp2Stream): Promise<unknown> =>
+    const waitForData = (stream: ClientHttp2Stream): Promise<unknown> =>
       new Promise((resolve) => stream.once('data', resolve));
     const createConnection = (): Socket => connect({ port, host: '127.0.0.1', localAddress: '127.0.0.2' });
-    const elsewhere = connectHttp2(`http://127.0.0.1:${port}`, { createConnection });
-    opened.push(() => elsewhere.destroy());
-    const modest = watch(elsewhere);
-    await told(modest);
+    const otherNetwork = connectHttp2(`http://127.0.0.1:${port}`, { createConnection });
+    cleanups.push(() => otherNetwork.destroy());
+    const modest = watch(otherNetwork);
+    await waitForData(modest);
     const [first, second, third] = [session(port), session(port), session(port)];
-    const crowd = Array.from({ length: healthWatchesMax }, (_, at) =>
+    const watches = Array.from({ length: healthWatchesMax }, (_, at) =>
       watch(at < 100 ? first : at < 200 ? second : third),
     );
-    await Promise.all(crowd.map(told));
-    await expect.poll(() => crowd.filter(({ closed }) => closed), patience).toHaveLength(1);
+    await Promise.all(watches.map(waitForData));
+    await expect.poll(() => watches.filter(({ closed }) => closed), pollOptions).toHaveLength(1);
     expect(modest.closed).toBe(false);
   });
 });

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { z } from 'zod';
-import { readStart } from './config.ts';
-import { gatheringNodesMax } from '../features/cluster/limits.ts';
+import { readStartConfig } from './config.ts';
+import { autoJoinNodesMax } from '../features/cluster/limits.ts';
 import { readTestConfig } from './config.fixture.ts';
 import { dynamicNodeSchema, staticNodeSchema } from './config-schema.ts';
 
@@ -12,18 +12,14 @@ const directory = mkdtempSync(join(tmpdir(), 'lockstep-config-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 test.each([
-  [
-    'without its opening quote',
-    '{\n  "type": "awskms",\n  "secret_key": canary"\n}',
-    /unexpected token in line 3$/,
-  ],
+  ['without its opening quote', '{\n  "type": "awskms",\n  "secret_key": canary"\n}', /unexpected token in line 3$/],
   ['alone', 'canary', /unexpected token in line 1$/],
   ['without a comma after it', '{"secret_key": "canary" "region": "x"}', /at position 24 \(line 1 column 25\)$/],
-])('reports the line of invalid JSON without quoting a secret %s', (_what, text, says) => {
+])('reports the line of invalid JSON without quoting a secret %s', (_what, text, expectedMessage) => {
   const file = join(directory, 'node.json');
   writeFileSync(file, text);
-  expect(() => readStart(file)).toThrow(says);
-  expect(() => readStart(file)).not.toThrow(/canary/);
+  expect(() => readStartConfig(file)).toThrow(expectedMessage);
+  expect(() => readStartConfig(file)).not.toThrow(/canary/);
 });
 
 test('pod_token_hosts is a list of HTTPS URLs', () => {
@@ -39,7 +35,7 @@ writeFileSync(join(directory, 'short'), `${'x'.repeat(31)}\n`);
 const own = 'https://node-1:8200';
 const http = { address: '127.0.0.1:1', advertise: 'node-1:8200' };
 const readAutoJoin = (value: unknown, key = 'auto_join') =>
-  readTestConfig({ http, [key]: value }, join(directory, 'node.json')).gathering;
+  readTestConfig({ http, [key]: value }, join(directory, 'node.json')).autoJoin;
 
 test.each<readonly [string, unknown, RegExp]>([
   ['no map', 5, /auto_join must be an object/],
@@ -57,13 +53,13 @@ test.each<readonly [string, unknown, RegExp]>([
   [
     'too many',
     {
-      nodes: [own, ...Array.from({ length: gatheringNodesMax }, (_, at) => `https://n${at}:1`)],
+      nodes: [own, ...Array.from({ length: autoJoinNodesMax }, (_, at) => `https://n${at}:1`)],
       secret_file: 'secret',
     },
     /auto_join\.nodes must be at most 15/,
   ],
-])('rejects a configuration with %s', (_, value, why) => {
-  expect(() => readAutoJoin(value)).toThrow(why);
+])('rejects a configuration with %s', (_, value, reason) => {
+  expect(() => readAutoJoin(value)).toThrow(reason);
 });
 
 test('auto_join is optional', () => {

@@ -5,7 +5,7 @@ import { ballastBytes, ballastBytesMax, stopFreeBytes, stopFreeBytesMin, warnFre
 import { autoJoinSchema } from '../features/cluster/auto-join/read-gathering.ts';
 import { type ConfigContext, type Environment, sealsSchema } from '../features/seals/seal-config.ts';
 import { tracesSchema } from '../telemetry/tracing/traces-config.ts';
-import type { KeptNodeConfig, MemberConfig, NodeConfig } from './config.ts';
+import type { DynamicNodeConfig, MemberConfig, NodeConfig } from './config.ts';
 import {
   areUnique,
   checked,
@@ -40,7 +40,7 @@ export function contextSchema(file: string, env: Environment): z.ZodType<ConfigC
 }
 
 /** Schema of a configuration without `members`. The node bootstraps or joins a cluster and stores its own identity. */
-export function dynamicNodeSchema(context: ConfigContext): z.ZodType<KeptNodeConfig> {
+export function dynamicNodeSchema(context: ConfigContext): z.ZodType<DynamicNodeConfig> {
   const autoJoin = autoJoinSchema(context.file).optional();
   const name = matching(
     /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
@@ -65,7 +65,7 @@ export function dynamicNodeSchema(context: ConfigContext): z.ZodType<KeptNodeCon
       if (given[key]?.nodes.includes(api) === false) reject([key, 'nodes'], `must include this node, ${api}`);
       return {
         ...toCommonConfig(given, context),
-        gathering: given[key],
+        autoJoin: given[key],
         name: given.node.name,
         http: http.listener,
         grpc: grpc.listener,

@@ -1,7 +1,7 @@
-import { type KeptNodeConfig, readStart } from './config.ts';
+import { type DynamicNodeConfig, readStartConfig } from './config.ts';
 
 /** Reads a minimal valid configuration with `overrides` applied, as if it were the content of `file`. */
-export function readTestConfig(overrides: object, file = 'node.json'): KeptNodeConfig {
+export function readTestConfig(overrides: object, file = 'node.json'): DynamicNodeConfig {
   const listener = { address: '127.0.0.1:1' };
   const content = {
     node: { name: 'a' },
@@ -12,7 +12,7 @@ export function readTestConfig(overrides: object, file = 'node.json'): KeptNodeC
     peer: listener,
     ...overrides,
   };
-  const start = readStart({ file, content });
+  const start = readStartConfig({ file, content });
   if (start.kind !== 'kept') throw new Error('overrides must not include members');
   return start.config;
 }

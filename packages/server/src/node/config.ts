@@ -4,14 +4,14 @@ import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { Secret } from '@lockstep/contract/secret';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
-import type { AuditBounds, AuditDeviceConfig } from '../features/audit/audit-config.ts';
+import type { AuditApiRestrictions, AuditDeviceConfig } from '../features/audit/audit-config.ts';
 import { parseConfig, readJsonFile } from '../config-reader.ts';
 import { contextSchema, dynamicNodeSchema, staticNodeSchema } from './config-schema.ts';
-import type { Gathering } from '../features/cluster/auto-join/gathering.ts';
+import type { AutoJoinConfig } from '../features/cluster/auto-join/gathering.ts';
 import type { TracesConfig } from '../telemetry/tracing/traces.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
 
-export interface Listener {
+export interface ListenerConfig {
   readonly host: string;
   readonly port: number;
   /** PEM certificate and key. Undefined means plaintext, which is allowed only in `dev` mode on loopback. */
@@ -45,8 +45,8 @@ export interface NodeConfig {
   readonly node: { readonly id: NodeId; readonly name: string };
   readonly dataDirectory: string;
   readonly disk: DiskConfig;
-  readonly http: Listener;
-  readonly grpc: Listener;
+  readonly http: ListenerConfig;
+  readonly grpc: ListenerConfig;
   readonly peer: {
     readonly host: string;
     readonly port: number;
@@ -59,7 +59,7 @@ export interface NodeConfig {
   /** Random id of this disk, if it was generated before the log was created. */
   readonly incarnation: number | undefined;
   /** Settings for bootstrapping or joining a cluster automatically; see docs/operations/membership.md. */
-  readonly gathering?: Gathering | undefined;
+  readonly autoJoin?: AutoJoinConfig | undefined;
   /**
    * Whether the node initializes from a cluster file. `sys/init` is then rejected, since its first caller would get the
    * root token.
@@ -69,7 +69,7 @@ export interface NodeConfig {
   readonly seals: readonly ConfiguredSeal[];
   readonly audit: readonly AuditDeviceConfig[];
   /** Restrictions on audit devices enabled through the API. If undefined, none can be enabled. */
-  readonly auditBounds?: AuditBounds | undefined;
+  readonly auditBounds?: AuditApiRestrictions | undefined;
   /** SHA-256 (hex) of an optional bearer token that can read `sys/metrics` on this node even while it is sealed. */
   readonly metricsTokenHash: string | undefined;
   /** Whether to serve the web console under /ui/. */
@@ -89,20 +89,20 @@ export interface NodeConfig {
  * Configuration of a node without a static member list. The node stores its identity in its data directory when it
  * bootstraps or joins a cluster.
  */
-export interface KeptNodeConfig
+export interface DynamicNodeConfig
   extends Omit<NodeConfig, 'clusterId' | 'node' | 'http' | 'grpc' | 'peer' | 'members' | 'isJoining' | 'incarnation'> {
   readonly name: string;
   /** Listeners without their own TLS settings use the node's certificate. */
-  readonly http: KeptListener;
-  readonly grpc: KeptListener;
+  readonly http: DynamicListenerConfig;
+  readonly grpc: DynamicListenerConfig;
   readonly peer: { readonly host: string; readonly port: number };
   /** Addresses advertised to peers and clients. */
   readonly advertised: { readonly peer: string; readonly api: string; readonly grpc: string };
   readonly joinTokenFile: string | undefined;
 }
 
-export interface KeptListener extends Omit<Listener, 'tls'> {
-  readonly tls: Listener['tls'] | 'node-certificate';
+export interface DynamicListenerConfig extends Omit<ListenerConfig, 'tls'> {
+  readonly tls: ListenerConfig['tls'] | 'node-certificate';
 }
 
 /** The path of a JSON file, or a node configuration already parsed from another file. */
@@ -110,11 +110,11 @@ export type ConfigSource = string | { readonly file: string; readonly content: u
 
 export type StartConfig =
   | { readonly kind: 'configured'; readonly config: NodeConfig }
-  | { readonly kind: 'kept'; readonly config: KeptNodeConfig };
+  | { readonly kind: 'kept'; readonly config: DynamicNodeConfig };
 
 /** Reads the configuration of a node with a static member list. */
 export function readConfig(file: string): NodeConfig {
-  const start = readStart(file);
+  const start = readStartConfig(file);
   if (start.kind === 'configured') return start.config;
   throw new LockstepError('invalid-input', `${file}: members must be a list`);
 }
@@ -124,17 +124,17 @@ export function readConfig(file: string): NodeConfig {
  *
  * @throws {LockstepError} `invalid-input` naming the unknown key or invalid value.
  */
-export function readStart(
+export function readStartConfig(
   source: ConfigSource,
-  given: { readonly joinTokenFile?: string | undefined } = {},
+  overrides: { readonly joinTokenFile?: string | undefined } = {},
 ): StartConfig {
   const { file, content } = typeof source === 'string' ? { file: source, content: readJsonFile(source) } : source;
   const context = parseConfig(contextSchema(file, process.env), content, file);
   if (!isObject(content) || content['members'] === undefined) {
     const config = parseConfig(dynamicNodeSchema(context), content, file);
-    return { kind: 'kept', config: { ...config, joinTokenFile: given.joinTokenFile ?? config.joinTokenFile } };
+    return { kind: 'kept', config: { ...config, joinTokenFile: overrides.joinTokenFile ?? config.joinTokenFile } };
   }
-  if (given.joinTokenFile !== undefined)
+  if (overrides.joinTokenFile !== undefined)
     throw new LockstepError('invalid-input', `${file}: members must not be given where the node is to join by a token`);
   return { kind: 'configured', config: parseConfig(staticNodeSchema(context), content, file) };
 }

@@ -2,13 +2,13 @@ import { statfs } from 'node:fs/promises';
 import { cpus, freemem, hostname, machine, platform, release, totalmem, uptime } from 'node:os';
 import type { JsonObject } from '@lockstep/contract/json';
 import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
-import type { DoorReply, DoorRequest } from '../request/door.ts';
-import type { Listener } from './config.ts';
-import { clusterName, type NodeContext } from './node-context.ts';
+import type { ApiResponse, ApiRequest } from '../request/door.ts';
+import type { ListenerConfig } from './config.ts';
+import { getClusterName, type NodeContext } from './node-context.ts';
 import { requireCapability } from '../request/require-capability.ts';
 
 /** Serves `sys/host-info` with the Vault fields that Node.js can measure. */
-export async function hostInfo(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+export async function handleHostInfo(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['read']);
   const [nowMs, processors, total, available] = [node.wallMs(), cpus(), totalmem(), freemem()];
   const data = {
@@ -22,7 +22,7 @@ export async function hostInfo(node: NodeContext, request: DoorRequest): Promise
       nice: times.nice / 1000,
       irq: times.irq / 1000,
     })),
-    disk: [await diskUsage(node.config.dataDirectory)],
+    disk: [await getDiskUsage(node.config.dataDirectory)],
     host: {
       hostname: hostname(),
       uptime: Math.floor(uptime()),
@@ -36,7 +36,7 @@ export async function hostInfo(node: NodeContext, request: DoorRequest): Promise
   return { kind: 'reply', requestId: request.requestId, reply: { data } };
 }
 
-async function diskUsage(path: string): Promise<JsonObject> {
+async function getDiskUsage(path: string): Promise<JsonObject> {
   const { bsize, blocks, bfree, bavail } = await statfs(path);
   const [used, free] = [(blocks - bfree) * bsize, bavail * bsize];
   return { path, total: blocks * bsize, free, used, usedPercent: (100 * used) / (used + free) };
@@ -46,7 +46,7 @@ async function diskUsage(path: string): Promise<JsonObject> {
  * Serves `sys/config/state/sanitized`. Values are selected explicitly, so a secret added to the configuration cannot
  * leak here.
  */
-export async function sanitizedConfig(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+export async function handleSanitizedConfig(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['read']);
   const { config } = node;
   const self = node.consensus.status().members.find((member) => member.node === config.node.id);
@@ -56,11 +56,11 @@ export async function sanitizedConfig(node: NodeContext, request: DoorRequest): 
   const data = {
     api_addr: apiAddress,
     cluster_addr: clusterAddress,
-    cluster_name: clusterName(node),
+    cluster_name: getClusterName(node),
     default_lease_ttl: defaultTtlSeconds,
     max_lease_ttl: defaultTtlSeconds,
     enable_ui: config.hasConsole,
-    listeners: [listenerReply('tcp', config.http), listenerReply('grpc', config.grpc)],
+    listeners: [formatListener('tcp', config.http), formatListener('grpc', config.grpc)],
     log_format: 'json',
     log_level: 'info',
     plugin_directory: config.pluginDirectory ?? '',
@@ -71,7 +71,7 @@ export async function sanitizedConfig(node: NodeContext, request: DoorRequest): 
   return { kind: 'reply', requestId: request.requestId, reply: { data } };
 }
 
-function listenerReply(type: string, { host, port, tls }: Listener): JsonObject {
+function formatListener(type: string, { host, port, tls }: ListenerConfig): JsonObject {
   return {
     type,
     config: { address: `${host.includes(':') ? `[${host}]` : host}:${port}`, tls_disable: tls === undefined },

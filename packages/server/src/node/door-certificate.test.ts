@@ -2,27 +2,27 @@ import { randomBytes } from 'node:crypto';
 import { pem } from '@lockstep/x509/pem';
 import { expect, test } from 'vitest';
 import { testCertificate } from '../listeners/test-certificate.fixture.ts';
-import { newNodeKey, selfSignedCertificate } from '../features/cluster/authority.ts';
-import { tellOfDates, whyUnusable } from './door-certificate.ts';
-import { openLog } from '../telemetry/log.ts';
+import { generateNodeKey, createSelfSignedCertificate } from '../features/cluster/authority.ts';
+import { logCertificateValidityErrors, findCertificateProblem } from './door-certificate.ts';
+import { createLogger } from '../telemetry/log.ts';
 
 const nowMs = Date.UTC(2026, 11, 1);
 const random = (size: number): Buffer => randomBytes(size);
-const key = await newNodeKey(random);
+const key = await generateNodeKey(random);
 const keyPem = pem('PRIVATE KEY', key.pkcs8);
-const certificateFor = (hosts: readonly string[]): string =>
-  pem('CERTIFICATE', selfSignedCertificate(key, { name: 'node-1', hosts, nowMs, random }));
-const certPem = certificateFor(['node-1.example.com']);
+const createCertificate = (hosts: readonly string[]): string =>
+  pem('CERTIFICATE', createSelfSignedCertificate(key, { name: 'node-1', hosts, nowMs, random }));
+const certPem = createCertificate(['node-1.example.com']);
 
 test.each([
   ['a valid certificate', { certPem, keyPem }, undefined],
   ['a certificate for another key', { certPem, keyPem: testCertificate.key }, 'does not match its private key'],
-  ['a certificate without host names', { certPem: certificateFor([]), keyPem }, 'names no host'],
+  ['a certificate without host names', { certPem: createCertificate([]), keyPem }, 'names no host'],
   ['no certificate', { certPem: keyPem, keyPem }, 'holds no certificate'],
   ['no key', { certPem, keyPem: certPem }, 'needs a private key'],
-])('validates a listener with %s', (_what, tls, why) => {
-  if (why === undefined) expect(whyUnusable(tls)).toBeUndefined();
-  else expect(whyUnusable(tls)).toContain(why);
+])('validates a listener with %s', (_what, tls, reason) => {
+  if (reason === undefined) expect(findCertificateProblem(tls)).toBeUndefined();
+  else expect(findCertificateProblem(tls)).toContain(reason);
 });
 
 test.each([
@@ -31,9 +31,13 @@ test.each([
   [365 * 100, 'it expired at 20'],
 ])('after %i days: "%s"', (days, reason) => {
   let logged = '';
-  const log = openLog({ node: 'node-1', wallMs: () => nowMs, write: (line) => (logged += line) });
-  const door = { host: '127.0.0.1', port: 0, tls: { certPem, keyPem } };
-  tellOfDates({ http: door, grpc: { ...door, tls: undefined } }, log, nowMs + days * 86_400_000);
+  const log = createLogger({ node: 'node-1', wallMs: () => nowMs, write: (line) => (logged += line) });
+  const listener = { host: '127.0.0.1', port: 0, tls: { certPem, keyPem } };
+  logCertificateValidityErrors(
+    { http: listener, grpc: { ...listener, tls: undefined } },
+    log,
+    nowMs + days * 86_400_000,
+  );
   if (reason === '') expect(logged).toBe('');
   else expect(JSON.parse(logged)).toMatchObject({ door: 'http', reason: expect.stringContaining(reason) });
 });

@@ -1,10 +1,10 @@
 // Exit codes for the node's supervisor; see docs/operations/disk.md.
 
 /** EX_DATAERR from sysexits: data on disk is corrupt. The supervisor should not restart the node. */
-export const exitDamaged = 65;
+export const exitCodeCorrupt = 65;
 /**
  * EX_IOERR from sysexits: a write failed, so the disk's contents are uncertain. The supervisor should restart the node.
  */
-export const exitDiskFailed = 74;
+export const exitCodeDiskFailure = 74;
 /** EX_CONFIG from sysexits: the build is too old for its cluster. Restarting does not help. */
-export const exitOutdated = 78;
+export const exitCodeOutdated = 78;

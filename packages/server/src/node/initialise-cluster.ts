@@ -5,17 +5,17 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import { raiseFactVersion } from '@lockstep/engine-system/fact-version';
 import { Barrier } from '@lockstep/seal/barrier';
-import { initialise } from '@lockstep/seal/initialise';
-import { encryptedFor, type PgpKey, showShares } from '@lockstep/seal/pgp-keys';
+import { initialiseSeals } from '@lockstep/seal/initialise';
+import { encryptWithPgp, type PgpKey, formatShares } from '@lockstep/seal/pgp-keys';
 import type { Random } from '@lockstep/seal/random';
-import type { SealChoice } from '@lockstep/seal/root-key';
+import type { SealMethod } from '@lockstep/seal/root-key';
 import { type SealConfiguration, shamirKind } from '@lockstep/seal/seal-configuration';
-import { encodeControlEntry, foundingPlace } from '../apply/control-entry.ts';
-import { versionLed } from '../apply/version-led.ts';
+import { encodeControlEntry, bootstrapPosition } from '../apply/control-entry.ts';
+import { buildLeaderVersionFacts } from '../apply/version-led.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../apply/transaction.ts';
 
-export interface FoundedCluster {
+export interface ClusterInitialization {
   /** The control entry that initializes the cluster when it commits. */
   readonly controlEntry: Uint8Array;
   readonly configuration: SealConfiguration;
@@ -25,27 +25,27 @@ export interface FoundedCluster {
 }
 
 /** Generates a new cluster's keys, key shares and root token. Has no effect until the control entry is committed. */
-export async function foundCluster(options: {
+export async function prepareClusterInitialization(options: {
   readonly clusterId: string;
-  readonly seals: readonly SealChoice[];
+  readonly seals: readonly SealMethod[];
   /** The root token to use. Generated if omitted. */
   readonly rootToken?: Secret;
   readonly nowMs: number;
   readonly random: Random;
   readonly signal: AbortSignal;
-}): Promise<FoundedCluster> {
+}): Promise<ClusterInitialization> {
   const { clusterId, nowMs, random } = options;
-  const { configuration, rootKey, shares } = await initialise(options);
+  const { configuration, rootKey, shares } = await initialiseSeals(options);
   const { token, facts } = createRootToken({
     random,
     nowMs,
     ...(options.rootToken === undefined ? {} : { token: options.rootToken }),
   });
-  const founding = encodeTransaction({
+  const bootstrapTransaction = encodeTransaction({
     expects: [],
     facts: [
       { mount: rootMounts.system, factVersion: newestFactVersion, fact: raiseFactVersion(newestFactVersion) },
-      ...versionLed({ get: () => undefined }, newestFactVersion),
+      ...buildLeaderVersionFacts({ get: () => undefined }, newestFactVersion),
       ...facts.map((fact) => ({ mount: rootMounts.token, factVersion: newestFactVersion, fact })),
     ],
     idempotency: undefined,
@@ -56,7 +56,7 @@ export async function foundCluster(options: {
   barrier.unseal(configuration, rootKey.copy());
   const encoder = barrier.entryEncoder();
   if (encoder === undefined) throw new LockstepError('internal', 'the new barrier failed to unseal');
-  const sealed = encoder.encode(foundingPlace, nowMs, [founding]);
+  const sealed = encoder.encode(bootstrapPosition, nowMs, [bootstrapTransaction]);
   barrier.seal();
   return {
     controlEntry: encodeControlEntry({ seal: configuration, bootstrap: sealed, restore: undefined }),
@@ -70,7 +70,7 @@ export async function foundCluster(options: {
 /**
  * PGP keys that encrypt the secrets in the `sys/init` response. Without them, the secrets are returned in plaintext.
  */
-export interface InitReaders {
+export interface InitPgpKeys {
   /** One PGP key per share, or empty. */
   readonly shareKeys: readonly PgpKey[];
   readonly tokenKey: PgpKey | undefined;
@@ -79,16 +79,19 @@ export interface InitReaders {
 /**
  * Builds the `sys/init` response in Vault's format. This is the only time that the shares and root token are revealed.
  */
-export async function initReply(founded: FoundedCluster, { shareKeys, tokenKey }: InitReaders): Promise<JsonObject> {
-  const { hex: keys, base64 } = await showShares(founded.shares, shareKeys);
-  const hasAutoSeal = founded.configuration.seals.some(({ kind }) => kind !== shamirKind);
-  const named = hasAutoSeal
+export async function buildInitReply(
+  initialized: ClusterInitialization,
+  { shareKeys, tokenKey }: InitPgpKeys,
+): Promise<JsonObject> {
+  const { hex: keys, base64 } = await formatShares(initialized.shares, shareKeys);
+  const hasAutoSeal = initialized.configuration.seals.some(({ kind }) => kind !== shamirKind);
+  const keyFields = hasAutoSeal
     ? { keys: [], keys_base64: [], recovery_keys: keys, recovery_keys_base64: base64 }
     : { keys, keys_base64: base64 };
-  const { rootToken } = founded;
+  const { rootToken } = initialized;
   const token =
     tokenKey === undefined
       ? rootToken.revealText()
-      : (await encryptedFor(tokenKey, rootToken.reveal())).toString('base64');
-  return { ...named, root_token: token };
+      : (await encryptWithPgp(tokenKey, rootToken.reveal())).toString('base64');
+  return { ...keyFields, root_token: token };
 }

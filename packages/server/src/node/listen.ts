@@ -1,42 +1,42 @@
-import { builtFolder } from '@lockstep/console/built';
-import { type GrpcDoor, openGrpcDoor } from '../listeners/grpc/grpc-door.ts';
-import { consolePages } from '../listeners/http/console-pages.ts';
-import { type HttpDoor, openHttpDoor } from '../listeners/http/http-door.ts';
+import { consoleAssetsDirectory } from '@lockstep/console/built';
+import { type GrpcListener, startGrpcListener } from '../listeners/grpc/grpc-door.ts';
+import { createConsoleHandler } from '../listeners/http/console-pages.ts';
+import { type HttpListener, startHttpListener } from '../listeners/http/http-door.ts';
 import { drainingWaitMs, stoppingWaitMs } from '../limits.ts';
-import { joinContextOf } from './open-members.ts';
-import type { Listener } from './config.ts';
-import { tellOfDates } from './door-certificate.ts';
-import { faultFields } from '../telemetry/log.ts';
-import { nodeCallers, nodeHandle, nodeRefused } from './node.ts';
+import { createJoinSniResolver } from './open-members.ts';
+import type { ListenerConfig } from './config.ts';
+import { logCertificateValidityErrors } from './door-certificate.ts';
+import { toErrorLogFields } from '../telemetry/log.ts';
+import { createTokenChecker, createRequestHandler, createRejectionHandler } from './node.ts';
 import type { NodeContext } from './node-context.ts';
 
 /** Starts the HTTP and gRPC listeners. `nowMs` is the clock for gRPC deadlines. */
-export async function listen(
+export async function startListeners(
   node: NodeContext,
   opened: AsyncDisposableStack,
   nowMs: () => number,
-): Promise<{ readonly http: HttpDoor; readonly grpc: GrpcDoor }> {
-  const { config, keeper, log } = node;
+): Promise<{ readonly http: HttpListener; readonly grpc: GrpcListener }> {
+  const { config, sealController, log } = node;
   const common = {
-    handle: nodeHandle(node),
-    onRefused: nodeRefused(node),
-    callers: nodeCallers(node),
-    onFault: (fault: unknown, requestId: string): void =>
-      log.error('door-fault', { request: requestId, ...faultFields(fault) }),
+    handle: createRequestHandler(node),
+    onRefused: createRejectionHandler(node),
+    callers: createTokenChecker(node),
+    onFault: (error: unknown, requestId: string): void =>
+      log.error('door-fault', { request: requestId, ...toErrorLogFields(error) }),
   };
-  tellOfDates(config, log, node.wallMs());
+  logCertificateValidityErrors(config, log, node.wallMs());
   if (config.http.allowsUnauthenticatedGenerateRoot === true)
     log.info('unauthenticated-generate-root', { port: config.http.port });
-  const pages = config.hasConsole ? consolePages(builtFolder) : undefined;
+  const pages = config.hasConsole ? createConsoleHandler(consoleAssetsDirectory) : undefined;
   const { pendingWrites } = node;
   // Runs after the listeners have drained, and before the background work is closed.
   opened.defer(() => pendingWrites.waits.shorten(stoppingWaitMs));
   const stateIndex = { clusterId: config.clusterId, applied: () => pendingWrites.appliedIndex };
-  const contextFor = joinContextOf(node);
+  const contextFor = createJoinSniResolver(node);
   const { requiresTls13 } = config.http;
-  const http = await openHttpDoor({
+  const http = await startHttpListener({
     ...common,
-    ...listenerOf(config.http),
+    ...toListenerOptions(config.http),
     requiresTls13,
     contextFor,
     pages,
@@ -46,17 +46,21 @@ export async function listen(
   // Close the listeners concurrently, since each waits for its requests in flight.
   opened.defer(async () => void (await Promise.all(closing.map((close) => close()))));
   const isServing = (): boolean =>
-    keeper.isInitialized &&
-    !keeper.isSealed &&
+    sealController.isInitialized &&
+    !sealController.isSealed &&
     node.consensus.quarantine() === undefined &&
-    node.stateDamage() === undefined;
-  const grpc = await openGrpcDoor({ ...common, ...listenerOf(config.grpc), isServing, nowMs });
+    node.stateCorruption() === undefined;
+  const grpc = await startGrpcListener({ ...common, ...toListenerOptions(config.grpc), isServing, nowMs });
   closing.push(grpc.close);
   // Runs before the listeners drain.
   opened.defer(() => pendingWrites.waits.shorten(drainingWaitMs));
   return { http, grpc };
 }
 
-function listenerOf({ host, port, tls }: Listener): Pick<Parameters<typeof openHttpDoor>[0], 'host' | 'port' | 'tls'> {
+function toListenerOptions({
+  host,
+  port,
+  tls,
+}: ListenerConfig): Pick<Parameters<typeof startHttpListener>[0], 'host' | 'port' | 'tls'> {
   return { host, port, tls: tls === undefined ? undefined : { cert: tls.certPem, key: tls.keyPem } };
 }

@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import type { KeptListener, Listener } from './config.ts';
+import type { DynamicListenerConfig, ListenerConfig } from './config.ts';
 import { checked, flag, nonEmptyString, readReferencedFile, reject, section } from '../config-reader.ts';
-import { whyUnusable } from './door-certificate.ts';
+import { findCertificateProblem } from './door-certificate.ts';
 
-type Address = Pick<Listener, 'host' | 'port'>;
+type Address = Pick<ListenerConfig, 'host' | 'port'>;
 type Protocol = 'http' | 'grpc';
 
 interface ListenerContext {
@@ -58,7 +58,7 @@ const listenerKeys = {
 type Settings = z.output<z.ZodObject<typeof httpKeys>>;
 
 /** Schema of `http` or `grpc` in a configuration with `members`. */
-export function staticListenerSchema(protocol: Protocol, context: ListenerContext): z.ZodType<Listener> {
+export function staticListenerSchema(protocol: Protocol, context: ListenerContext): z.ZodType<ListenerConfig> {
   return section(listenerKeys[protocol]).transform(
     checked((given) => ({ ...toListener(given), tls: loadTls(given, context) })),
   );
@@ -68,9 +68,9 @@ export function staticListenerSchema(protocol: Protocol, context: ListenerContex
 export function dynamicListenerSchema(
   protocol: Protocol,
   context: ListenerContext,
-): z.ZodType<Advertised<KeptListener>> {
+): z.ZodType<Advertised<DynamicListenerConfig>> {
   return section({ ...listenerKeys[protocol], advertise }).transform(
-    checked((given): Advertised<KeptListener> => {
+    checked((given): Advertised<DynamicListenerConfig> => {
       const hasTls = [given.tls_cert_file, given.tls_key_file, given.tls_disable].some((value) => value !== undefined);
       const tls = hasTls ? loadTls(given, context) : 'node-certificate';
       return { listener: { ...toListener(given), tls }, advertised: resolveAdvertised(given) };
@@ -83,7 +83,7 @@ export const dynamicPeerSchema: z.ZodType<Advertised<Address>> = section({ addre
   checked((given) => ({ listener: given.address, advertised: resolveAdvertised(given) })),
 );
 
-function toListener(given: Settings): Omit<Listener, 'tls'> {
+function toListener(given: Settings): Omit<ListenerConfig, 'tls'> {
   return {
     ...given.address,
     requiresTls13: given.tls_min_version === 'tls13',
@@ -91,7 +91,7 @@ function toListener(given: Settings): Omit<Listener, 'tls'> {
   };
 }
 
-function loadTls(given: Settings, { file, isDev }: ListenerContext): Listener['tls'] {
+function loadTls(given: Settings, { file, isDev }: ListenerContext): ListenerConfig['tls'] {
   if (given.tls_disable === true) {
     const { host } = given.address;
     const isLoopback = host === 'localhost' || host === '::1' || host.startsWith('127.');
@@ -100,7 +100,7 @@ function loadTls(given: Settings, { file, isDev }: ListenerContext): Listener['t
   const read = (key: 'tls_cert_file' | 'tls_key_file'): string =>
     readReferencedFile(file, given[key] ?? reject([key], 'must be a string, not empty'), [key]);
   const tls = { certPem: read('tls_cert_file'), keyPem: read('tls_key_file') };
-  const problem = whyUnusable(tls);
+  const problem = findCertificateProblem(tls);
   return problem === undefined ? tls : reject(['tls_cert_file'], problem);
 }
 

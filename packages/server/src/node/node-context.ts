@@ -3,55 +3,57 @@ import type { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { quarantinedError } from '../disk/disk-errors.ts';
 import type { Subscriptions } from '../features/events/subscriptions.ts';
-import { isOutside, outsideError } from '../features/cluster/outside.ts';
-import { damagedState } from '@lockstep/storage/state-damage';
+import { isExcludedFromCluster, excludedNodeError } from '../features/cluster/outside.ts';
+import { corruptStateError } from '@lockstep/storage/state-damage';
 import type { NodeConfig } from './config.ts';
 import type { Host } from '../request/host.ts';
-import type { Log } from '../telemetry/log.ts';
+import type { Logger } from '../telemetry/log.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
-import type { Restorer } from '../features/snapshots/restore/restore-snapshot.ts';
+import type { SnapshotRestorer } from '../features/snapshots/restore/restore-snapshot.ts';
 import type { SnapshotSaver } from '../features/snapshots/save-snapshot.ts';
 import type { PendingWrites } from '../apply/pending-writes.ts';
-import type { SealKeeper } from '../apply/seal-keeper.ts';
-import type { SelfUnsealer } from '../features/seals/self-unsealer.ts';
-import type { Traces } from '../telemetry/tracing/traces.ts';
+import type { SealController } from '../apply/seal-keeper.ts';
+import type { AutoUnsealer } from '../features/seals/self-unsealer.ts';
+import type { TraceExporter } from '../telemetry/tracing/traces.ts';
 
 /** The components of a running node. */
 export interface NodeContext {
   readonly config: NodeConfig;
-  readonly keeper: SealKeeper;
-  readonly unsealer: SelfUnsealer;
+  readonly sealController: SealController;
+  readonly unsealer: AutoUnsealer;
   readonly consensus: ConsensusNode;
   readonly host: Host;
   readonly pendingWrites: PendingWrites;
   readonly metrics: Metrics;
   /** Undefined if tracing is disabled. */
-  readonly traces: Traces | undefined;
-  readonly log: Log;
+  readonly traces: TraceExporter | undefined;
+  readonly log: Logger;
   readonly wallMs: () => number;
   /** Returns the reason why this node's state is corrupt, or undefined if it is intact. */
-  readonly stateDamage: () => string | undefined;
+  readonly stateCorruption: () => string | undefined;
   readonly saver: SnapshotSaver;
-  readonly restorer: Restorer;
+  readonly restorer: SnapshotRestorer;
   /** Syncs the state to disk and compacts the log up to the synced index. */
   readonly compact: () => Promise<LogIndex>;
   readonly subscriptions: Subscriptions;
 }
 
 /** Throws if the node is quarantined, not a member, corrupt, uninitialized or sealed. */
-export function requireState(node: Pick<NodeContext, 'consensus' | 'stateDamage' | 'keeper'>): void {
+export function requireReadableState(
+  node: Pick<NodeContext, 'consensus' | 'stateCorruption' | 'sealController'>,
+): void {
   const quarantine = node.consensus.quarantine();
   if (quarantine !== undefined) throw quarantinedError(quarantine);
-  const standing = node.consensus.standing();
-  if (isOutside(standing)) throw outsideError(standing);
-  const damage = node.stateDamage();
-  if (damage !== undefined) throw damagedState(damage);
-  if (!node.keeper.isInitialized)
+  const membershipStatus = node.consensus.membershipStatus();
+  if (isExcludedFromCluster(membershipStatus)) throw excludedNodeError(membershipStatus);
+  const corruption = node.stateCorruption();
+  if (corruption !== undefined) throw corruptStateError(corruption);
+  if (!node.sealController.isInitialized)
     throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
   // Clients match this exact Vault message.
-  if (node.keeper.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
+  if (node.sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
 }
 
-export function clusterName({ config }: Pick<NodeContext, 'config'>): string {
+export function getClusterName({ config }: Pick<NodeContext, 'config'>): string {
   return `lockstep-${config.clusterId.slice(0, 8)}`;
 }

@@ -1,52 +1,56 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { integerField, parseBoolean, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { DoorReply, DoorRequest } from '../request/door.ts';
-import { subscribeRoute } from '../features/events/subscribe-route.ts';
-import { isOutside } from '../features/cluster/outside.ts';
-import { metricsJson } from '../telemetry/metrics/metrics-json.ts';
-import { hostInfo, sanitizedConfig } from './diagnostic-routes.ts';
-import { clusterName, type NodeContext } from './node-context.ts';
-import { ceremonyRoutes } from '../features/seals/ceremony-routes.ts';
-import { rotationRoutes } from '../features/seals/rotation-routes.ts';
-import { initialise, seal, sealStatus, stepDown, unseal } from './seal-routes.ts';
-import { sealsRoute } from '../features/seals/seals-routes.ts';
-import { restore, restoreByForce, save } from '../features/snapshots/snapshot-routes.ts';
-import { apiLevel, version } from '../version.ts';
+import type { ApiResponse, ApiRequest } from '../request/door.ts';
+import { matchSubscribeRoute } from '../features/events/subscribe-route.ts';
+import { isExcludedFromCluster } from '../features/cluster/outside.ts';
+import { formatMetricsJson } from '../telemetry/metrics/metrics-json.ts';
+import { handleHostInfo, handleSanitizedConfig } from './diagnostic-routes.ts';
+import { getClusterName, type NodeContext } from './node-context.ts';
+import { keyCeremonyRoutes } from '../features/seals/ceremony-routes.ts';
+import { keyRotationRoutes } from '../features/seals/rotation-routes.ts';
+import { handleInit, seal, buildSealStatus, handleStepDown, handleUnseal } from './seal-routes.ts';
+import { findSealManagementRoute } from '../features/seals/seals-routes.ts';
+import {
+  handleSnapshotRestore,
+  handleForcedSnapshotRestore,
+  handleSnapshotSave,
+} from '../features/snapshots/snapshot-routes.ts';
+import { vaultApiVersion, version } from '../version.ts';
 import { requireCapability } from '../request/require-capability.ts';
 
-type NodeRoute = (node: NodeContext, request: DoorRequest) => DoorReply | Promise<DoorReply>;
+type NodeRoute = (node: NodeContext, request: ApiRequest) => ApiResponse | Promise<ApiResponse>;
 
 /**
  * Node-local routes, which bypass the engines and are dispatched even while sealed. Status bodies have no envelope, as
  * Vault clients expect.
  */
 const routes: { readonly [operationAndPath: string]: NodeRoute } = {
-  'read sys/health': health,
-  'read sys/seal-status': (node) => flat(200, sealStatus(node)),
-  'read sys/init': (node) => flat(200, { initialized: node.keeper.isInitialized }),
-  'write sys/init': async (node, request) => flat(200, await initialise(node, request)),
-  'write sys/unseal': async (node, request) => flat(200, await unseal(node, request)),
+  'read sys/health': handleHealth,
+  'read sys/seal-status': (node) => createFlatResponse(200, buildSealStatus(node)),
+  'read sys/init': (node) => createFlatResponse(200, { initialized: node.sealController.isInitialized }),
+  'write sys/init': async (node, request) => createFlatResponse(200, await handleInit(node, request)),
+  'write sys/unseal': async (node, request) => createFlatResponse(200, await handleUnseal(node, request)),
   'write sys/seal': seal,
-  'write sys/step-down': stepDown,
-  ...ceremonyRoutes,
-  ...rotationRoutes,
-  'write sys/storage/raft/compact': compact,
-  'read sys/storage/raft/snapshot': save,
-  'write sys/storage/raft/snapshot': restore,
-  'write sys/storage/raft/snapshot-force': restoreByForce,
-  'read sys/leader': (node) => flat(200, leader(node)),
-  'read sys/metrics': metrics,
-  'read sys/host-info': hostInfo,
-  'read sys/config/state/sanitized': sanitizedConfig,
+  'write sys/step-down': handleStepDown,
+  ...keyCeremonyRoutes,
+  ...keyRotationRoutes,
+  'write sys/storage/raft/compact': handleCompact,
+  'read sys/storage/raft/snapshot': handleSnapshotSave,
+  'write sys/storage/raft/snapshot': handleSnapshotRestore,
+  'write sys/storage/raft/snapshot-force': handleForcedSnapshotRestore,
+  'read sys/leader': (node) => createFlatResponse(200, getLeaderStatus(node)),
+  'read sys/metrics': handleMetrics,
+  'read sys/host-info': handleHostInfo,
+  'read sys/config/state/sanitized': handleSanitizedConfig,
 };
 
-export function nodeRoute(request: Pick<DoorRequest, 'operation' | 'path'>): NodeRoute | undefined {
+export function matchNodeRoute(request: Pick<ApiRequest, 'operation' | 'path'>): NodeRoute | undefined {
   const key = `${request.operation} ${request.path}`;
-  return Object.hasOwn(routes, key) ? routes[key] : (sealsRoute(request) ?? subscribeRoute(request));
+  return Object.hasOwn(routes, key) ? routes[key] : (findSealManagementRoute(request) ?? matchSubscribeRoute(request));
 }
 
-function flat(status: number, body: JsonObject): DoorReply {
+function createFlatResponse(status: number, body: JsonObject): ApiResponse {
   return { kind: 'flat', status, body };
 }
 
@@ -54,38 +58,38 @@ function flat(status: number, body: JsonObject): DoorReply {
  * Serves `sys/health` without authentication. The body is the same for every status, since Go's client requests 299 and
  * reads the body.
  */
-function health(node: NodeContext, request: DoorRequest): DoorReply {
-  const isSealed = node.keeper.isSealed;
+function handleHealth(node: NodeContext, request: ApiRequest): ApiResponse {
+  const isSealed = node.sealController.isSealed;
   const status = node.consensus.status();
   const isStandby = status.raft.role !== 'leader';
-  const asked = (name: string, otherwise: number): number => {
+  const getStatusCode = (name: string, fallback: number): number => {
     const given = request.data[name];
     return given === undefined
-      ? otherwise
-      : integerField({ description: name, default: otherwise, min: 200, max: 599 }).parse(name, given);
+      ? fallback
+      : integerField({ description: name, default: fallback, min: 200, max: 599 }).parse(name, given);
   };
-  const standbyIsFine =
+  const isStandbyOk =
     request.data['standbyok'] !== undefined &&
     parseBoolean('standbyok', request.data['standbyok'] === '' ? 'true' : request.data['standbyok']);
-  const active = asked('activecode', 200);
+  const active = getStatusCode('activecode', 200);
   const isQuarantined = node.consensus.quarantine() !== undefined;
-  const isRemoved = isOutside(status.standing);
-  const isDamaged = node.stateDamage() !== undefined;
+  const isRemoved = isExcludedFromCluster(status.membershipStatus);
+  const isCorrupt = node.stateCorruption() !== undefined;
   const code = isRemoved
-    ? asked('removedcode', 530)
-    : isQuarantined || isDamaged
-      ? asked('sealedcode', 503)
-      : !node.keeper.isInitialized
-        ? asked('uninitcode', 501)
+    ? getStatusCode('removedcode', 530)
+    : isQuarantined || isCorrupt
+      ? getStatusCode('sealedcode', 503)
+      : !node.sealController.isInitialized
+        ? getStatusCode('uninitcode', 501)
         : isSealed
-          ? asked('sealedcode', 503)
+          ? getStatusCode('sealedcode', 503)
           : isStandby
-            ? standbyIsFine
+            ? isStandbyOk
               ? active
-              : asked('standbycode', 429)
+              : getStatusCode('standbycode', 429)
             : active;
-  return flat(code, {
-    initialized: node.keeper.isInitialized,
+  return createFlatResponse(code, {
+    initialized: node.sealController.isInitialized,
     sealed: isSealed,
     standby: isStandby,
     performance_standby: false,
@@ -94,24 +98,24 @@ function health(node: NodeContext, request: DoorRequest): DoorReply {
     server_time_utc: Math.floor(node.wallMs() / 1000),
     disk: status.diskSpace?.level ?? 'ok',
     quarantined: isQuarantined,
-    standing: status.standing,
+    standing: status.membershipStatus,
     removed_from_cluster: isRemoved,
-    state: isDamaged ? 'damaged' : 'sound',
-    version: apiLevel,
+    state: isCorrupt ? 'damaged' : 'sound',
+    version: vaultApiVersion,
     build_version: version,
-    cluster_name: clusterName(node),
+    cluster_name: getClusterName(node),
     cluster_id: node.config.clusterId,
   });
 }
 
 /** Compacts this node's log up to its durable state. A follower behind that index then needs a snapshot. */
-async function compact(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+async function handleCompact(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['update', 'sudo']);
   const index = await node.compact();
   return { kind: 'reply', requestId: request.requestId, reply: { data: { compacted_index: index } } };
 }
 
-function leader(node: NodeContext): JsonObject {
+function getLeaderStatus(node: NodeContext): JsonObject {
   const { raft, appliedIndex, members } = node.consensus.status();
   const member = members.find((candidate) => candidate.node === raft.leader);
   return {
@@ -139,7 +143,7 @@ const metricsFields = {
  * Serves `sys/metrics` to an authorized token, or to the node's configured metrics token, which also works while
  * sealed.
  */
-async function metrics(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+async function handleMetrics(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
   const hash = node.config.metricsTokenHash;
   const presented =
     request.token === undefined ? undefined : createHash('sha256').update(request.token.reveal()).digest();
@@ -147,7 +151,8 @@ async function metrics(node: NodeContext, request: DoorRequest): Promise<DoorRep
     hash !== undefined && presented !== undefined && timingSafeEqual(presented, Buffer.from(hash, 'hex'));
   if (!isOwnToken) await requireCapability(node, request, ['read']);
   const { values } = parseFields(metricsFields, request.data);
-  if (values.format === 'json') return flat(200, await metricsJson(node.metrics.registry, node.wallMs()));
+  if (values.format === 'json')
+    return createFlatResponse(200, await formatMetricsJson(node.metrics.registry, node.wallMs()));
   const body = Buffer.from(await node.metrics.registry.metrics());
   return {
     kind: 'reply',

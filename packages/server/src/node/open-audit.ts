@@ -2,62 +2,63 @@ import { randomUUID } from 'node:crypto';
 import type { Engine } from '@lockstep/contract/engine';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
-import { readDevices, readHeaders } from '@lockstep/engine-system/audit/records';
+import { readDevices, readAuditedHeaders } from '@lockstep/engine-system/audit/records';
 import type { NodeConfig } from './config.ts';
-import { faultFields, type Log } from '../telemetry/log.ts';
+import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
 import { setTimer } from './open-consensus.ts';
-import type { SealKeeper } from '../apply/seal-keeper.ts';
-import { AuditedRequests } from '../request/audited-requests.ts';
+import type { SealController } from '../apply/seal-keeper.ts';
+import { RequestAuditor } from '../request/audited-requests.ts';
 import type { Host } from '../request/host.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
 import type { StateDb } from '@lockstep/storage/state-db';
-import { deviceRoutes } from '../features/audit/device-routes.ts';
-import { HeadTeller } from '../features/audit/head-teller.ts';
-import { openNodeDevices } from '../features/audit/node-devices.ts';
+import { createAuditDeviceRoutes } from '../features/audit/device-routes.ts';
+import { AuditHeadPublisher } from '../features/audit/head-teller.ts';
+import { openNodeAuditDevices } from '../features/audit/node-devices.ts';
 
-export interface OpenAudit {
-  readonly audit: AuditedRequests;
+export interface AuditSubsystem {
+  readonly audit: RequestAuditor;
   readonly auditRoutes: Engine;
   /** Starts recording the audit chain heads in the Raft log. Call it once the host exists. */
-  readonly tellHeads: (host: Host) => void;
+  readonly startHeadPublisher: (host: Host) => void;
 }
 
 /** Opens the node's configured audit devices. Devices enabled through the API are opened once the state is readable. */
-export async function openAudit(of: {
+export async function openAudit(options: {
   readonly config: Pick<NodeConfig, 'audit' | 'auditBounds'>;
-  readonly keeper: SealKeeper;
+  readonly sealController: SealController;
   readonly state: StateDb;
   readonly consensus: Pick<ConsensusNode, 'status'>;
   readonly opened: AsyncDisposableStack;
-  readonly log: Log;
+  readonly log: Logger;
   readonly wallMs: () => number;
-}): Promise<OpenAudit> {
-  const { config, keeper, state, consensus, opened, log, wallMs } = of;
-  const isReadable = (): boolean => !keeper.isSealed && state.integrity.damage === undefined;
-  const own = state.mountState(rootNamespace, rootMounts.audit);
-  const devices = await openNodeDevices(config.audit, {
+}): Promise<AuditSubsystem> {
+  const { config, sealController, state, consensus, opened, log, wallMs } = options;
+  const isReadable = (): boolean => !sealController.isSealed && state.integrity.corruption === undefined;
+  const auditState = state.mountState(rootNamespace, rootMounts.audit);
+  const devices = await openNodeAuditDevices(config.audit, {
     bounds: config.auditBounds,
-    enabled: () => (isReadable() ? readDevices(own) : undefined),
+    enabled: () => (isReadable() ? readDevices(auditState) : undefined),
     log,
     wallMs,
   });
-  const shownHeaders = (): ReturnType<typeof readHeaders> => (isReadable() ? readHeaders(own) : []);
-  const audit = new AuditedRequests({ lines: devices, keeper, shownHeaders });
+  const shownHeaders = (): ReturnType<typeof readAuditedHeaders> =>
+    isReadable() ? readAuditedHeaders(auditState) : [];
+  const audit = new RequestAuditor({ lines: devices, sealController, auditedHeaders: shownHeaders });
   opened.defer(() => audit.close());
-  const fingerprintOf = (text: string): string => audit.fingerprintOf(text);
+  const fingerprint = (text: string): string => audit.fingerprint(text);
   return {
     audit,
-    auditRoutes: deviceRoutes({ configured: config.audit, devices, fingerprintOf, newId: randomUUID }),
-    tellHeads: (host) => {
-      const teller = new HeadTeller({
+    auditRoutes: createAuditDeviceRoutes({ configured: config.audit, devices, fingerprint, newId: randomUUID }),
+    startHeadPublisher: (host) => {
+      const publisher = new AuditHeadPublisher({
         devices,
         host,
         node: consensus.status().id,
         isReady: () => isReadable() && consensus.status().raft.leader !== undefined,
         setTimer,
-        onFault: (error) => log.error('audit-heads-not-told', faultFields(error)),
+        onFault: (error) => log.error('audit-heads-not-told', toErrorLogFields(error)),
       });
-      opened.defer(() => teller.close());
+      opened.defer(() => publisher.close());
     },
   };
 }

@@ -6,71 +6,76 @@ import { type ConsensusNode, type NodeOptions, startNode } from '@lockstep/core/
 import { openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
 import type { PeerEvents } from '@lockstep/core/peers/peers';
 import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
-import { membersOf } from '@lockstep/core/raft/membership';
+import { listMemberIds } from '@lockstep/core/raft/membership';
 import type { NodeConfig } from './config.ts';
 import type { DataDirectory } from '../disk/data-directory.ts';
 import { version } from '../version.ts';
 import type { NodeDisk } from '../disk/node-disk.ts';
-import type { Log, LogFields } from '../telemetry/log.ts';
-import type { Machine } from '../apply/machine.ts';
+import type { Logger, LogFields } from '../telemetry/log.ts';
+import type { NodeStateMachine } from '../apply/machine.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
-import { otherMembers, snapshotSource } from '../features/snapshots/open-snapshots.ts';
-import type { Restores } from '../features/snapshots/restore/restores.ts';
+import { listOtherMembers, createSnapshotSource } from '../features/snapshots/open-snapshots.ts';
+import type { RestoreInstaller } from '../features/snapshots/restore/restores.ts';
 
-interface ConsensusParts {
+interface ConsensusDependencies {
   readonly config: NodeConfig;
-  readonly log: Log;
+  readonly log: Logger;
   readonly onFatal: (error: unknown) => void;
   readonly wallMs: () => number;
   readonly metrics: Metrics;
-  readonly machine: Machine;
-  readonly restores: Restores;
+  readonly machine: NodeStateMachine;
+  readonly restores: RestoreInstaller;
   readonly directory: DataDirectory;
   readonly disk: NodeDisk;
   readonly autopilot: AutopilotHost;
   readonly onHostAsked: NonNullable<NodeOptions['onHostAsked']>;
   readonly opened: OpenedLog;
   /** Resources opened for the Raft driver, which takes ownership of them when it starts. */
-  readonly begun: AsyncDisposableStack;
+  readonly driverResources: AsyncDisposableStack;
 }
 
-type LogParts = Pick<ConsensusParts, 'config' | 'onFatal' | 'metrics' | 'directory'>;
+type RaftLogDependencies = Pick<ConsensusDependencies, 'config' | 'onFatal' | 'metrics' | 'directory'>;
 
-export interface OpenConsensus {
+export interface RunningConsensus {
   readonly consensus: ConsensusNode;
   readonly pull: PullSnapshot;
 }
 
 /** Opens the Raft log. Creates it if it does not exist and `canCreate` is true. */
-export async function openLog(parts: LogParts, mayBegin: boolean, begun: AsyncDisposableStack): Promise<OpenedLog> {
-  const { config, onFatal, metrics, directory } = parts;
+export async function openRaftLog(
+  dependencies: RaftLogDependencies,
+  canCreate: boolean,
+  driverResources: AsyncDisposableStack,
+): Promise<OpenedLog> {
+  const { config, onFatal, metrics, directory } = dependencies;
   const voters = config.isJoining ? [] : config.members.map((member) => member.id);
   const membership = { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   const log = await openLevelLog({
     directory: directory.logDirectory,
     clusterId: config.clusterId,
     node: config.node.id,
-    ...(mayBegin ? { format: { incarnation: config.incarnation ?? randomInt(1, 2 ** 47), membership } } : {}),
+    ...(canCreate ? { format: { incarnation: config.incarnation ?? randomInt(1, 2 ** 47), membership } } : {}),
     onFatal,
     onSync: (ms) => metrics.logSynced(ms),
   });
-  begun.defer(() => log.store.close());
+  driverResources.defer(() => log.store.close());
   return log;
 }
 
 /** Returns whether the cluster has other members, according to the log or, if the log lists none, the configuration. */
-export function hasOthers({ members, node }: NodeConfig, log: OpenedLog | undefined): boolean {
-  const known = log === undefined ? [] : membersOf(log.stored.membership);
+export function hasPeers({ members, node }: NodeConfig, log: OpenedLog | undefined): boolean {
+  const known = log === undefined ? [] : listMemberIds(log.stored.membership);
   return (known.length > 0 ? known : members.map(({ id }) => id)).some((id) => id !== node.id);
 }
 
 /** Opens the peer transport and starts the Raft driver. */
-export async function openConsensus(parts: ConsensusParts): Promise<OpenConsensus> {
-  const { config, machine, restores, disk, autopilot, log, onFatal, wallMs, directory, opened, begun } = parts;
+export async function openConsensus(dependencies: ConsensusDependencies): Promise<RunningConsensus> {
+  const { config, machine, restores, disk, autopilot, log, onFatal, wallMs, directory, opened, driverResources } =
+    dependencies;
   const { stored, store, identity } = opened;
   await directory.stamp(identity);
   // A single node cannot fetch a newer state from a peer, so it fails to start if its state is behind.
-  if (hasOthers(config, opened)) machine.reach(stored.snapshot.index);
+  if (hasPeers(config, opened)) machine.checkLogGap(stored.snapshot.index);
   let events: PeerEvents | undefined;
   const { peers, pullSnapshot } = await openGrpcPeers({
     self: { node: config.node.id, clusterId: config.clusterId, incarnation: identity.incarnation },
@@ -82,13 +87,13 @@ export async function openConsensus(parts: ConsensusParts): Promise<OpenConsensu
       onDisconnected: (from) => events?.onDisconnected(from),
       greeting: (to) => events?.greeting?.(to) ?? [],
       onIncarnation: (node, incarnation) => events?.onIncarnation?.(node, incarnation),
-      onRefused: (by, refusal, proof) => events?.onRefused?.(by, refusal, proof),
-      proveRefusal: (to, refusal) => events?.proveRefusal?.(to, refusal),
+      onRefused: (by, rejection, proof) => events?.onRefused?.(by, rejection, proof),
+      proveRefusal: (to, rejection) => events?.proveRefusal?.(to, rejection),
     },
-    snapshot: snapshotSource({ machine, restores, log }),
-    log: ({ kind, node: peer, ...fields }) => log.info(`peer-${kind}`, definedOnly({ peer, ...fields })),
+    snapshot: createSnapshotSource({ machine, restores, log }),
+    log: ({ kind, node: peer, ...fields }) => log.info(`peer-${kind}`, omitUndefined({ peer, ...fields })),
   });
-  begun.defer(() => peers.close());
+  driverResources.defer(() => peers.close());
   const consensus = startNode({
     id: config.node.id,
     clock: { nowMs: () => performance.now(), wallMs, setTimer },
@@ -111,15 +116,15 @@ export async function openConsensus(parts: ConsensusParts): Promise<OpenConsensu
     memory: disk.memory,
     onQuarantine: disk.onQuarantine,
     autopilot,
-    onHostAsked: parts.onHostAsked,
+    onHostAsked: dependencies.onHostAsked,
     ...(disk.quarantine === undefined ? {} : { quarantine: disk.quarantine }),
   });
-  begun.move();
-  restores.connect({ pull: pullSnapshot, others: () => otherMembers(consensus) });
+  driverResources.move();
+  restores.connect({ pull: pullSnapshot, others: () => listOtherMembers(consensus) });
   return { consensus, pull: pullSnapshot };
 }
 
-function definedOnly(fields: { readonly [name: string]: string | number | boolean | undefined }): LogFields {
+function omitUndefined(fields: { readonly [name: string]: string | number | boolean | undefined }): LogFields {
   const defined: { [name: string]: string | number | boolean } = {};
   for (const [name, value] of Object.entries(fields)) if (value !== undefined) defined[name] = value;
   return defined;

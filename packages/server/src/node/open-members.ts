@@ -1,23 +1,23 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SecureContext } from 'node:tls';
-import { pooledRandom } from '@lockstep/seal/random';
-import { readAuthority } from '@lockstep/engine-system/cluster-state';
+import { createPooledRandom } from '@lockstep/seal/random';
+import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
 import type { NodeConfig } from './config.ts';
-import { faultFields } from '../telemetry/log.ts';
+import { toErrorLogFields } from '../telemetry/log.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
 import type { NodeContext } from './node-context.ts';
-import { JoinContext, joinServerName } from '../features/cluster/join-context.ts';
-import { IdentityFolder } from './bootstrap/node-identity.ts';
+import { JoinTlsContext, joinServerName } from '../features/cluster/join-context.ts';
+import { NodeIdentityStore } from './bootstrap/node-identity.ts';
 
 /**
  * Returns a function that reads the CA created at bootstrap. It yields undefined once the key has moved from the local
  * disk to the replicated state.
  */
-export function founderAuthorityOf(config: NodeConfig): () => ClusterCa | undefined {
-  const folder = new IdentityFolder(config.dataDirectory);
+export function createBootstrapCaReader(config: NodeConfig): () => ClusterCa | undefined {
+  const folder = new NodeIdentityStore(config.dataDirectory);
   return () => {
-    const keyPem = folder.readAuthorityKey();
+    const keyPem = folder.readCaKey();
     if (keyPem === undefined) return undefined;
     return {
       certificate: new X509Certificate(folder.readKeys().authorityPem).raw,
@@ -27,18 +27,18 @@ export function founderAuthorityOf(config: NodeConfig): () => ClusterCa | undefi
 }
 
 /** Returns an SNI resolver that selects the TLS context for joining nodes. */
-export function joinContextOf(node: NodeContext): (serverName: string) => Promise<SecureContext | undefined> {
-  const { config, keeper, host, wallMs, log } = node;
-  const folder = new IdentityFolder(config.dataDirectory);
+export function createJoinSniResolver(node: NodeContext): (serverName: string) => Promise<SecureContext | undefined> {
+  const { config, sealController, host, wallMs, log } = node;
+  const folder = new NodeIdentityStore(config.dataDirectory);
   const authority = (): ClusterCa | undefined =>
-    keeper.isSealed ? undefined : readAuthority(host.state(rootMounts.system));
-  const context = new JoinContext({ authority, name: config.node.name, random: pooledRandom(), wallMs });
+    sealController.isSealed ? undefined : readClusterCa(host.state(rootMounts.system));
+  const context = new JoinTlsContext({ authority, name: config.node.name, random: createPooledRandom(), wallMs });
   return async (serverName) => {
     if (serverName !== joinServerName) return undefined;
-    const made = await context.context();
+    const secureContext = await context.context();
     // The CA key is now stored encrypted in the state, so delete the plaintext copy.
-    if (made !== undefined && folder.readAuthorityKey() !== undefined)
-      await folder.forgetAuthorityKey().catch((error: unknown) => log.error('authority-key-kept', faultFields(error)));
-    return made;
+    if (secureContext !== undefined && folder.readCaKey() !== undefined)
+      await folder.deleteCaKey().catch((error: unknown) => log.error('authority-key-kept', toErrorLogFields(error)));
+    return secureContext;
   };
 }

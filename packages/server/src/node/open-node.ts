@@ -4,49 +4,53 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
 import { Barrier } from '@lockstep/seal/barrier';
-import { pooledRandom } from '@lockstep/seal/random';
+import { createPooledRandom } from '@lockstep/seal/random';
 import { openAudit } from './open-audit.ts';
-import type { AuditedRequests } from '../request/audited-requests.ts';
+import type { RequestAuditor } from '../request/audited-requests.ts';
 import type { NodeConfig } from './config.ts';
-import { sealInForce, type PendingRestore } from '../apply/control-entry.ts';
+import { decodeActiveSeal, type PendingRestore } from '../apply/control-entry.ts';
 import { DataDirectory } from '../disk/data-directory.ts';
-import { freeBytesOf, openNodeDisk } from '../disk/node-disk.ts';
-import { openEvents } from './open-events.ts';
+import { getFreeDiskBytes, openNodeDisk } from '../disk/node-disk.ts';
+import { startEventDelivery } from './open-events.ts';
 import { Host } from '../request/host.ts';
 import { stateSyncMs } from '../limits.ts';
-import { faultFields, type Log } from '../telemetry/log.ts';
-import { Machine } from '../apply/machine.ts';
-import { AutopilotSteps, systemStateOf } from '../features/cluster/autopilot-steps.ts';
-import { founderAuthorityOf } from './open-members.ts';
+import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
+import { NodeStateMachine } from '../apply/machine.ts';
+import { AuditedAutopilotHost, createSystemStateGetter } from '../features/cluster/autopilot-steps.ts';
+import { createBootstrapCaReader } from './open-members.ts';
 import type { MetricsSource } from '../telemetry/metrics/metric-rows.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
-import { watchMounts } from '../features/usage/mount-gauges.ts';
-import { watchUsage } from '../features/usage/usage-gauges.ts';
+import { registerMountGauges } from '../features/usage/mount-gauges.ts';
+import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
 import { stepDown } from './step-down.ts';
-import { listen } from './listen.ts';
-import { initialiseByItself } from './initialise-node.ts';
+import { startListeners } from './listen.ts';
+import { autoInitialize } from './initialise-node.ts';
 import type { NodeContext } from './node-context.ts';
-import { hasOthers, openConsensus, openLog, setTimer } from './open-consensus.ts';
-import { type OpenRestores, openRestores, snapshotsForOperators } from '../features/snapshots/open-snapshots.ts';
-import { KeptThings } from '../request/kept.ts';
-import { Offload } from '../request/offload.ts';
+import { hasPeers, openConsensus, openRaftLog, setTimer } from './open-consensus.ts';
+import {
+  type RestoreServices,
+  openRestoreServices,
+  createSnapshotServices,
+} from '../features/snapshots/open-snapshots.ts';
+import { MountResourceCache } from '../request/kept.ts';
+import { WorkerPool } from '../request/offload.ts';
 import { PendingWrites } from '../apply/pending-writes.ts';
-import { CeremonyDesk } from '../features/seals/ask-leader.ts';
+import { CeremonyRequestHandler } from '../features/seals/ask-leader.ts';
 import { openSeals } from '../features/seals/open-seals.ts';
-import { SealKeeper } from '../apply/seal-keeper.ts';
-import { DueWorker } from '../features/scheduler/due-worker.ts';
-import { SelfUnsealer } from '../features/seals/self-unsealer.ts';
-import { Traces } from '../telemetry/tracing/traces.ts';
+import { SealController } from '../apply/seal-keeper.ts';
+import { ScheduledJobWorker } from '../features/scheduler/due-worker.ts';
+import { AutoUnsealer } from '../features/seals/self-unsealer.ts';
+import { TraceExporter } from '../telemetry/tracing/traces.ts';
 import { recordRootToken } from '../features/seals/record-root-token.ts';
-import { turnKeys } from '../features/seals/turn-keys.ts';
-import { newSweepCursor, sweep } from '../features/cleanup/sweep.ts';
-import { Sweeper } from '../features/cleanup/sweeper.ts';
-import { markGone } from '@lockstep/storage/state-damage';
+import { startKeyManagement } from '../features/seals/turn-keys.ts';
+import { newSweepCursor, sweepExpiredRecords } from '../features/cleanup/sweep.ts';
+import { ExpirySweeper } from '../features/cleanup/sweeper.ts';
+import { markStateMissing } from '@lockstep/storage/state-damage';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 import { StateScrubber } from '@lockstep/storage/state-scrubber';
 import { registerFeatures } from './register-features.ts';
 
-export interface OpenNode {
+export interface RunningNode {
   readonly httpPort: number;
   readonly grpcPort: number;
   /** Reopens the audit files. Rejects if one cannot be reopened; that device keeps its current file. */
@@ -54,7 +58,7 @@ export interface OpenNode {
   /** Creates a root token for an embedding process, which already has the disk and keys. Used to inspect snapshots. */
   readonly createRootToken: () => Promise<Secret>;
   /** Initializes the cluster with this root token, unless it is already initialized. */
-  readonly initialise: (rootToken: Secret) => Promise<void>;
+  readonly initialize: (rootToken: Secret) => Promise<void>;
   /** Transfers leadership, if this node has it. */
   readonly stepDown: () => Promise<void>;
   readonly close: () => Promise<void>;
@@ -67,67 +71,72 @@ export interface OpenNode {
  */
 export async function openNode(
   config: NodeConfig,
-  log: Log,
+  log: Logger,
   onFatal: (error: unknown) => void,
-  world: Partial<World> = {},
-): Promise<OpenNode> {
+  system: Partial<SystemEnvironment> = {},
+): Promise<RunningNode> {
   const opened = new AsyncDisposableStack();
-  const { wallMs = () => Date.now(), freeBytes = freeBytesOf } = world;
+  const { wallMs = () => Date.now(), freeBytes = getFreeDiskBytes } = system;
   try {
-    return await openParts({ config, log, onFatal, wallMs, freeBytes, metrics: new Metrics(), opened });
+    return await openComponents({ config, log, onFatal, wallMs, freeBytes, metrics: new Metrics(), opened });
   } catch (error) {
     await opened.disposeAsync();
     throw error;
   }
 }
 
-export interface World {
+export interface SystemEnvironment {
   /** Returns the wall-clock time in milliseconds. */
   readonly wallMs: () => number;
   /** Returns the disk space available to this process in a directory. */
   readonly freeBytes: (directory: string) => Promise<number>;
 }
 
-interface NodeParts extends World {
+interface NodeDependencies extends SystemEnvironment {
   readonly config: NodeConfig;
-  readonly log: Log;
+  readonly log: Logger;
   readonly onFatal: (error: unknown) => void;
   readonly metrics: Metrics;
   /** Resources to close, in reverse order, on shutdown or a failed start. */
   readonly opened: AsyncDisposableStack;
 }
 
-async function openParts(parts: NodeParts): Promise<OpenNode> {
-  const { config, log, freeBytes, opened } = parts;
+async function openComponents(dependencies: NodeDependencies): Promise<RunningNode> {
+  const { config, log, freeBytes, opened } = dependencies;
   const directory = await DataDirectory.open(config.dataDirectory);
-  const begun = opened.use(new AsyncDisposableStack());
-  const logParts = { ...parts, directory };
+  const driverResources = opened.use(new AsyncDisposableStack());
+  const logParts = { ...dependencies, directory };
   // Open an existing log first: its membership shows whether a corrupt state can be fetched from a peer.
-  const existingLog = directory.hasLog ? await openLog(logParts, false, begun) : undefined;
-  const isOneOfSeveral = hasOthers(config, existingLog);
-  if (!isOneOfSeveral) directory.requireState();
+  const existingLog = directory.hasLog ? await openRaftLog(logParts, false, driverResources) : undefined;
+  const isMultiNode = hasPeers(config, existingLog);
+  if (!isMultiNode) directory.requireState();
   // These callbacks do nothing until consensus has started.
-  const wake = { unsealed: (): void => {}, resumeApply: (): void => {}, corrupt: (): void => {}, differs: (): void => {} };
-  const own = await openMachine(parts, { directory, mayBeginAnew: isOneOfSeveral }, wake);
-  const { state, keeper, unsealer, machine, snapshots } = own;
+  const wake = {
+    unsealed: (): void => {},
+    resumeApply: (): void => {},
+    corrupt: (): void => {},
+    differs: (): void => {},
+  };
+  const components = await openMachine(dependencies, { directory, canResetState: isMultiNode }, wake);
+  const { state, sealController, unsealer, machine, snapshots } = components;
   const { dataDirectory, disk: diskConfig } = config;
   const diskParts = [directory.stateDirectory];
   const disk = await openNodeDisk(
-    { directory: dataDirectory, parts: diskParts, config: diskConfig, log, setTimer, freeBytes },
+    { directory: dataDirectory, subdirectories: diskParts, config: diskConfig, log, setTimer, freeBytes },
     opened,
   );
-  const autopilot = autopilotOf(own, log);
-  const desk = new CeremonyDesk((error) => log.error('ceremony-fault', faultFields(error)));
+  const autopilot = createAutopilot(components, log);
+  const desk = new CeremonyRequestHandler((error) => log.error('ceremony-fault', toErrorLogFields(error)));
   const { consensus, pull } = await openConsensus({
-    ...parts,
+    ...dependencies,
     onHostAsked: desk.onHostAsked,
     autopilot,
     machine,
     restores: snapshots.restores,
     directory,
     disk,
-    opened: existingLog ?? (await openLog(logParts, directory.mayBegin(state), begun)),
-    begun,
+    opened: existingLog ?? (await openRaftLog(logParts, directory.canCreateLog(state), driverResources)),
+    driverResources,
   });
   opened.defer(async () => {
     consensus.transferLeader();
@@ -142,18 +151,18 @@ async function openParts(parts: NodeParts): Promise<OpenNode> {
     consensus.resumeApply();
   };
   const record = state.controlRecord;
-  if (record !== undefined) keeper.adopt(sealInForce(record));
+  if (record !== undefined) sealController.adopt(decodeActiveSeal(record));
   unsealer.wake();
-  const scrubber = scrubberOf(own, log);
+  const scrubber = createScrubber(components, log);
   opened.defer(() => scrubber.close());
-  wake.differs = () => scrubber.hurry();
-  return await openDoors({ ...parts, ...own, desk, pull, consensus, scrubber, autopilot });
+  wake.differs = () => scrubber.requestUrgentScrub();
+  return await startServices({ ...dependencies, ...components, desk, pull, consensus, scrubber, autopilot });
 }
 
-function autopilotOf({ state, keeper, snapshots }: OwnParts, log: Log): AutopilotSteps {
-  return new AutopilotSteps({
-    state: systemStateOf({
-      isReadable: () => !keeper.isSealed && state.integrity.damage === undefined,
+function createAutopilot({ state, sealController, snapshots }: StateComponents, log: Logger): AuditedAutopilotHost {
+  return new AuditedAutopilotHost({
+    state: createSystemStateGetter({
+      isReadable: () => !sealController.isSealed && state.integrity.corruption === undefined,
       state: (mount) => state.mountState(rootNamespace, mount),
     }),
     isRestoring: () => snapshots.restores.pending !== undefined,
@@ -163,39 +172,42 @@ function autopilotOf({ state, keeper, snapshots }: OwnParts, log: Log): Autopilo
   });
 }
 
-function scrubberOf({ state, keeper }: Pick<OwnParts, 'state' | 'keeper'>, log: Log): StateScrubber {
+function createScrubber(
+  { state, sealController }: Pick<StateComponents, 'state' | 'sealController'>,
+  log: Logger,
+): StateScrubber {
   return new StateScrubber({
     integrity: state.integrity,
-    isOpen: () => !keeper.isSealed,
+    isUnsealed: () => !sealController.isSealed,
     nowMs: () => performance.now(),
     setTimer,
-    onFault: (error) => log.error('scrub-failed', faultFields(error)),
+    onFault: (error) => log.error('scrub-failed', toErrorLogFields(error)),
   });
 }
 
-interface OwnParts {
+interface StateComponents {
   readonly state: StateDb;
   readonly pendingWrites: PendingWrites;
-  readonly keeper: SealKeeper;
-  readonly unsealer: SelfUnsealer;
-  readonly snapshots: OpenRestores;
-  readonly machine: Machine;
+  readonly sealController: SealController;
+  readonly unsealer: AutoUnsealer;
+  readonly snapshots: RestoreServices;
+  readonly machine: NodeStateMachine;
 }
 
 /** Opens the state database and the components that apply committed entries. */
 async function openMachine(
-  parts: NodeParts,
-  { directory, mayBeginAnew }: { readonly directory: DataDirectory; readonly mayBeginAnew: boolean },
+  dependencies: NodeDependencies,
+  { directory, canResetState }: { readonly directory: DataDirectory; readonly canResetState: boolean },
   wake: {
     readonly unsealed: () => void;
     readonly resumeApply: () => void;
     readonly corrupt: () => void;
     readonly differs: () => void;
   },
-): Promise<OwnParts> {
-  const { config, log, onFatal, freeBytes, metrics, opened, wallMs } = parts;
-  const barrier = new Barrier({ clusterId: config.clusterId, random: pooledRandom() });
-  if (directory.isStateGone) await markGone(directory.stateDirectory);
+): Promise<StateComponents> {
+  const { config, log, onFatal, freeBytes, metrics, opened, wallMs } = dependencies;
+  const barrier = new Barrier({ clusterId: config.clusterId, random: createPooledRandom() });
+  if (directory.isStateMissing) await markStateMissing(directory.stateDirectory);
   const state = await openState({
     directory: directory.stateDirectory,
     clusterId: config.clusterId,
@@ -204,31 +216,31 @@ async function openMachine(
     onFatal,
     onCaughtUp: () => wake.resumeApply(),
     // A node with peers can discard a corrupt state and fetch a new one. A single node must keep it for repair.
-    mayBeginAnew,
-    onDamaged: (why) => {
-      log.error('state-damaged', { reason: why });
+    resetIfCorrupt: canResetState,
+    onCorruption: (reason) => {
+      log.error('state-damaged', { reason });
       wake.corrupt();
     },
-    onSnapshotFailure: (error) => log.error('snapshot-failed', faultFields(error)),
+    onSnapshotFailure: (error) => log.error('snapshot-failed', toErrorLogFields(error)),
   });
   opened.defer(() => state.close());
-  if (state.integrity.damage !== undefined) log.error('state-damaged', { reason: state.integrity.damage });
+  if (state.integrity.corruption !== undefined) log.error('state-damaged', { reason: state.integrity.corruption });
   const pendingWrites = new PendingWrites(state.appliedIndex);
-  const keeper = new SealKeeper({
+  const sealController = new SealController({
     barrier,
-    autoSeals: await openSeals(config.seals, { wallMs, onCall: (call) => metrics.sealAsked(call) }),
+    autoSeals: await openSeals(config.seals, { wallMs, onCall: (call) => metrics.recordSealCall(call) }),
     random: randomBytes,
     onUnsealed: () => wake.unsealed(),
-    onSealed: () => state.forgetPlaintext(),
+    onSealed: () => state.clearPlaintext(),
   });
   const onRestored = (restored: PendingRestore): void => {
     machine.restored(restored);
     wake.resumeApply();
   };
-  const snapshots = await openRestores({
+  const snapshots = await openRestoreServices({
     directory: directory.restoresDirectory,
     state,
-    keeper,
+    sealController,
     log,
     onRestored,
     setTimer,
@@ -236,145 +248,174 @@ async function openMachine(
   });
   const { restores } = snapshots;
   opened.defer(async () => restores.close());
-  const unsealer = new SelfUnsealer({ keeper, log, setTimer });
+  const unsealer = new AutoUnsealer({ sealController, log, setTimer });
   opened.defer(() => unsealer.close());
   const onSealConfiguration = (): void => unsealer.wake();
   const onDiffers = (): void => wake.differs();
-  const machine = new Machine({ state, keeper, pendingWrites, onFatal, onSealConfiguration, restores, onDiffers });
-  return { state, pendingWrites, keeper, unsealer, snapshots, machine };
+  const machine = new NodeStateMachine({
+    state,
+    sealController,
+    pendingWrites,
+    onFatal,
+    onSealConfiguration,
+    restores,
+    onDivergence: onDiffers,
+  });
+  return { state, pendingWrites, sealController, unsealer, snapshots, machine };
 }
 
-interface DoorParts {
+interface ServiceDependencies {
   readonly config: NodeConfig;
   readonly state: StateDb;
-  readonly snapshots: OpenRestores;
+  readonly snapshots: RestoreServices;
   readonly pull: PullSnapshot;
-  readonly machine: Machine;
+  readonly machine: NodeStateMachine;
   readonly pendingWrites: PendingWrites;
-  readonly keeper: SealKeeper;
-  readonly unsealer: SelfUnsealer;
-  readonly desk: CeremonyDesk;
+  readonly sealController: SealController;
+  readonly unsealer: AutoUnsealer;
+  readonly desk: CeremonyRequestHandler;
   readonly consensus: ConsensusNode;
   readonly scrubber: StateScrubber;
-  readonly autopilot: AutopilotSteps;
-  readonly log: Log;
+  readonly autopilot: AuditedAutopilotHost;
+  readonly log: Logger;
   readonly wallMs: () => number;
   readonly metrics: Metrics;
   readonly opened: AsyncDisposableStack;
 }
 
-async function openDoors(parts: DoorParts): Promise<OpenNode> {
-  const { config, state, pendingWrites, keeper, consensus, log, wallMs, metrics, opened } = parts;
-  const offload = new Offload();
+async function startServices(dependencies: ServiceDependencies): Promise<RunningNode> {
+  const { config, state, pendingWrites, sealController, consensus, log, wallMs, metrics, opened } = dependencies;
+  const offload = new WorkerPool();
   opened.defer(() => offload.close());
-  const { audit, auditRoutes, tellHeads } = await openAudit(parts);
-  const kept = new KeptThings((error) => log.error('close-failed', faultFields(error)));
-  opened.defer(() => kept.close());
-  const members = { ...config, founderAuthority: founderAuthorityOf(config) };
+  const { audit, auditRoutes, startHeadPublisher } = await openAudit(dependencies);
+  const resourceCache = new MountResourceCache((error) => log.error('close-failed', toErrorLogFields(error)));
+  opened.defer(() => resourceCache.close());
+  const members = { ...config, readBootstrapCa: createBootstrapCaReader(config) };
   const host = new Host({
     state,
     consensus,
     pendingWrites,
     audit,
     offload,
-    keeper,
-    kept,
+    sealController,
+    resources: resourceCache,
     environment: config.environment,
-    random: pooledRandom(),
+    random: createPooledRandom(),
     clusterId: config.clusterId,
     features: (created) => registerFeatures(created, { consensus, auditRoutes, plugins: config, members }),
-    logFault: (error, request) => log.error('request-fault', { request: request.requestId, ...faultFields(error) }),
+    logFault: (error, request) =>
+      log.error('request-fault', { request: request.requestId, ...toErrorLogFields(error) }),
   });
-  parts.autopilot.connect(host);
-  tellHeads(host);
-  const { sweeper, due } = leadersWork({ keeper, consensus, host, log, opened });
-  metrics.watch(measured({ ...parts, audit, offload, sweeper, due }));
-  watchState(host, parts);
+  dependencies.autopilot.connect(host);
+  startHeadPublisher(host);
+  const { sweeper, due } = startLeaderJobs({ sealController, consensus, host, log, opened });
+  metrics.watch(createMetricsSource({ ...dependencies, audit, offload, sweeper, due }));
+  registerStateGauges(host, dependencies);
   const node: NodeContext = {
     config,
-    keeper,
+    sealController,
     consensus,
     host,
     pendingWrites,
     metrics,
-    traces: openTraces(parts),
-    unsealer: parts.unsealer,
+    traces: openTraces(dependencies),
+    unsealer: dependencies.unsealer,
     log,
     wallMs,
-    stateDamage: () => state.integrity.damage,
-    subscriptions: openEvents(host, parts),
-    ...snapshotsForOperators({ ...parts, ...parts.snapshots, host, setTimer }),
+    stateCorruption: () => state.integrity.corruption,
+    subscriptions: startEventDelivery(host, dependencies),
+    ...createSnapshotServices({ ...dependencies, ...dependencies.snapshots, host, setTimer }),
     compact: async () => {
       consensus.stateSynced(await state.sync());
       return consensus.compactNow();
     },
   };
-  turnKeys(node, { ...parts, setTimer });
-  const { http, grpc } = await listen(node, opened, () => Date.now());
-  keepSynced({ state, consensus, opened });
+  startKeyManagement(node, { ...dependencies, setTimer });
+  const { http, grpc } = await startListeners(node, opened, () => Date.now());
+  startStateSync({ state, consensus, opened });
   log.info('listening', { http: http.port, grpc: grpc.port, peer: config.peer.port });
   return {
     httpPort: http.port,
     grpcPort: grpc.port,
     reopenAudit: () => audit.reopen(),
     createRootToken: () => recordRootToken(host, wallMs()),
-    initialise: async (rootToken) => await initialiseByItself(node, rootToken),
+    initialize: async (rootToken) => await autoInitialize(node, rootToken),
     stepDown: () => stepDown(consensus, log),
     close: () => opened.disposeAsync(),
   };
 }
 
-function watchState(host: Host, { metrics, keeper, wallMs, consensus, state }: DoorParts): void {
-  const isReporting = (): boolean => consensus.status().raft.role === 'leader' && state.integrity.damage === undefined;
-  watchMounts(metrics.registry, { keeper, host, wallMs });
-  watchUsage(metrics.registry, { keeper, host, wallMs }, isReporting);
+function registerStateGauges(
+  host: Host,
+  { metrics, sealController, wallMs, consensus, state }: ServiceDependencies,
+): void {
+  const isReporting = (): boolean =>
+    consensus.status().raft.role === 'leader' && state.integrity.corruption === undefined;
+  registerMountGauges(metrics.registry, { sealController, host, wallMs });
+  registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
 }
 
-function openTraces({ config, log, wallMs, metrics, opened }: DoorParts): Traces | undefined {
+function openTraces({ config, log, wallMs, metrics, opened }: ServiceDependencies): TraceExporter | undefined {
   if (config.traces === undefined) return undefined;
-  const traces = new Traces(config.traces, { node: config.node.name, random: pooledRandom(), log, wallMs });
+  const traces = new TraceExporter(config.traces, {
+    node: config.node.name,
+    random: createPooledRandom(),
+    log,
+    wallMs,
+  });
   opened.defer(() => traces.close());
   metrics.watchTraces(() => traces.counts);
   return traces;
 }
 
-function keepSynced({ state, consensus, opened }: Pick<DoorParts, 'state' | 'consensus' | 'opened'>): void {
+function startStateSync({
+  state,
+  consensus,
+  opened,
+}: Pick<ServiceDependencies, 'state' | 'consensus' | 'opened'>): void {
   const syncing = setInterval(() => void state.sync().then((index) => consensus.stateSynced(index)), stateSyncMs);
   opened.defer(() => clearInterval(syncing));
 }
 
 /** Starts the leader's background work: removing expired records and running scheduled jobs. */
-function leadersWork(of: Pick<DoorParts, 'keeper' | 'consensus' | 'log' | 'opened'> & { readonly host: Host }): {
-  readonly sweeper: Sweeper;
-  readonly due: DueWorker;
+function startLeaderJobs(
+  options: Pick<ServiceDependencies, 'sealController' | 'consensus' | 'log' | 'opened'> & { readonly host: Host },
+): {
+  readonly sweeper: ExpirySweeper;
+  readonly due: ScheduledJobWorker;
 } {
-  const { host, log, opened } = of;
+  const { host, log, opened } = options;
   const cursor = newSweepCursor();
-  const isDue = (): boolean => !of.keeper.isSealed && of.consensus.status().raft.role === 'leader';
-  const sweeper = new Sweeper({
-    isDue,
-    sweep: (deadline) => sweep(host, deadline, cursor),
-    onFault: (error) => log.error('sweep-failed', faultFields(error)),
+  const isDue = (): boolean => !options.sealController.isSealed && options.consensus.status().raft.role === 'leader';
+  const sweeper = new ExpirySweeper({
+    shouldRun: isDue,
+    sweep: (deadline) => sweepExpiredRecords(host, deadline, cursor),
+    onFault: (error) => log.error('sweep-failed', toErrorLogFields(error)),
   });
   opened.defer(() => sweeper.close());
-  const due = new DueWorker({ host, isDue, onFault: (error) => log.error('due-failed', faultFields(error)) });
+  const due = new ScheduledJobWorker({
+    host,
+    shouldRun: isDue,
+    onFault: (error) => log.error('due-failed', toErrorLogFields(error)),
+  });
   opened.defer(() => due.close());
   return { sweeper, due };
 }
 
-interface Measured
-  extends Pick<DoorParts, 'state' | 'consensus' | 'keeper' | 'pendingWrites' | 'scrubber' | 'autopilot'> {
-  readonly audit: AuditedRequests;
-  readonly offload: Offload;
-  readonly sweeper: Sweeper;
-  readonly due: DueWorker;
+interface MeasuredComponents
+  extends Pick<ServiceDependencies, 'state' | 'consensus' | 'keeper' | 'pendingWrites' | 'scrubber' | 'autopilot'> {
+  readonly audit: RequestAuditor;
+  readonly offload: WorkerPool;
+  readonly sweeper: ExpirySweeper;
+  readonly due: ScheduledJobWorker;
 }
 
-function measured(of: Measured): MetricsSource {
-  const { state, consensus, keeper, pendingWrites, audit, offload, sweeper, due, scrubber, autopilot } = of;
+function createMetricsSource(options: MeasuredComponents): MetricsSource {
+  const { state, consensus, sealController, pendingWrites, audit, offload, sweeper, due, scrubber, autopilot } =
+    options;
   return {
     status: () => consensus.status(),
-    isSealed: () => keeper.isSealed,
+    isSealed: () => sealController.isSealed,
     isQuarantined: () => Number(consensus.quarantine() !== undefined),
     waitingWrites: () => pendingWrites.waitingCount,
     statePendingBytes: () => state.pendingBytes,
@@ -383,7 +424,7 @@ function measured(of: Measured): MetricsSource {
     offloadQueue: () => offload.waitingCount,
     keysSwept: () => sweeper.keysSwept,
     dueWork: () => due.counts,
-    isStateDamaged: () => Number(state.integrity.damage !== undefined),
+    isStateCorrupt: () => Number(state.integrity.corruption !== undefined),
     scrubPasses: () => scrubber.passes,
     scrubbedBytes: () => scrubber.bytes,
     autopilotSteps: () => autopilot.counts,

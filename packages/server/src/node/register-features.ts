@@ -3,21 +3,21 @@ import type { Engine } from '@lockstep/contract/engine';
 import type { Consensus } from '@lockstep/core/port';
 import { auditEngine } from '@lockstep/engine-system/audit/engine';
 import { cubbyhole } from '@lockstep/engine-system/cubbyhole/engine';
-import { systemEngineOf } from '@lockstep/engine-system/engine';
+import { createSystemEngine } from '@lockstep/engine-system/engine';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
 import { policyEngine } from '@lockstep/policy/engine';
 import { hostMount } from '@lockstep/storage/mounts';
-import { registered } from '../apply/mount-engines.ts';
-import { type MemberRouteParts, memberRoutes } from '../features/cluster/member-routes.ts';
-import { webhookRoutes } from '../features/events/webhooks/routes.ts';
+import { registeredEngines } from '../apply/mount-engines.ts';
+import { type MemberRouteDependencies, memberRoutes } from '../features/cluster/member-routes.ts';
+import { createWebhookRoutes } from '../features/events/webhooks/routes.ts';
 import { forwardRequest } from '../features/forwarding/forward-request.ts';
-import { Forwarding } from '../features/forwarding/forwarding.ts';
+import { ForwardingState } from '../features/forwarding/forwarding.ts';
 import { forwardingRoutes } from '../features/forwarding/forwarding-routes.ts';
 import { forwardPrefixRevocation } from '../features/forwarding/revocation.ts';
 import { leaseRoutes } from '../features/leases/lease-routes.ts';
-import { untilGone } from '../features/leases/until-gone.ts';
-import { KnownPlugins, type PluginSettings } from '../features/plugins/known-plugins.ts';
+import { waitForUnmount } from '../features/leases/until-gone.ts';
+import { PluginCatalog, type PluginSettings } from '../features/plugins/known-plugins.ts';
 import { pluginRoutes } from '../features/plugins/plugin-routes.ts';
 import { withCubbyholeResponse } from '../features/wrapping/cubbyhole-response.ts';
 import { wrapIfRequested } from '../features/wrapping/wrap-reply.ts';
@@ -32,16 +32,16 @@ export interface FeatureOptions {
   /** The routes of `sys/audit`. */
   readonly auditRoutes: Engine;
   readonly plugins: PluginSettings;
-  readonly members: Pick<MemberRouteParts, 'clusterId' | 'founderAuthority' | 'gathering'>;
+  readonly members: Pick<MemberRouteDependencies, 'clusterId' | 'readBootstrapCa' | 'autoJoin'>;
 }
 
 /** Creates the features of one node and returns their routes and hooks. */
 export function registerFeatures(host: Host, options: FeatureOptions): HostFeatures {
   const { mounts } = host;
-  const forwarding = new Forwarding(host, () => performance.now());
-  const plugins = new KnownPlugins(options.plugins, () => host.state(mounts.system));
+  const forwarding = new ForwardingState(host, () => performance.now());
+  const plugins = new PluginCatalog(options.plugins, () => host.state(mounts.system));
   const leases = leaseRoutes(host, (revocation) => forwardPrefixRevocation(forwarding, revocation));
-  const system = systemEngineOf(registered, (call, mount) => untilGone(host, call, mount));
+  const system = createSystemEngine(registeredEngines, (call, mount) => waitForUnmount(host, call, mount));
   return {
     mounts: [
       { path: 'sys/', id: hostMount, engine: capabilityRoutes(host) },
@@ -54,7 +54,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       { path: 'identity/', id: mounts.identity, engine: identity },
       { path: 'sys/', id: hostMount, engine: toolsEngine },
       { path: 'sys/', id: mounts.forwarding, engine: forwardingRoutes(host) },
-      { path: 'sys/', id: mounts.event, engine: webhookRoutes(host) },
+      { path: 'sys/', id: mounts.event, engine: createWebhookRoutes(host) },
       { path: 'sys/', id: mounts.audit, engine: options.auditRoutes },
       { path: 'sys/', id: mounts.audit, engine: auditEngine },
       { path: 'sys/', id: mounts.policy, engine: policyEngine },
@@ -62,9 +62,9 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
     ],
     forward: (request, context) => forwardRequest(forwarding, request, context),
     externalTokens: {
-      tokenOf: (request) => forwarding.tokenOf(request),
+      getResolvedToken: (request) => forwarding.getResolvedToken(request),
       find: (request, now) => forwarding.find(request, now),
-      wasValid: (token) => forwarding.tokens.isFamiliar(token),
+      wasValid: (token) => forwarding.tokens.wasRecentlyValid(token),
     },
     wrap: (context, reply) =>
       wrapIfRequested(host, context, withCubbyholeResponse(context.request, context.admitted.token, reply)),

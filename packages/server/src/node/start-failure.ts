@@ -1,20 +1,20 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { isDiskFailure } from '@lockstep/core/log/disk-failure';
 import { OutdatedBuild } from '../apply/outdated-build.ts';
-import { exitDamaged, exitDiskFailed, exitOutdated } from './exit-codes.ts';
+import { exitCodeCorrupt, exitCodeDiskFailure, exitCodeOutdated } from './exit-codes.ts';
 
-const whatToDo =
+const diskFailureHint =
   'the disk is full or failing: check that the data directory and audit files are writable, then start the node again';
 
 /** Returns the message and exit code for a failed start. Operational errors get one line, and bugs a stack trace. */
-export function startFailure(error: unknown): { readonly message: string; readonly exitCode: number } {
+export function describeStartFailure(error: unknown): { readonly message: string; readonly exitCode: number } {
   if (!(error instanceof Error)) return { message: String(error), exitCode: 1 };
   // Check this first: LevelDB writes while opening, so a full disk can cause any type of error.
-  if (isDiskFailure(error)) return { message: `${error.message}; ${whatToDo}`, exitCode: exitDiskFailed };
-  if (error instanceof OutdatedBuild) return { message: error.message, exitCode: exitOutdated };
+  if (isDiskFailure(error)) return { message: `${error.message}; ${diskFailureHint}`, exitCode: exitCodeDiskFailure };
+  if (error instanceof OutdatedBuild) return { message: error.message, exitCode: exitCodeOutdated };
   if (error instanceof LockstepError)
-    return { message: error.message, exitCode: error.code === 'damaged' ? exitDamaged : 1 };
+    return { message: error.message, exitCode: error.code === 'damaged' ? exitCodeCorrupt : 1 };
   // System errors, such as a port in use or an unwritable directory, have a `syscall` property.
-  const isOfTheWorld = 'syscall' in error || error.message.startsWith('No address added');
-  return { message: isOfTheWorld ? error.message : (error.stack ?? error.message), exitCode: 1 };
+  const isSystemError = 'syscall' in error || error.message.startsWith('No address added');
+  return { message: isSystemError ? error.message : (error.stack ?? error.message), exitCode: 1 };
 }

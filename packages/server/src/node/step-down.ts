@@ -1,5 +1,5 @@
 import type { ConsensusNode } from '@lockstep/core/node';
-import type { Log } from '../telemetry/log.ts';
+import type { Logger } from '../telemetry/log.ts';
 
 /**
  * Timeout for a leadership transfer, which takes one round trip and one election. It never completes if all nodes stop
@@ -8,11 +8,11 @@ import type { Log } from '../telemetry/log.ts';
 const waitMsMax = 1_000;
 
 /** Transfers leadership before a node stops. Never rejects: the node stops whether or not another one takes over. */
-export async function stepDown(consensus: ConsensusNode, log: Log): Promise<void> {
+export async function stepDown(consensus: ConsensusNode, log: Logger): Promise<void> {
   if (consensus.status().raft.role !== 'leader') return;
   const outcome = await new Promise<string>((resolve) => {
     setTimeout(resolve, waitMsMax, 'timed-out').unref();
-    consensus.handOver(undefined, ({ kind }) => resolve(kind));
+    consensus.requestLeaderTransfer(undefined, ({ kind }) => resolve(kind));
   });
   log.info('leadership-transfer', { outcome });
 }

@@ -2,14 +2,14 @@
  * Window in which repeated signals are ignored. One Ctrl-C arrives from the terminal and from each parent that forwards
  * it.
  */
-const samePressMs = 1_000;
+const duplicateSignalMs = 1_000;
 
 /**
  * Calls `stop` on the first SIGINT or SIGTERM, and `forceStop` on any that arrives more than `duplicateSignalMs` later.
  */
-export function onStopSignals(of: {
+export function onStopSignals(handlers: {
   readonly stop: (signal: string) => void;
-  readonly hurry: (signal: string) => void;
+  readonly forceStop: (signal: string) => void;
 }): void {
   let firstMs: number | undefined;
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
@@ -17,11 +17,11 @@ export function onStopSignals(of: {
       const nowMs = performance.now();
       if (firstMs === undefined) {
         firstMs = nowMs;
-        of.stop(signal);
-      } else if (nowMs - firstMs > samePressMs) of.hurry(signal);
+        handlers.stop(signal);
+      } else if (nowMs - firstMs > duplicateSignalMs) handlers.forceStop(signal);
     });
   }
 }
 
 /** Exit code after a forced stop: 128 plus the number of SIGINT, by shell convention. */
-export const exitHurried = 130;
+export const exitCodeInterrupted = 130;

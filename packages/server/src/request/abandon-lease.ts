@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
-import type { HostExpect } from '../apply/transaction.ts';
+import type { HostExpectation } from '../apply/transaction.ts';
 import { abandonRetryMs, requestDeadlineMs } from '../limits.ts';
 import type { Host } from './host.ts';
 
@@ -25,7 +25,7 @@ export async function abandonLease(host: Host, lease: Lease): Promise<void> {
 }
 
 async function recordAbandoned(host: Host, lease: Lease, deadline: number): Promise<void> {
-  const record = async (fact: LeaseFact, expects: readonly HostExpect[]): Promise<void> => {
+  const record = async (fact: LeaseFact, expects: readonly HostExpectation[]): Promise<void> => {
     const facts = [{ mount: host.mounts.lease, factVersion: host.factVersion, fact: leaseFacts.encode(fact) }];
     await host.recordFacts({ facts, expects }, deadline);
   };

@@ -1,26 +1,26 @@
-import { isBatch } from '@lockstep/auth/token/batch-token';
+import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import type { Token } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, CallOrigin, Capability, Engine, Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
-import { nobody } from '@lockstep/contract/identity-template';
+import { emptyIdentity } from '@lockstep/contract/identity-template';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { RouteLookup } from '@lockstep/contract/route-table';
 import { mountsKey } from '@lockstep/engine-system/keys';
-import { pathChecks, type PolicyPath } from '@lockstep/policy/policy-path';
-import type { DoorRequest } from './door.ts';
-import { templateIdentity } from './caller-acl.ts';
+import { listPathChecks, type PolicyPath } from '@lockstep/policy/policy-path';
+import type { ApiRequest } from './door.ts';
+import { toTemplateIdentity } from './caller-acl.ts';
 import { isNodePath } from './describe/node-paths.ts';
-import { type Asker, askerOf } from './gate.ts';
+import { type Principal, authenticateRequest } from './gate.ts';
 import type { Host } from './host.ts';
 import { requireAllowed } from './require-allowed.ts';
 import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
-import type { HostExpect } from '../apply/transaction.ts';
-import { noWrappingToken } from './no-wrapping-token.ts';
+import type { HostExpectation } from '../apply/transaction.ts';
+import { invalidWrappingTokenError } from './no-wrapping-token.ts';
 import { canonicalize } from './canonicalize.ts';
 
 /** An authorized request with its caller, route, validated fields and the expectations that authorization relied on. */
-export interface Admitted {
+export interface AdmittedRequest {
   readonly caller: Caller | undefined;
   readonly token: Token | undefined;
   readonly mount: ResolvedMount;
@@ -29,54 +29,54 @@ export interface Admitted {
   readonly fields: { readonly [name: string]: unknown };
   readonly call: Call;
   readonly unknownFields: readonly string[];
-  readonly expects: readonly HostExpect[];
+  readonly expects: readonly HostExpectation[];
   /** Log index of the last restore at admission, or 0. */
   readonly restoredIndex: number;
   /** Expects an unchanged mount table, because the ids of issued leases contain the mount path. */
-  readonly mountsUnchanged: HostExpect;
+  readonly mountsUnchanged: HostExpectation;
 }
 
 /**
  * Authenticates, authorizes, routes and validates a request. Errors are reported in the order token, policy, route,
  * fields, so a caller learns nothing that its policies do not allow.
  */
-export function admit(host: Host, request: DoorRequest, now: TimeMs, deadline: number): Admitted {
+export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadline: number): AdmittedRequest {
   // Capture this before reading any state, so that a concurrent restore invalidates the request.
   const { restoredIndex } = host;
-  const asker = askerOf(host, request, now);
-  const token = asker?.token;
-  const acl = asker?.acl;
+  const principal = authenticateRequest(host, request, now);
+  const token = principal?.token;
+  const acl = principal?.acl;
   const mount = resolveMount(host, request.operation, request.path);
   const version = host.state(host.mounts.system).version(mountsKey);
-  const mountsUnchanged: HostExpect = { kind: 'unchanged', mount: host.mounts.system, key: mountsKey, version };
+  const mountsUnchanged: HostExpectation = { kind: 'unchanged', mount: host.mounts.system, key: mountsKey, version };
   const found = mount?.routes.find(request.operation, mount.relativePath);
   const isPublic = found?.kind === 'found' && found.match.route.isPublic;
-  if (!isPublic && token === undefined) throw strangerRefusal(request);
+  if (!isPublic && token === undefined) throw unauthenticatedError(request);
   if (found?.kind !== 'found' || mount === undefined) {
     const anyOf = request.operation === 'write' ? (['create', 'update'] as const) : [request.operation];
     if (acl !== undefined) requireAllowed(host, request, { acl, now, anyOf, needsSudo: false });
-    throw noRoute(request, found?.kind);
+    throw noRouteError(request, found?.kind);
   }
   const { route } = found.match;
   const target = canonicalize(request, mount.view.path, found.match);
-  const parsed = parseFieldsAfterPolicy(route, request.data, target.pathParameters);
-  const caller = asker === undefined ? undefined : callerOf(asker, target);
-  const call = host.callFor({
+  const parsed = tryParseFields(route, request.data, target.pathParameters);
+  const caller = principal === undefined ? undefined : buildCaller(principal, target);
+  const call = host.createCall({
     mount,
     caller,
     presentedToken: token === undefined ? undefined : request.token,
     now,
-    from: originOf(request),
+    from: buildOrigin(request),
     signal: request.signal,
     deadline,
     body: request.rawBody,
-    strangerAt: caller === undefined ? request.remoteAddress : undefined,
+    unauthenticatedAddress: caller === undefined ? request.remoteAddress : undefined,
   });
   if (!isPublic && acl !== undefined)
     requireAllowed(host, request, {
       acl,
       now,
-      anyOf: neededCapabilities(route, call, parsed.kind === 'ok' ? parsed.values : undefined),
+      anyOf: getRequiredCapabilities(route, call, parsed.kind === 'ok' ? parsed.values : undefined),
       needsSudo: route.needsSudo,
       target,
     });
@@ -92,7 +92,7 @@ export function admit(host: Host, request: DoorRequest, now: TimeMs, deadline: n
     fields: parsed.values,
     call,
     unknownFields: parsed.unknown,
-    expects: [...(asker?.expects ?? []), ...(mount.engine.dependsOnOptions === true ? [mountsUnchanged] : [])],
+    expects: [...(principal?.expects ?? []), ...(mount.engine.dependsOnOptions === true ? [mountsUnchanged] : [])],
     restoredIndex,
     mountsUnchanged,
   };
@@ -102,7 +102,10 @@ export function admit(host: Host, request: DoorRequest, now: TimeMs, deadline: n
  * Builds a routing error with Vault's wording, because clients detect missing features by "unsupported path". `lookup`
  * is undefined if no mount matches.
  */
-function noRoute({ operation, path }: DoorRequest, lookup: RouteLookup<unknown>['kind'] | undefined): LockstepError {
+function noRouteError(
+  { operation, path }: ApiRequest,
+  lookup: RouteLookup<unknown>['kind'] | undefined,
+): LockstepError {
   if (lookup === undefined)
     return new LockstepError('not-found', `no handler for route "${path}". route entry not found.`);
   return lookup === 'other-operations' || isNodePath(path)
@@ -110,15 +113,20 @@ function noRoute({ operation, path }: DoorRequest, lookup: RouteLookup<unknown>[
     : new LockstepError('not-found', `unsupported path: ${path}`);
 }
 
-function strangerRefusal({ token, operation, path, data }: DoorRequest): LockstepError {
+function unauthenticatedError({ token, operation, path, data }: ApiRequest): LockstepError {
   if (token === undefined) return new LockstepError('denied', 'missing client token');
   // For an unwrap, the caller's token is the wrapping token unless the body supplies one.
-  const isUnwrapped = operation === 'write' && path === 'sys/wrapping/unwrap' && (data['token'] ?? '') === '';
-  return isUnwrapped ? noWrappingToken() : new LockstepError('denied', 'permission denied');
+  const isUnwrap = operation === 'write' && path === 'sys/wrapping/unwrap' && (data['token'] ?? '') === '';
+  return isUnwrap ? invalidWrappingTokenError() : new LockstepError('denied', 'permission denied');
 }
 
 /** Describes the request's origin. Client certificates are read lazily. */
-function originOf({ remoteAddress, clientCertificate, clientAuthorities, requestId }: DoorRequest): CallOrigin {
+function buildOrigin({
+  remoteAddress,
+  clientCertificate,
+  clientIntermediates: clientAuthorities,
+  requestId,
+}: ApiRequest): CallOrigin {
   return {
     address: remoteAddress,
     requestId,
@@ -131,16 +139,16 @@ function originOf({ remoteAddress, clientCertificate, clientAuthorities, request
   };
 }
 
-type Parsed =
+type ParseResult =
   | { readonly kind: 'ok'; readonly values: { readonly [name: string]: unknown }; readonly unknown: readonly string[] }
   | { readonly kind: 'refused'; readonly error: LockstepError };
 
 // Returns validation errors instead of throwing them, because only authorized callers may see them.
-function parseFieldsAfterPolicy(
+function tryParseFields(
   route: Route<Uint8Array>,
-  body: DoorRequest['data'],
-  parameters: DoorRequest['data'],
-): Parsed {
+  body: ApiRequest['data'],
+  parameters: ApiRequest['data'],
+): ParseResult {
   try {
     return { kind: 'ok', ...parseFields(route.fields, body, parameters) };
   } catch (error) {
@@ -150,28 +158,32 @@ function parseFieldsAfterPolicy(
 }
 
 /** Returns the capabilities of which the caller needs at least one. */
-function neededCapabilities(route: Route<Uint8Array>, call: Call, fields: object | undefined): readonly Capability[] {
+function getRequiredCapabilities(
+  route: Route<Uint8Array>,
+  call: Call,
+  fields: object | undefined,
+): readonly Capability[] {
   if (route.operation !== 'write') return [route.operation];
   if (route.exists === undefined) return ['update'];
   return fields === undefined ? ['create', 'update'] : route.exists(call, fields as never) ? ['update'] : ['create'];
 }
 
-function callerOf({ token, acl, identity }: Asker, target: PolicyPath): Caller {
+function buildCaller({ token, acl, identity }: Principal, target: PolicyPath): Caller {
   return {
     tokenId: token.id,
     accessor: token.accessor,
-    hasRecord: !isBatch(token),
+    hasRecord: !isBatchToken(token),
     displayName: token.displayName,
     policies: token.policies,
     isRoot: token.policies.includes('root'),
     get hasSudo() {
-      return pathChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
+      return listPathChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
     },
     entityId: token.entityId,
     // Computed lazily, because few roles use identity templates.
     get identity() {
-      return identity === undefined ? nobody : templateIdentity(identity);
+      return identity === undefined ? emptyIdentity : toTemplateIdentity(identity);
     },
-    mayUseBelow: acl.grantsBelow,
+    hasAccessUnder: acl.grantsBelow,
   };
 }

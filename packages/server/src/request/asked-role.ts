@@ -1,20 +1,20 @@
 import { findByRoleId } from '@lockstep/auth/approle/find-role';
 import { saltKey } from '@lockstep/auth/approle/keys';
-import { mountAt } from '@lockstep/engine-system/mount-table';
-import { defaultRoleOf } from '@lockstep/auth/jwt/config';
-import type { DoorRequest } from './door.ts';
+import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import { readDefaultRole } from '@lockstep/auth/jwt/config';
+import type { ApiRequest } from './door.ts';
 import type { Host } from './host.ts';
 
 /** Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded. */
-export function takeFromQuotas(host: Host, request: DoorRequest): void {
+export function chargeRateLimitQuota(host: Host, request: ApiRequest): void {
   const { path, remoteAddress } = request;
-  const role = (): string => askedRole(host, request);
+  const role = (): string => getLoginRole(host, request);
   host.rateLimits.take(host.state(host.mounts.system), { path, remoteAddress, role });
 }
 
 /** Returns the role of a login request, or an empty string if there is none. */
-function askedRole(host: Host, { path, data }: Pick<DoorRequest, 'path' | 'data'>): string {
-  const mount = mountAt(host.state(host.mounts.system), path);
+function getLoginRole(host: Host, { path, data }: Pick<ApiRequest, 'path' | 'data'>): string {
+  const mount = findMountByPath(host.state(host.mounts.system), path);
   if (mount?.class !== 'auth' || path !== `${mount.view.path}login`) return '';
   const text = (name: string): string => {
     const value = data[name];
@@ -23,7 +23,7 @@ function askedRole(host: Host, { path, data }: Pick<DoorRequest, 'path' | 'data'
   };
   if (mount.kind === 'cert') return text('name');
   const state = host.state(mount.view.id);
-  if (mount.kind === 'jwt' || mount.kind === 'oidc') return text('role') || defaultRoleOf(state);
+  if (mount.kind === 'jwt' || mount.kind === 'oidc') return text('role') || readDefaultRole(state);
   if (mount.kind !== 'approle') return text('role');
   const salt = state.get(saltKey);
   return salt === undefined ? '' : (findByRoleId(state, { salt, roleId: text('role_id') })?.role.name ?? '');

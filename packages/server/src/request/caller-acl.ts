@@ -1,6 +1,6 @@
-import { type Identity, mapOf } from '@lockstep/auth/identity/read-identity';
+import { type Identity, toMetadataMap } from '@lockstep/auth/identity/read-identity';
 import type { ReadableState } from '@lockstep/contract/state';
-import { type Acl, aclOf } from '@lockstep/policy/acl';
+import { type Acl, buildAcl } from '@lockstep/policy/acl';
 import type { TemplateAlias, TemplateIdentity } from '@lockstep/contract/identity-template';
 import { policyKey } from '@lockstep/policy/keys';
 import { readPolicies } from '@lockstep/policy/read-policy';
@@ -11,64 +11,64 @@ const aclsMax = 1_000;
 const cachedSizeMax = 12 * 1024 * 1024;
 
 /** Maximum entities with a cached expanded ACL, per policy set. */
-const filledInMax = 1_000;
+const expandedAclsMax = 1_000;
 
-interface Compiled {
+interface CompiledAcl {
   readonly sources: readonly object[];
   readonly acl: Acl;
 }
 
 /** An identity as read for a request, with the versions of its state keys. */
-export interface KnownIdentity {
+export interface VersionedIdentity {
   readonly identity: Identity;
   readonly versions: readonly number[];
   readonly aliasVersions: readonly number[];
 }
 
-export interface FilledIn {
+export interface ExpandedAcl {
   readonly acl: Acl;
   /** True if a template reads the entity's aliases, so that a login can change the ACL. */
-  readonly goesByAliases: boolean;
+  readonly usesAliases: boolean;
 }
 
 /** Compiles policy sets into ACLs and caches each until one of its policies changes. */
 export class AclCache {
-  readonly #filledIn = new WeakMap<Acl, Map<string, FilledIn & { readonly stamp: string }>>();
-  readonly #compiled = new Map<string, Compiled>();
+  readonly #expanded = new WeakMap<Acl, Map<string, ExpandedAcl & { readonly stamp: string }>>();
+  readonly #compiled = new Map<string, CompiledAcl>();
   #size = 0;
 
   /** Expands an ACL's templates for an identity. The result is cached until the identity changes. */
-  filledIn(general: Acl, { identity, versions, aliasVersions }: KnownIdentity): FilledIn {
-    const byEntity = this.#filledIn.get(general) ?? new Map<string, FilledIn & { readonly stamp: string }>();
-    this.#filledIn.set(general, byEntity);
-    const known = byEntity.get(identity.entity.id);
-    const stampOf = (goesByAliases: boolean): string => [...versions, ...(goesByAliases ? aliasVersions : [])].join();
-    if (known !== undefined && known.stamp === stampOf(known.goesByAliases)) return known;
+  expand(baseAcl: Acl, { identity, versions, aliasVersions }: VersionedIdentity): ExpandedAcl {
+    const byEntity = this.#expanded.get(baseAcl) ?? new Map<string, ExpandedAcl & { readonly stamp: string }>();
+    this.#expanded.set(baseAcl, byEntity);
+    const cached = byEntity.get(identity.entity.id);
+    const buildStamp = (usesAliases: boolean): string => [...versions, ...(usesAliases ? aliasVersions : [])].join();
+    if (cached !== undefined && cached.stamp === buildStamp(cached.usesAliases)) return cached;
     let goesByAliases = false;
-    const acl = general.of(
-      templateIdentity(identity, () => {
+    const acl = baseAcl.forIdentity(
+      toTemplateIdentity(identity, () => {
         goesByAliases = true;
       }),
     );
-    this.#reserve(acl.size - general.size);
-    const made = { acl, goesByAliases, stamp: stampOf(goesByAliases) };
-    if (byEntity.size >= filledInMax) byEntity.clear();
-    byEntity.set(identity.entity.id, made);
-    return made;
+    this.#reserve(acl.size - baseAcl.size);
+    const expanded = { acl, usesAliases: goesByAliases, stamp: buildStamp(goesByAliases) };
+    if (byEntity.size >= expandedAclsMax) byEntity.clear();
+    byEntity.set(identity.entity.id, expanded);
+    return expanded;
   }
 
-  of(policies: ReadableState, names: readonly string[]): Acl {
+  compile(policies: ReadableState, names: readonly string[]): Acl {
     const key = names.join('\n');
     // A policy that doesn't exist (any more) grants nothing.
     const sources = readPolicies(policies, names).map(({ policy }) => policy);
-    const known = this.#compiled.get(key);
+    const cached = this.#compiled.get(key);
     if (
-      known !== undefined &&
-      known.sources.length === sources.length &&
-      known.sources.every((source, at) => source === sources[at])
+      cached !== undefined &&
+      cached.sources.length === sources.length &&
+      cached.sources.every((source, index) => source === sources[index])
     )
-      return known.acl;
-    const acl = aclOf(sources);
+      return cached.acl;
+    const acl = buildAcl(sources);
     this.#reserve(acl.size + key.length);
     this.#compiled.set(key, { sources, acl });
     return acl;
@@ -85,33 +85,33 @@ export class AclCache {
 }
 
 /** Converts an identity for policy templates. Calls `onAliasesRead` when a template reads the aliases. */
-export function templateIdentity(
+export function toTemplateIdentity(
   { entity, aliases, groups }: Identity,
-  aliasesRead: () => void = () => undefined,
+  onAliasesRead: () => void = () => undefined,
 ): TemplateIdentity {
   let converted: readonly TemplateAlias[] | undefined;
   return {
     entity: {
       id: entity.id,
       name: entity.name,
-      metadata: mapOf(entity.metadata),
+      metadata: toMetadataMap(entity.metadata),
       get aliases() {
-        aliasesRead();
+        onAliasesRead();
         converted ??= aliases.map(({ id, name, mountAccessor, metadata, customMetadata }) => ({
           id,
           name,
           mountAccessor,
-          metadata: mapOf(metadata),
-          customMetadata: mapOf(customMetadata),
+          metadata: toMetadataMap(metadata),
+          customMetadata: toMetadataMap(customMetadata),
         }));
         return converted;
       },
     },
-    groups: groups.map(({ id, name, metadata }) => ({ id, name, metadata: mapOf(metadata) })),
+    groups: groups.map(({ id, name, metadata }) => ({ id, name, metadata: toMetadataMap(metadata) })),
   };
 }
 
 /** Returns the state keys of the named policies, except the built-in `root`. */
-export function policyKeysOf(names: readonly string[]): readonly string[] {
+export function listPolicyKeys(names: readonly string[]): readonly string[] {
   return names.filter((name) => name !== 'root').map(policyKey);
 }

@@ -1,7 +1,7 @@
 // Generated from the route tables: a handler may fold a path parameter only if its field declares that to the ACL.
 import { randomBytes } from 'node:crypto';
 import { identity } from '@lockstep/auth/identity/engine';
-import { tokenEngineOf } from '@lockstep/auth/token/engine';
+import { createTokenEngine } from '@lockstep/auth/token/engine';
 import type { Engine, Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseFields, textField } from '@lockstep/contract/fields';
@@ -9,20 +9,20 @@ import { LogIndex } from '@lockstep/contract/ids';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { auditEngine } from '@lockstep/engine-system/audit/engine';
 import { cubbyhole } from '@lockstep/engine-system/cubbyhole/engine';
-import { systemEngineOf } from '@lockstep/engine-system/engine';
+import { createSystemEngine } from '@lockstep/engine-system/engine';
 import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
 import { policyEngine } from '@lockstep/policy/engine';
 import { expect, test } from 'vitest';
 import * as registered from '../engines.ts';
 
-const tokens = tokenEngineOf({} as Parameters<typeof tokenEngineOf>[0]);
-const builtIn = [identity, tokens, auditEngine, cubbyhole, systemEngineOf([]), toolsEngine, policyEngine];
+const tokens = createTokenEngine({} as Parameters<typeof createTokenEngine>[0]);
+const builtIn = [identity, tokens, auditEngine, cubbyhole, createSystemEngine([]), toolsEngine, policyEngine];
 const engines = [...Object.values(registered), ...builtIn];
 
 /** Spellings that differ from the first in case, whitespace, Unicode compatibility form or separators. */
 const spellings = ['c0ffee', 'C0FFEE', 'c0ffee ', 'c0\ufb00ee', 'c0-ff-ee', 'c0:ff:ee'];
 
-function parametersOf({ path }: Route<Uint8Array>): readonly string[] {
+function listParameters({ path }: Route<Uint8Array>): readonly string[] {
   return path.match(/(?<=:)\w+/g) ?? [];
 }
 
@@ -41,7 +41,7 @@ async function trace(engine: Engine, route: Route<Uint8Array>, parameter: object
   const trial = tryEngine(engine, { random: randomBytes });
   const call = trial.call({ state: traced(trial.state.readable) });
   const required = Object.keys(route.fields).filter((name) => route.fields[name]?.isRequired === true);
-  const others = Object.fromEntries([...required, ...parametersOf(route)].map((name) => [name, 'x']));
+  const others = Object.fromEntries([...required, ...listParameters(route)].map((name) => [name, 'x']));
   try {
     const { values } = parseFields(route.fields, others, { ...parameter });
     route.exists?.(call, values as never);
@@ -60,7 +60,7 @@ async function trace(engine: Engine, route: Route<Uint8Array>, parameter: object
 async function findUndeclaredFolding(engine: Engine): Promise<readonly string[]> {
   const found = new Set<string>();
   for (const route of engine.routes.filter(({ isPublic }) => !isPublic))
-    for (const name of parametersOf(route)) {
+    for (const name of listParameters(route)) {
       const owners = new Map<string, string>();
       for (const spelling of spellings) {
         const canonical = route.fields[name]?.canonical?.(spelling) ?? spelling;

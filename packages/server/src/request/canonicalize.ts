@@ -1,9 +1,9 @@
 import type { Operation } from '@lockstep/contract/engine';
 import type { Fields } from '@lockstep/contract/fields';
-import { isListing } from '@lockstep/contract/operation';
+import { isListOperation } from '@lockstep/contract/operation';
 import type { RouteMatch } from '@lockstep/contract/route-table';
 import type { PolicyPath } from '@lockstep/policy/policy-path';
-import type { DoorRequest } from './door.ts';
+import type { ApiRequest } from './door.ts';
 import type { Host } from './host.ts';
 import { resolveMount } from './resolve-mount.ts';
 import { pathBytesMax, segmentsMax } from '../limits.ts';
@@ -14,7 +14,7 @@ export interface CanonicalTarget extends PolicyPath {
   readonly pathParameters: { readonly [name: string]: string };
 }
 
-type Requested = Pick<DoorRequest, 'operation' | 'path'>;
+type Requested = Pick<ApiRequest, 'operation' | 'path'>;
 
 /** Applies the canonical forms that a route declares for its path parameters. `mountPath` ends in a slash. */
 export function canonicalize(
@@ -60,5 +60,5 @@ export function canonicalizePath(host: Host, path: string): PolicyPath {
 
 /** Policies see a list with its trailing slash, as in Vault. */
 function policyPath({ operation, path }: Requested): string {
-  return isListing(operation) ? `${path}/` : path;
+  return isListOperation(operation) ? `${path}/` : path;
 }

@@ -1,18 +1,25 @@
 import { setImmediate } from 'node:timers/promises';
 import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
-import { tokenOfAccessor, type Token } from '@lockstep/auth/token/lookup';
-import { type Call, defineEngine, type Engine, type Reply, type Route, routesOf } from '@lockstep/contract/engine';
+import { findTokenByAccessor, type Token } from '@lockstep/auth/token/lookup';
+import {
+  type Call,
+  defineEngine,
+  type Engine,
+  type Reply,
+  type Route,
+  createRouteFactory,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { mapYielding } from '@lockstep/contract/work-budget';
-import { resultantAcl } from '@lockstep/policy/resultant-acl';
-import { effectiveCapabilities } from '@lockstep/policy/policy-path';
+import { formatResultantAcl } from '@lockstep/policy/resultant-acl';
+import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { aliasField } from '@lockstep/contract/canonical';
-import { describeRoutes } from './describe/describe-routes.ts';
+import { apiDescriptionRoutes } from './describe/describe-routes.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from './denials.ts';
-import { rightsOf, tokenPresented } from './gate.ts';
+import { resolveTokenPermissions, findValidToken } from './gate.ts';
 import type { Host } from './host.ts';
 import { operatorRoutes } from './operator-routes.ts';
 import { canonicalizePath } from './canonicalize.ts';
@@ -32,14 +39,19 @@ export function capabilityRoutes(host: Host): Engine {
     kind: 'capabilities',
     description: 'token capabilities',
     facts: { encode: () => Buffer.alloc(0), decode: neverRecorded },
-    routes: [...capabilitiesOn(host), ...insights(host), ...describeRoutes(host), ...operatorRoutes(host)],
+    routes: [
+      ...capabilityQueryRoutes(host),
+      ...aclInspectionRoutes(host),
+      ...apiDescriptionRoutes(host),
+      ...operatorRoutes(host),
+    ],
     apply: neverRecorded,
   });
 }
 
-const route = routesOf<never>();
+const route = createRouteFactory<never>();
 
-function capabilitiesOn(host: Host): readonly Route<never>[] {
+function capabilityQueryRoutes(host: Host): readonly Route<never>[] {
   return [
     route({
       operation: 'write',
@@ -49,7 +61,9 @@ function capabilitiesOn(host: Host): readonly Route<never>[] {
         ...pathFields,
         token: textField({ description: "Unused, as in Vault; Go's client sends it", max: batchTokenLengthMax }),
       },
-      handle: async (call, fields) => ({ reply: await answer(host, callingToken(host, call), fields) }),
+      handle: async (call, fields) => ({
+        reply: await buildCapabilitiesReply(host, requireCallerToken(host, call), fields),
+      }),
     }),
     route({
       operation: 'write',
@@ -57,9 +71,9 @@ function capabilitiesOn(host: Host): readonly Route<never>[] {
       summary: 'Read the capabilities of a token on the given paths',
       fields: { ...pathFields, token: textField({ description: 'Token to check', required: true }) },
       handle: async (call, fields) => {
-        const token = tokenPresented(host, Secret.fromText(fields.token), call.now);
+        const token = findValidToken(host, Secret.fromText(fields.token), call.now);
         if (token === undefined) throw new LockstepError('invalid-input', 'invalid token');
-        return { reply: await answer(host, token, fields) };
+        return { reply: await buildCapabilitiesReply(host, token, fields) };
       },
     }),
     route({
@@ -69,15 +83,15 @@ function capabilitiesOn(host: Host): readonly Route<never>[] {
       fields: { ...pathFields, accessor: textField({ description: "The token's accessor", default: '' }) },
       handle: async (call, fields) => {
         if (fields.accessor === '') throw new LockstepError('invalid-input', 'missing accessor');
-        const token = tokenOfAccessor(host.state(host.mounts.token), fields.accessor, call.now);
+        const token = findTokenByAccessor(host.state(host.mounts.token), fields.accessor, call.now);
         if (token === undefined) throw new LockstepError('invalid-input', 'invalid accessor');
-        return { reply: await answer(host, token, fields) };
+        return { reply: await buildCapabilitiesReply(host, token, fields) };
       },
     }),
   ];
 }
 
-function insights(host: Host): readonly Route<never>[] {
+function aclInspectionRoutes(host: Host): readonly Route<never>[] {
   return [
     route({
       operation: 'read',
@@ -85,10 +99,10 @@ function insights(host: Host): readonly Route<never>[] {
       summary: 'Read the effective ACL of the calling token',
       fields: {},
       handle: async (call) => {
-        const acl = rightsOf(host, callingToken(host, call))?.acl;
+        const acl = resolveTokenPermissions(host, requireCallerToken(host, call))?.acl;
         // Compiling a large ACL and listing it should not share one turn of the event loop.
         await setImmediate();
-        return { reply: { data: acl === undefined ? { root: false } : resultantAcl(acl) } };
+        return { reply: { data: acl === undefined ? { root: false } : formatResultantAcl(acl) } };
       },
     }),
     route({
@@ -108,19 +122,19 @@ function neverRecorded(): never {
   throw new Error('the capability routes record no facts');
 }
 
-function callingToken(host: Host, call: Call): Token {
-  const found = call.presentedToken && tokenPresented(host, call.presentedToken, call.now);
+function requireCallerToken(host: Host, call: Call): Token {
+  const found = call.presentedToken && findValidToken(host, call.presentedToken, call.now);
   if (found === undefined) throw new LockstepError('denied', 'missing client token');
   return found;
 }
 
 /** Returns capabilities by path. For older clients, a single path's result is also returned as `capabilities`. */
-async function answer(host: Host, token: Token, { paths, path }: Paths): Promise<Reply> {
-  const asked = paths.length > 0 ? paths : path;
-  if (asked.length === 0) throw new LockstepError('invalid-input', 'paths must be supplied');
-  const acl = rightsOf(host, token)?.acl;
+async function buildCapabilitiesReply(host: Host, token: Token, { paths, path }: Paths): Promise<Reply> {
+  const requested = paths.length > 0 ? paths : path;
+  if (requested.length === 0) throw new LockstepError('invalid-input', 'paths must be supplied');
+  const acl = resolveTokenPermissions(host, token)?.acl;
   const capabilities = (path: string): readonly string[] =>
-    acl === undefined ? ['deny'] : effectiveCapabilities(acl, canonicalizePath(host, path.replace(/^\/+/, '')));
-  const byPath = Object.fromEntries(await mapYielding(asked, (one) => [one, capabilities(one)] as const));
-  return { data: asked.length === 1 ? { ...byPath, capabilities: Object.values(byPath)[0] } : byPath };
+    acl === undefined ? ['deny'] : getEffectiveCapabilities(acl, canonicalizePath(host, path.replace(/^\/+/, '')));
+  const byPath = Object.fromEntries(await mapYielding(requested, (item) => [item, capabilities(item)] as const));
+  return { data: requested.length === 1 ? { ...byPath, capabilities: Object.values(byPath)[0] } : byPath };
 }

@@ -1,11 +1,11 @@
 import type { ClusterView } from '@lockstep/contract/cluster-view';
 import type { Consensus } from '@lockstep/core/port';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
-import { classOf, readMountTable } from '@lockstep/engine-system/mount-table';
+import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Host } from './host.ts';
 
 /** Returns the read-only cluster information that engines may access. */
-export function clusterView(
+export function createClusterView(
   host: Pick<Host, 'state' | 'mounts' | 'rollback'>,
   consensus: Pick<Consensus, 'status'>,
 ): ClusterView {
@@ -19,7 +19,7 @@ export function clusterView(
     loginMount: (accessor) => {
       const { mounts } = readMountTable(host.state(host.mounts.system));
       const found = [tokenMountRecord, ...mounts].find(
-        (mount) => mount.accessor === accessor && classOf(mount) === 'auth',
+        (mount) => mount.accessor === accessor && getMountClass(mount) === 'auth',
       );
       return found === undefined ? undefined : { path: found.path, kind: found.kind };
     },

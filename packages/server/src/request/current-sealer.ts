@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { KeyUse } from '@lockstep/seal/keyring';
+import type { KeyPurpose } from '@lockstep/seal/keyring';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
-import type { SealKeeper } from '../apply/seal-keeper.ts';
+import type { SealController } from '../apply/seal-keeper.ts';
 
 /** Encrypts values that clients hold but only this cluster may read, using the current keyring. */
-export class CurrentSealer {
-  readonly #keeper: SealKeeper;
-  readonly #use: KeyUse;
-  #known: { readonly keyring: object; readonly sealer: RecordSealer } | undefined;
+export class KeyringSealer {
+  readonly #sealController: SealController;
+  readonly #use: KeyPurpose;
+  #cached: { readonly keyring: object; readonly sealer: RecordSealer } | undefined;
 
-  constructor(keeper: SealKeeper, use: KeyUse) {
-    this.#keeper = keeper;
+  constructor(sealController: SealController, use: KeyPurpose) {
+    this.#sealController = sealController;
     this.#use = use;
   }
 
@@ -25,11 +25,11 @@ export class CurrentSealer {
   }
 
   #current(): RecordSealer {
-    const { state } = this.#keeper.barrier;
+    const { state } = this.#sealController.barrier;
     if (state.state === 'sealed') throw new LockstepError('sealed', 'Vault is sealed');
     const { keyring } = state;
-    if (this.#known?.keyring !== keyring)
-      this.#known = { keyring, sealer: new RecordSealer({ keyring, use: this.#use, random: randomBytes }) };
-    return this.#known.sealer;
+    if (this.#cached?.keyring !== keyring)
+      this.#cached = { keyring, sealer: new RecordSealer({ keyring, use: this.#use, random: randomBytes }) };
+    return this.#cached.sealer;
   }
 }

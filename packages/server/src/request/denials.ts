@@ -1,8 +1,8 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { bool, message, repeatedText, text, uint } from '@lockstep/contract/wire';
-import type { SealKeeper } from '../apply/seal-keeper.ts';
-import { CurrentSealer } from './current-sealer.ts';
+import type { SealController } from '../apply/seal-keeper.ts';
+import { KeyringSealer } from './current-sealer.ts';
 
 /** A denied request: its caller, its path and the capabilities it required. */
 export interface Denial {
@@ -24,7 +24,7 @@ export interface Denial {
 }
 
 // This format must stay compatible: a node with a different build may decode the id.
-const denial = message({
+const denialWire = message({
   atMs: uint(1),
   accessor: text(2),
   displayName: text(3),
@@ -36,35 +36,35 @@ const denial = message({
 });
 
 /** Maximum bytes of the path and of the policy names in a denial id, so that it fits in a gRPC status message. */
-const pathBytesKept = 320;
-const policyBytesKept = 192;
-const nameBytesKept = 64;
+const denialPathBytesMax = 320;
+const policyBytesMax = 192;
+const nameBytesMax = 64;
 /** Maximum characters in a denial id, with room for future fields. */
 export const denialIdLengthMax = 2048;
 
 /** Creates and decodes the encrypted ids in permission errors. Only an unsealed node of this cluster can read them. */
-export class Denials {
-  readonly #sealer: CurrentSealer;
+export class DenialIdCodec {
+  readonly #sealer: KeyringSealer;
 
-  constructor(keeper: SealKeeper) {
-    this.#sealer = new CurrentSealer(keeper, 'denial');
+  constructor(sealController: SealController) {
+    this.#sealer = new KeyringSealer(sealController, 'denial');
   }
 
-  idOf(denied: Denial): string {
-    const kept: Denial = {
+  createId(denied: Denial): string {
+    const bounded: Denial = {
       ...denied,
-      displayName: fits([denied.displayName], nameBytesKept) ? denied.displayName : '',
-      policies: fits(denied.policies, policyBytesKept) ? denied.policies : [],
-      path: fits([denied.path], pathBytesKept) ? denied.path : '',
-      broken: fits([denied.broken], nameBytesKept * 2) ? denied.broken : 'a parameter is not allowed',
+      displayName: fits([denied.displayName], nameBytesMax) ? denied.displayName : '',
+      policies: fits(denied.policies, policyBytesMax) ? denied.policies : [],
+      path: fits([denied.path], denialPathBytesMax) ? denied.path : '',
+      broken: fits([denied.broken], nameBytesMax * 2) ? denied.broken : 'a parameter is not allowed',
     };
-    return this.#sealer.seal(denial.encode(kept)).toString('base64url');
+    return this.#sealer.seal(denialWire.encode(bounded)).toString('base64url');
   }
 
   /** Decrypts a denial id. Throws `invalid-input` if this cluster did not issue it. */
   open(id: string): Denial {
     try {
-      const opened = denial.decode(this.#sealer.open(Buffer.from(id.trim(), 'base64url')));
+      const opened = denialWire.decode(this.#sealer.open(Buffer.from(id.trim(), 'base64url')));
       return { ...opened, anyOf: opened.anyOf.map((name) => name as Capability) };
     } catch (cause) {
       if (cause instanceof LockstepError && cause.code === 'sealed') throw cause;
@@ -74,5 +74,5 @@ export class Denials {
 }
 
 function fits(texts: readonly string[], bytes: number): boolean {
-  return texts.reduce((sum, one) => sum + Buffer.byteLength(one) + 2, 0) <= bytes;
+  return texts.reduce((sum, item) => sum + Buffer.byteLength(item) + 2, 0) <= bytes;
 }

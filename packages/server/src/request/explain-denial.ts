@@ -1,12 +1,12 @@
-import { tokenOfAccessor } from '@lockstep/auth/token/lookup';
+import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { explain } from '@lockstep/policy/explain';
-import { nobody } from '@lockstep/contract/identity-template';
+import { explainAccess } from '@lockstep/policy/explain';
+import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { readPolicies } from '@lockstep/policy/read-policy';
-import { templateIdentity } from './caller-acl.ts';
-import { rightsOf } from './gate.ts';
+import { toTemplateIdentity } from './caller-acl.ts';
+import { resolveTokenPermissions } from './gate.ts';
 import type { Host } from './host.ts';
 import { canonicalizePath } from './canonicalize.ts';
 
@@ -16,21 +16,21 @@ export function explainDenial(host: Host, id: string, call: Pick<Call, 'now'>): 
   // Without the original path, an explanation would be misleading.
   if (denial.path === '')
     throw new LockstepError('failed-precondition', 'the path was too long to be stored in this id; see the audit log');
-  const token = tokenOfAccessor(host.state(host.mounts.token), denial.accessor, call.now);
-  const rights = token === undefined ? undefined : rightsOf(host, token);
-  const isNobody = token !== undefined && rights === undefined;
-  const names = rights?.policies ?? denial.policies;
-  const identity = rights?.identity === undefined ? nobody : templateIdentity(rights.identity);
+  const token = findTokenByAccessor(host.state(host.mounts.token), denial.accessor, call.now);
+  const permissions = token === undefined ? undefined : resolveTokenPermissions(host, token);
+  const isEntityInvalid = token !== undefined && permissions === undefined;
+  const names = permissions?.policies ?? denial.policies;
+  const identity = permissions?.identity === undefined ? emptyIdentity : toTemplateIdentity(permissions.identity);
   const policies = readPolicies(host.state(host.mounts.policy), names);
   const existing = new Set(policies.map(({ name }) => name));
   const { canonicalPath } = canonicalizePath(host, denial.path);
-  const found = explain(
+  const found = explainAccess(
     { ...denial, canonicalPath, given: undefined, brokenThen: denial.broken },
     { policies, identity },
   );
   return {
-    allowed_now: found.isAllowed && !isNobody,
-    reason: isNobody ? 'the entity of this token is deleted or disabled' : found.reason,
+    allowed_now: found.isAllowed && !isEntityInvalid,
+    reason: isEntityInvalid ? 'the entity of this token is deleted or disabled' : found.reason,
     path: denial.path,
     needed_capabilities: [...denial.anyOf, ...(denial.needsSudo ? ['sudo'] : [])],
     missing_capabilities: found.missing,

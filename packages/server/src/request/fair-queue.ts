@@ -1,5 +1,5 @@
 /** A queue that serves client networks in round-robin order, and each network's items in FIFO order. */
-export class FairQueue<T> {
+export class RoundRobinQueue<T> {
   readonly #networks = new Map<string, T[]>();
   #size = 0;
 
@@ -26,11 +26,11 @@ export class FairQueue<T> {
   }
 
   /** Removes and returns the newest item of the network with the longest queue. */
-  giveWay(): T | undefined {
-    let greediest: readonly [string, T[]] | undefined;
-    for (const entry of this.#networks) if (entry[1].length > (greediest?.[1].length ?? 0)) greediest = entry;
-    if (greediest === undefined) return undefined;
-    const [network, items] = greediest;
+  evict(): T | undefined {
+    let longest: readonly [string, T[]] | undefined;
+    for (const entry of this.#networks) if (entry[1].length > (longest?.[1].length ?? 0)) longest = entry;
+    if (longest === undefined) return undefined;
+    const [network, items] = longest;
     const item = items.pop();
     if (items.length === 0) this.#networks.delete(network);
     this.#size--;

@@ -1,34 +1,34 @@
-import { isBatch, openBatchToken } from '@lockstep/auth/token/batch-token';
-import { authenticate, lineageOf, mayBeUsedUp, type Token } from '@lockstep/auth/token/lookup';
+import { isBatchToken, openBatchToken } from '@lockstep/auth/token/batch-token';
+import { authenticate, getTokenLineage, mayBeUsedUp, type Token } from '@lockstep/auth/token/lookup';
 import { effectiveGroupsMax } from '@lockstep/auth/identity/limits';
-import { type Identity, identityOf } from '@lockstep/auth/identity/read-identity';
-import { isWithin } from '@lockstep/net/cidr';
+import { type Identity, resolveIdentity } from '@lockstep/auth/identity/read-identity';
+import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MountId, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
-import type { HostExpect } from '../apply/transaction.ts';
-import type { DoorRequest } from './door.ts';
-import { oldIdentity, type OldToken } from './old-identity.ts';
-import { type KnownIdentity, policyKeysOf } from './caller-acl.ts';
+import type { HostExpectation } from '../apply/transaction.ts';
+import type { ApiRequest } from './door.ts';
+import { buildOldVaultIdentity, type OldVaultToken } from './old-identity.ts';
+import { type VersionedIdentity, listPolicyKeys } from './caller-acl.ts';
 import type { Host } from './host.ts';
 
 /**
  * An authenticated caller: its token, its permissions and the expectations that must still hold when its transaction is
  * applied.
  */
-export interface Asker extends Rights {
+export interface Principal extends Permissions {
   readonly token: Token;
 }
 
-export interface Rights {
+export interface Permissions {
   readonly acl: Acl;
   /** Names of all effective policies, from the token and its identity. */
   readonly policies: readonly string[];
   readonly identity: Identity | undefined;
-  readonly expects: readonly HostExpect[];
+  readonly expects: readonly HostExpectation[];
 }
 
 /**
@@ -36,31 +36,31 @@ export interface Rights {
  *
  * @returns Undefined if the token is missing, invalid or bound to other addresses. The reason is not disclosed.
  */
-export function askerOf(host: Host, request: DoorRequest, now: TimeMs): Asker | undefined {
+export function authenticateRequest(host: Host, request: ApiRequest, now: TimeMs): Principal | undefined {
   if (request.token === undefined) return undefined;
-  const token = tokenPresented(host, request.token, now) ?? host.features.externalTokens.tokenOf(request);
+  const token = findValidToken(host, request.token, now) ?? host.features.externalTokens.getResolvedToken(request);
   if (token === undefined) return undefined;
-  if (token.boundCidrs.length > 0 && !isWithin(token.boundCidrs, request.remoteAddress)) return undefined;
-  host.audit.identified(request, token);
-  const rights = rightsOf(host, token);
-  return rights === undefined ? undefined : { token, ...rights };
+  if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
+  host.audit.setCaller(request, token);
+  const permissions = resolveTokenPermissions(host, token);
+  return permissions === undefined ? undefined : { token, ...permissions };
 }
 
 /** Returns the service or batch token for a presented secret, if it is valid. */
-export function tokenPresented(host: Host, presented: Secret, nowMs: number): Token | undefined {
+export function findValidToken(host: Host, presented: Secret, nowMs: number): Token | undefined {
   const state = host.state(host.mounts.token);
   const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticate(state, presented, nowMs);
   if (token === undefined) return undefined;
   const rollbackMs = host.rollback.timeMs;
-  const isOver = (one: Token): boolean => isOfDisabledMethod(host, one) || mayBeUsedUp(one, rollbackMs);
-  return lineageOf(state, token).some(isOver) ? undefined : token;
+  const isInvalid = (item: Token): boolean => isAuthMethodDisabled(host, item) || mayBeUsedUp(item, rollbackMs);
+  return getTokenLineage(state, token).some(isInvalid) ? undefined : token;
 }
 
 /**
  * Returns true if the token's auth method is disabled. That invalidates the token immediately, before the sweeper
  * revokes it.
  */
-function isOfDisabledMethod(host: Host, { loginMount }: Token): boolean {
+function isAuthMethodDisabled(host: Host, { loginMount }: Token): boolean {
   if (loginMount === '') return false;
   return readMountTable(host.state(host.mounts.system)).byId.get(loginMount)?.isClosing !== false;
 }
@@ -69,9 +69,10 @@ function isOfDisabledMethod(host: Host, { loginMount }: Token): boolean {
  * Builds the expectations that a token is still valid. A batch token has no record, so its expiry and parent are
  * checked instead.
  */
-function aliveExpected(token: Token): readonly HostExpect[] {
-  if (!isBatch(token)) return [{ kind: 'token-alive', tokenId: token.id }];
-  const parent: readonly HostExpect[] = token.parentId === '' ? [] : [{ kind: 'token-alive', tokenId: token.parentId }];
+function expectTokenValid(token: Token): readonly HostExpectation[] {
+  if (!isBatchToken(token)) return [{ kind: 'token-alive', tokenId: token.id }];
+  const parent: readonly HostExpectation[] =
+    token.parentId === '' ? [] : [{ kind: 'token-alive', tokenId: token.parentId }];
   return [{ kind: 'before', timeMs: token.expiresMs }, ...parent];
 }
 
@@ -79,38 +80,50 @@ function aliveExpected(token: Token): readonly HostExpect[] {
  * Resolves a token's permissions from its policies and identity. Returns undefined if its entity is deleted or
  * disabled.
  */
-export function rightsOf(host: Host, token: Token): Rights | undefined {
-  const rights = grantsOf(host, token);
-  return rights === undefined ? undefined : { ...rights, expects: [...aliveExpected(token), ...rights.expects] };
+export function resolveTokenPermissions(host: Host, token: Token): Permissions | undefined {
+  const permissions = resolvePermissions(host, token);
+  return permissions === undefined
+    ? undefined
+    : { ...permissions, expects: [...expectTokenValid(token), ...permissions.expects] };
 }
 
 /** Resolves permissions from policies and an entity alone, without requiring that the token still exists. */
-export function grantsOf(host: Host, token: Pick<OldToken, 'policies' | 'entityId' | 'oldEntity'>): Rights | undefined {
-  const whose = identityOfToken(host, token);
-  if (whose === 'nobody') return undefined;
+export function resolvePermissions(
+  host: Host,
+  token: Pick<OldVaultToken, 'policies' | 'entityId' | 'oldEntity'>,
+): Permissions | undefined {
+  const owner = readTokenIdentity(host, token);
+  if (owner === 'nobody') return undefined;
   const policies = host.state(host.mounts.policy);
-  const names = [...new Set([...token.policies, ...policiesOfIdentity(whose?.identity)])];
-  const general = host.acls.of(policies, names);
-  const own = whose === undefined ? undefined : host.acls.filledIn(general, whose);
+  const names = [...new Set([...token.policies, ...listIdentityPolicies(owner?.identity)])];
+  const baseAcl = host.acls.compile(policies, names);
+  const expanded = owner === undefined ? undefined : host.acls.expand(baseAcl, owner);
   return {
     policies: names,
-    identity: whose?.identity,
-    acl: own?.acl ?? withOldEntity(host, general, token.oldEntity),
+    identity: owner?.identity,
+    acl: expanded?.acl ?? withOldEntity(host, baseAcl, token.oldEntity),
     expects: [
-      ...policyKeysOf(names).map((key): HostExpect => expected(host.mounts.policy, key, policies.version(key))),
-      ...(whose === undefined ? [] : sameIdentity(host, whose, { hasAliases: own?.goesByAliases === true })),
+      ...listPolicyKeys(names).map(
+        (key): HostExpectation => expectUnchanged(host.mounts.policy, key, policies.version(key)),
+      ),
+      ...(owner === undefined
+        ? []
+        : expectIdentityUnchanged(host, owner, { hasAliases: expanded?.usesAliases === true })),
     ],
   };
 }
 
-function withOldEntity(host: Host, general: Acl, entity: OldToken['oldEntity']): Acl {
-  if (entity === undefined) return general;
+function withOldEntity(host: Host, baseAcl: Acl, entity: OldVaultToken['oldEntity']): Acl {
+  if (entity === undefined) return baseAcl;
   const { byPath } = readMountTable(host.state(host.mounts.system));
-  return general.of(oldIdentity(entity, (path) => byPath.get(path)?.accessor));
+  return baseAcl.forIdentity(buildOldVaultIdentity(entity, (path) => byPath.get(path)?.accessor));
 }
 
 /** Returns the token's identity, undefined if it has no entity, or `nobody` if the entity is deleted or disabled. */
-function identityOfToken(host: Host, { entityId }: Pick<Token, 'entityId'>): KnownIdentity | 'nobody' | undefined {
+function readTokenIdentity(
+  host: Host,
+  { entityId }: Pick<Token, 'entityId'>,
+): VersionedIdentity | 'nobody' | undefined {
   if (entityId === '') return undefined;
   const state = host.state(host.mounts.identity);
   const identity = readIdentity(host, entityId);
@@ -118,8 +131,8 @@ function identityOfToken(host: Host, { entityId }: Pick<Token, 'entityId'>): Kno
   // A group that was not read could have a deny rule.
   if (identity.groups.length > effectiveGroupsMax)
     throw new LockstepError('denied', `permission denied: the entity is in more than ${effectiveGroupsMax} groups`);
-  const versionOf = (key: string): number => state.version(key);
-  return { identity, versions: identity.keys.map(versionOf), aliasVersions: identity.aliasKeys.map(versionOf) };
+  const getVersion = (key: string): number => state.version(key);
+  return { identity, versions: identity.keys.map(getVersion), aliasVersions: identity.aliasKeys.map(getVersion) };
 }
 
 /** Reads an entity with its current groups. Returns undefined if the entity does not exist. */
@@ -128,29 +141,32 @@ export function readIdentity(
   entityId: string,
   state: Pick<ReadableState, 'get'> = host.state(host.mounts.identity),
 ): Identity | undefined {
-  return identityOf(state, entityId, (accessor) =>
+  return resolveIdentity(state, entityId, (accessor) =>
     readMountTable(host.state(host.mounts.system)).mounts.some(
       (mount) => mount.accessor === accessor && !mount.isClosing,
     ),
   );
 }
 
-function sameIdentity(
+function expectIdentityUnchanged(
   host: Host,
-  { identity, versions, aliasVersions }: KnownIdentity,
+  { identity, versions, aliasVersions }: VersionedIdentity,
   { hasAliases }: { readonly hasAliases: boolean },
-): readonly HostExpect[] {
-  const same = (keys: readonly string[], at: readonly number[]): readonly HostExpect[] =>
-    keys.map((key, index) => expected(host.mounts.identity, key, at[index] ?? 0));
-  return [...same(identity.keys, versions), ...(hasAliases ? same(identity.aliasKeys, aliasVersions) : [])];
+): readonly HostExpectation[] {
+  const expectVersions = (keys: readonly string[], keyVersions: readonly number[]): readonly HostExpectation[] =>
+    keys.map((key, index) => expectUnchanged(host.mounts.identity, key, keyVersions[index] ?? 0));
+  return [
+    ...expectVersions(identity.keys, versions),
+    ...(hasAliases ? expectVersions(identity.aliasKeys, aliasVersions) : []),
+  ];
 }
 
-function expected(mount: MountId, key: string, version: number): HostExpect {
+function expectUnchanged(mount: MountId, key: string, version: number): HostExpectation {
   return { kind: 'unchanged', mount, key, version };
 }
 
 /** Returns the sorted policy names of an entity and its groups. */
-export function policiesOfIdentity(identity: Identity | undefined): readonly string[] {
+export function listIdentityPolicies(identity: Identity | undefined): readonly string[] {
   if (identity === undefined) return [];
   return [...new Set([identity.entity, ...identity.groups].flatMap(({ policies }) => policies))].sort();
 }

@@ -1,85 +1,91 @@
-import { heldKey, usesKey } from '@lockstep/auth/token/keys';
+import { hasDependentsKey, usesKey } from '@lockstep/auth/token/keys';
 import { isTokenAlive } from '@lockstep/auth/token/lookup';
-import { logInEntity } from '@lockstep/auth/identity/log-in-entity';
+import { resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
 import { previewFacts } from '@lockstep/auth/identity/preview-facts';
-import { isBatch } from '@lockstep/auth/token/batch-token';
-import { withIdentity } from '@lockstep/auth/token/replies';
-import { issueLogin, type LoginToken } from '@lockstep/auth/token/issue-login';
+import { isBatchToken } from '@lockstep/auth/token/batch-token';
+import { withIdentityPolicies } from '@lockstep/auth/token/replies';
+import { issueLoginToken, type LoginToken } from '@lockstep/auth/token/issue-login';
 import { readCounter } from '@lockstep/contract/counter';
-import { drawName } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/draw-name';
 import type { Call, Decision, LeaseGrant, LoginGrant, MountView, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { rememberReads } from '@lockstep/contract/state';
-import { grantTtl } from '@lockstep/contract/ttl';
-import { countKey, totalKey } from '@lockstep/engine-system/leases/keys';
+import { trackReadVersions } from '@lockstep/contract/state';
+import { calculateTtl } from '@lockstep/contract/ttl';
+import { leaseCountKey, totalLeaseCountKey } from '@lockstep/engine-system/leases/keys';
 import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import type { FactRecord, HostExpect } from '../apply/transaction.ts';
-import { outsideCallsRefused } from '../apply/outside-calls.ts';
-import type { DoorRequest } from './door.ts';
-import type { Admitted } from './admit.ts';
-import { policiesOfIdentity, readIdentity } from './gate.ts';
+import type { FactRecord, HostExpectation } from '../apply/transaction.ts';
+import { externalCallsPausedError } from '../apply/outside-calls.ts';
+import type { ApiRequest } from './door.ts';
+import type { AdmittedRequest } from './admit.ts';
+import { listIdentityPolicies, readIdentity } from './gate.ts';
 import type { Host } from './host.ts';
 
 /** The token or lease issued for a decision, and the facts and expectations that the host adds for it. */
-export interface Grants {
+export interface CredentialGrants {
   readonly facts: readonly FactRecord[];
-  readonly expects: readonly HostExpect[];
+  readonly expects: readonly HostExpectation[];
   readonly lease: Lease | undefined;
   readonly login: LoginToken | undefined;
 }
 
-const nothing: Grants = { facts: [], expects: [], lease: undefined, login: undefined };
+const noGrants: CredentialGrants = { facts: [], expects: [], lease: undefined, login: undefined };
 
 /** Builds the token or lease that a decision requests, with the facts and expectations that record it. */
-export function grantsOf(
+export function buildGrants(
   host: Host,
-  of: { readonly request: DoorRequest; readonly admitted: Admitted; readonly decision: Decision<Uint8Array> },
-): Grants {
-  const { login, lease, effect } = of.decision;
-  if (of.admitted.mount.view.id === host.mounts.cubbyhole) return { ...nothing, facts: heldBy(host, of.admitted) };
-  const changesOthers = effect !== undefined && of.admitted.engine.isSelfContained !== true;
-  if (login === undefined && lease === undefined && !changesOthers) return nothing;
+  options: {
+    readonly request: ApiRequest;
+    readonly admitted: AdmittedRequest;
+    readonly decision: Decision<Uint8Array>;
+  },
+): CredentialGrants {
+  const { login, lease, effect } = options.decision;
+  if (options.admitted.mount.view.id === host.mounts.cubbyhole)
+    return { ...noGrants, facts: markCubbyholeOwner(host, options.admitted) };
+  const hasExternalEffect = effect !== undefined && options.admitted.engine.isSelfContained !== true;
+  if (login === undefined && lease === undefined && !hasExternalEffect) return noGrants;
   if (host.factVersion < 2)
     throw new LockstepError(
       'failed-precondition',
       'this needs every member of the cluster to be upgraded: run `lockstep upgrade finish` once they are',
     );
-  if (changesOthers && !host.mayCallOutside()) throw outsideCallsRefused();
-  const made = lease === undefined ? undefined : leaseOf(of, lease);
-  const room = made === undefined ? [] : requireRoom(host, of.admitted.mount.view);
-  const entity = login === undefined ? undefined : entityOf(host, of.admitted, login);
-  const token = login === undefined ? undefined : loginOf(host, { ...of, entityId: entity?.entityId ?? '' }, login);
-  requireRepeatable(of.request, token);
+  if (hasExternalEffect && !host.areExternalCallsAllowed()) throw externalCallsPausedError();
+  const newLease = lease === undefined ? undefined : buildLease(options, lease);
+  const quotaExpects = newLease === undefined ? [] : checkLeaseQuotas(host, options.admitted.mount.view);
+  const entity = login === undefined ? undefined : bindLoginEntity(host, options.admitted, login);
+  const token =
+    login === undefined ? undefined : grantLogin(host, { ...options, entityId: entity?.entityId ?? '' }, login);
+  rejectIdempotentBatchLogin(options.request, token);
   return {
     facts: [
-      ...(made === undefined ? [] : leaseRecords(host, made)),
+      ...(newLease === undefined ? [] : buildLeaseFacts(host, newLease)),
       ...(entity?.facts ?? []),
-      ...(token?.record === undefined ? [] : [tokenRecord(host, token.record)]),
+      ...(token?.record === undefined ? [] : [toTokenFactRecord(host, token.record)]),
     ],
     expects: [
       ...(token?.record === undefined ? [] : [{ ...token.record.expect, mount: host.mounts.token }]),
       ...(entity?.expects ?? []),
-      of.admitted.mountsUnchanged,
-      ...room,
+      options.admitted.mountsUnchanged,
+      ...quotaExpects,
     ],
-    lease: made,
+    lease: newLease,
     login:
       token === undefined || entity === undefined
         ? undefined
-        : { ...token, auth: withIdentity(token.auth, entity.policies) },
+        : { ...token, auth: withIdentityPolicies(token.auth, entity.policies) },
   };
 }
 
-function tokenRecord(host: Host, { fact }: { readonly fact: Uint8Array }): FactRecord {
+function toTokenFactRecord(host: Host, { fact }: { readonly fact: Uint8Array }): FactRecord {
   return { mount: host.mounts.token, factVersion: host.factVersion, fact };
 }
 
 /** Finds or creates the entity for a login, and returns the facts and expectations to record. */
-export function entityOf(
+export function bindLoginEntity(
   host: Host,
   { call, mount }: { readonly call: Call; readonly mount: { readonly view: MountView } },
   login: Pick<LoginGrant, 'alias' | 'groups'>,
@@ -88,23 +94,29 @@ export function entityOf(
   /** The identity policies after the login's membership changes. */
   readonly policies: readonly string[];
   readonly facts: readonly FactRecord[];
-  readonly expects: readonly HostExpect[];
+  readonly expects: readonly HostExpectation[];
 } {
-  const state = rememberReads(host.state(host.mounts.identity));
+  const state = trackReadVersions(host.state(host.mounts.identity));
   const { accessor: mountAccessor } = mount.view;
-  const { entityId, facts, keys } = logInEntity({ state, mountAccessor, login, now: call.now, random: call.random });
+  const { entityId, facts, keys } = resolveLoginEntity({
+    state,
+    mountAccessor,
+    login,
+    now: call.now,
+    random: call.random,
+  });
   const { factVersion } = host;
   const preview = previewFacts(host.state(host.mounts.identity), facts, factVersion);
   return {
     entityId,
-    policies: policiesOfIdentity(readIdentity(host, entityId, preview)),
+    policies: listIdentityPolicies(readIdentity(host, entityId, preview)),
     facts: facts.map((fact) => ({ mount: host.mounts.identity, factVersion, fact: identityFacts.encode(fact) })),
     expects: keys.map((key) => ({ kind: 'unchanged', mount: host.mounts.identity, key, version: state.version(key) })),
   };
 }
 
 /** Rejects an idempotency key for a batch token. The token is not stored, so a retry could not revoke it. */
-function requireRepeatable(request: DoorRequest, token: LoginToken | undefined): void {
+function rejectIdempotentBatchLogin(request: ApiRequest, token: LoginToken | undefined): void {
   if (token !== undefined && token.record === undefined && request.idempotencyKey !== undefined)
     throw new LockstepError(
       'invalid-input',
@@ -112,18 +124,18 @@ function requireRepeatable(request: DoorRequest, token: LoginToken | undefined):
     );
 }
 
-function loginOf(
+function grantLogin(
   host: Host,
   {
     request,
     admitted,
     entityId,
-  }: { readonly request: DoorRequest; readonly admitted: Admitted; readonly entityId: string },
+  }: { readonly request: ApiRequest; readonly admitted: AdmittedRequest; readonly entityId: string },
   login: NonNullable<Decision<Uint8Array>['login']>,
 ): LoginToken {
   const { now, random } = admitted.call;
   const { view } = admitted.mount;
-  return issueLogin({
+  return issueLoginToken({
     tokens: host.state(host.mounts.token),
     host: host.tokens,
     mount: view,
@@ -136,28 +148,29 @@ function loginOf(
   });
 }
 
-function leaseOf(
-  { request, admitted }: { readonly request: DoorRequest; readonly admitted: Admitted },
+function buildLease(
+  { request, admitted }: { readonly request: ApiRequest; readonly admitted: AdmittedRequest },
   grant: LeaseGrant,
 ): Lease {
   const { call, mount, token } = admitted;
   if (token === undefined) throw new Error(`${request.path} issued a lease without a caller token`);
   const { ttlSeconds, maxTtlSeconds } = grant;
-  const ttl = grantTtl(mount.view, {
+  const ttl = calculateTtl(mount.view, {
     ttlSeconds,
     periodSeconds: 0,
     explicitMaxTtlSeconds: maxTtlSeconds,
     ageSeconds: 0,
   });
   // A batch token has no record to revoke, so its leases end with its parent or at its expiry.
-  const latestMs = isBatch(token) ? token.expiresMs : 0;
+  const latestMs = isBatchToken(token) ? token.expiresMs : 0;
   const longestMs = call.now + ttl.seconds * 1_000;
   const expiresMs = latestMs === 0 ? longestMs : Math.min(latestMs, longestMs);
-  if (ttl.seconds === 0) throw new LockstepError('failed-precondition', 'the mount does not allow a lease TTL above zero');
+  if (ttl.seconds === 0)
+    throw new LockstepError('failed-precondition', 'the mount does not allow a lease TTL above zero');
   return {
-    id: `${request.path}/${drawName(call.random)}`,
+    id: `${request.path}/${generateAlphanumeric(call.random)}`,
     mount: mount.view.id,
-    tokenId: isBatch(token) && token.parentId !== '' ? token.parentId : token.id,
+    tokenId: isBatchToken(token) && token.parentId !== '' ? token.parentId : token.id,
     issuedMs: call.now,
     expiresMs,
     ttlSeconds: Math.floor((expiresMs - call.now) / 1_000),
@@ -174,40 +187,44 @@ function leaseOf(
  * Enforces the mount's and the global lease count quotas. The returned expectations stop concurrent requests from
  * exceeding them.
  */
-function requireRoom(host: Host, { id, path }: MountView): readonly HostExpect[] {
+function checkLeaseQuotas(host: Host, { id, path }: MountView): readonly HostExpectation[] {
   const quotas = readQuotas(host.state(host.mounts.system)).filter(
     (quota) => quota.kind === 'lease-count' && (quota.path === '' || quota.path === path),
   );
   return quotas.map((quota) => {
-    const key = quota.path === '' ? totalKey : countKey(id);
+    const key = quota.path === '' ? totalLeaseCountKey : leaseCountKey(id);
     if (readCounter(host.state(host.mounts.lease).get(key)) >= quota.leasesMax)
       throw new LockstepError('rate-limited', `lease count quota "${quota.name}" exceeded`);
     return { kind: 'below', mount: host.mounts.lease, key, limit: quota.leasesMax };
   });
 }
 
-function leaseRecords(host: Host, made: Lease): readonly FactRecord[] {
+function buildLeaseFacts(host: Host, newLease: Lease): readonly FactRecord[] {
   const { factVersion } = host;
-  const record = { mount: host.mounts.lease, factVersion, fact: leaseFacts.encode({ type: 'leaseCreated', ...made }) };
-  return [record, ...held(host, made.tokenId)];
+  const record = {
+    mount: host.mounts.lease,
+    factVersion,
+    fact: leaseFacts.encode({ type: 'leaseCreated', ...newLease }),
+  };
+  return [record, ...markHasDependents(host, newLease.tokenId)];
 }
 
 /** Marks a token as having dependents, so that the sweeper cleans them up when the token ends. */
-function held(host: Host, tokenId: string): readonly FactRecord[] {
-  if (isBatch({ id: tokenId })) return [];
-  if (host.state(host.mounts.token).get(heldKey(tokenId)) !== undefined) return [];
-  return [tokenRecord(host, { fact: tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId }) })];
+function markHasDependents(host: Host, tokenId: string): readonly FactRecord[] {
+  if (isBatchToken({ id: tokenId })) return [];
+  if (host.state(host.mounts.token).get(hasDependentsKey(tokenId)) !== undefined) return [];
+  return [toTokenFactRecord(host, { fact: tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId }) })];
 }
 
 /** Marks the caller's token as having dependents if the request writes to its cubbyhole. */
-function heldBy(host: Host, { route, caller }: Admitted): readonly FactRecord[] {
-  return route.operation === 'write' && caller !== undefined && !isBatch({ id: caller.tokenId })
-    ? held(host, caller.tokenId)
+function markCubbyholeOwner(host: Host, { route, caller }: AdmittedRequest): readonly FactRecord[] {
+  return route.operation === 'write' && caller !== undefined && !isBatchToken({ id: caller.tokenId })
+    ? markHasDependents(host, caller.tokenId)
     : [];
 }
 
 /** Adds the issued token or lease to a reply. */
-export function withGrants(reply: Reply, { lease, login }: Pick<Grants, 'lease' | 'login'>): Reply {
+export function withGrants(reply: Reply, { lease, login }: Pick<CredentialGrants, 'lease' | 'login'>): Reply {
   if (lease === undefined && login === undefined) return reply;
   const warnings = [...(reply.warnings ?? []), ...(login?.warnings ?? [])];
   return {
@@ -221,18 +238,18 @@ export function withGrants(reply: Reply, { lease, login }: Pick<Grants, 'lease' 
 }
 
 /** Builds the facts that revoke the tokens and leases of an earlier request with the same idempotency key. */
-export function supersededFacts(
+export function buildSupersededRevocations(
   host: Host,
   results: readonly (JsonObject | undefined)[] | undefined,
 ): readonly FactRecord[] {
-  const given = (name: string): readonly string[] =>
+  const collectIds = (name: string): readonly string[] =>
     (results ?? []).map((result) => result?.[name]).filter((id) => typeof id === 'string');
   const { factVersion } = host;
-  const leases = given('leaseId');
+  const leases = collectIds('leaseId');
   const ending = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: leases });
   return [
-    ...given('issuedTokenId').map((id) =>
-      tokenRecord(host, { fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }) }),
+    ...collectIds('issuedTokenId').map((id) =>
+      toTokenFactRecord(host, { fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }) }),
     ),
     ...(leases.length === 0 ? [] : [{ mount: host.mounts.lease, factVersion, fact: ending }]),
   ];
@@ -248,10 +265,10 @@ export function requireReplaceable(
   host: Host,
   results: readonly (JsonObject | undefined)[],
   nowMs: number,
-): readonly HostExpect[] {
+): readonly HostExpectation[] {
   const mount = host.mounts.token;
   const ids = results.map((result) => result?.['issuedTokenId']).filter((id) => typeof id === 'string');
-  return ids.flatMap((tokenId): readonly HostExpect[] => {
+  return ids.flatMap((tokenId): readonly HostExpectation[] => {
     const state = host.state(mount);
     if (!isTokenAlive(state, tokenId, nowMs) || state.get(usesKey(tokenId)) !== undefined)
       throw new LockstepError(
@@ -268,6 +285,6 @@ export function requireReplaceable(
 /**
  * Returns true if the results include a token or lease. A retry replaces such credentials instead of replaying them.
  */
-export function gaveCredentials(results: readonly (JsonObject | undefined)[]): boolean {
+export function hasIssuedCredentials(results: readonly (JsonObject | undefined)[]): boolean {
   return results.some((result) => result?.['issuedTokenId'] !== undefined || result?.['leaseId'] !== undefined);
 }

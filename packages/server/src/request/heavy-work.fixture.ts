@@ -1,5 +1,5 @@
 /** Blocks the worker thread for `ms` milliseconds. */
-export function last(ms: number): void {
+export function busyWait(ms: number): void {
   const until = performance.now() + ms;
   while (performance.now() < until);
 }

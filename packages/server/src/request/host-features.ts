@@ -2,9 +2,9 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import type { Call, Engine, Reply } from '@lockstep/contract/engine';
 import type { MountId, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
-import type { AuditedRequestLines } from './audited-requests.ts';
-import type { DoorReply, DoorRequest } from './door.ts';
-import type { Asked } from './tell.ts';
+import type { RequestAuditWriter } from './audited-requests.ts';
+import type { ApiResponse, ApiRequest } from './door.ts';
+import type { RequestContext } from './tell.ts';
 
 /** The routes and hooks that features add to the request pipeline. `node/register-features.ts` provides them. */
 export interface HostFeatures {
@@ -12,12 +12,12 @@ export interface HostFeatures {
   readonly mounts: readonly FixedMount[];
   /** Runs before authorization. Returns an audited response, or undefined to handle the request locally. */
   readonly forward: (
-    request: DoorRequest,
-    context: { readonly now: TimeMs; readonly deadline: number; readonly audited: AuditedRequestLines },
-  ) => Promise<DoorReply | undefined>;
+    request: ApiRequest,
+    context: { readonly now: TimeMs; readonly deadline: number; readonly audited: RequestAuditWriter },
+  ) => Promise<ApiResponse | undefined>;
   readonly externalTokens: ExternalTokens;
   /** Runs before the response is audited. Returns the reply to send, wrapped if the client requested that. */
-  readonly wrap: (context: Asked, reply: Reply) => Promise<Reply>;
+  readonly wrap: (context: RequestContext, reply: Reply) => Promise<Reply>;
   readonly databasePlugins: Call['databasePlugins'];
 }
 
@@ -31,10 +31,10 @@ export interface FixedMount {
 /** Tokens issued by the Vault that this cluster is migrating from. */
 export interface ExternalTokens {
   /** Returns the token that `forward` validated for this request, if any. */
-  readonly tokenOf: (request: DoorRequest) => Token | undefined;
+  readonly getResolvedToken: (request: ApiRequest) => Token | undefined;
   /** Looks the token up at its issuer, or in the cache. */
   readonly find: (
-    request: Pick<DoorRequest, 'token' | 'signal' | 'remoteAddress'>,
+    request: Pick<ApiRequest, 'token' | 'signal' | 'remoteAddress'>,
     now: TimeMs,
   ) => Promise<Token | undefined>;
   /** Reports whether the token was recently valid. For connection limits only, never for authorization. */

@@ -1,19 +1,19 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isolatedHeapMebibytesMax, isolatedMebibytesMax, isolatedMsMax, offloadQueueMax } from '../limits.ts';
-import { FairQueue } from './fair-queue.ts';
-import type { OffloadAnswer, Work } from './offload.ts';
-import { callerGone } from './strangers-turns.ts';
+import { RoundRobinQueue } from './fair-queue.ts';
+import type { OffloadResult, OffloadTask } from './offload.ts';
+import { clientDisconnectedError } from './strangers-turns.ts';
 
 interface Job {
-  readonly work: Work;
+  readonly work: OffloadTask;
   readonly signal: AbortSignal;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: Error) => void;
 }
 
 /** `residentBytes` is the memory that the process holds after the job. */
-export type IsolatedResponse = OffloadAnswer & { readonly residentBytes: number };
+export type IsolatedResponse = OffloadResult & { readonly residentBytes: number };
 
 /**
  * Maximum memory retained after a job. A larger process is replaced, so that one job's garbage does not count against
@@ -27,7 +27,7 @@ const retainedBytesMax = 0.75 * isolatedMebibytesMax * 2 ** 20;
  * `resourceLimits`. The process starts on demand, and clients take turns.
  */
 export class IsolatedProcess {
-  readonly #queue = new FairQueue<Job>();
+  readonly #queue = new RoundRobinQueue<Job>();
   readonly #timeoutMs: number;
   #child: ChildProcess | undefined;
   #running: { readonly job: Job; readonly timer: NodeJS.Timeout } | undefined;
@@ -42,12 +42,12 @@ export class IsolatedProcess {
   }
 
   /** @throws {LockstepError} `invalid-input` if the job exceeds a limit, `rate-limited` if the queue is full. */
-  run<R>(work: Work, client: string, signal: AbortSignal): Promise<R> {
+  run<R>(work: OffloadTask, client: string, signal: AbortSignal): Promise<R> {
     return new Promise<R>((resolve, reject) => {
       this.#queue.add(client, { work, signal, resolve: resolve as (result: unknown) => void, reject });
       if (this.#queue.size > offloadQueueMax)
         this.#queue
-          .giveWay()
+          .evict()
           ?.reject(new LockstepError('rate-limited', 'too many programs are waiting; try again shortly'));
       this.#next();
     });
@@ -55,15 +55,15 @@ export class IsolatedProcess {
 
   close(): void {
     this.#isClosed = true;
-    this.#fail(stopping());
+    this.#fail(stoppingError());
   }
 
   #next(): void {
     while (this.#running === undefined) {
       const job = this.#queue.next();
       if (job === undefined) return;
-      if (this.#isClosed) job.reject(stopping());
-      else if (job.signal.aborted) job.reject(callerGone());
+      if (this.#isClosed) job.reject(stoppingError());
+      else if (job.signal.aborted) job.reject(clientDisconnectedError());
       else this.#send(job);
     }
   }
@@ -73,10 +73,10 @@ export class IsolatedProcess {
     try {
       this.#child ??= this.#start();
       this.#child.send({ module: module.href, exportName, argument });
-      this.#running = { job, timer: setTimeout(() => this.#fail(exceeded('time limit')), this.#timeoutMs) };
+      this.#running = { job, timer: setTimeout(() => this.#fail(limitError('time limit')), this.#timeoutMs) };
     } catch (cause) {
       this.#kill();
-      job.reject(unavailable(cause));
+      job.reject(unavailableError(cause));
     }
   }
 
@@ -96,13 +96,15 @@ export class IsolatedProcess {
       this.#next();
     });
     child.on('error', (cause) => {
-      if (this.#child === child) this.#fail(unavailable(cause));
+      if (this.#child === child) this.#fail(unavailableError(cause));
     });
     child.on('exit', (code, signal) => {
       if (this.#child !== child) return;
       // V8 and the watchdog both end the process with a signal. SIGTERM and SIGINT come from a supervisor.
       const isOverLimit = signal !== null && signal !== 'SIGTERM' && signal !== 'SIGINT';
-      this.#fail(isOverLimit ? exceeded('memory limit') : unavailable(new Error(`exited with ${signal ?? code}`)));
+      this.#fail(
+        isOverLimit ? limitError('memory limit') : unavailableError(new Error(`exited with ${signal ?? code}`)),
+      );
     });
     return child;
   }
@@ -127,7 +129,7 @@ export class IsolatedProcess {
   }
 }
 
-const exceeded = (limit: string): Error => new LockstepError('invalid-input', `the program exceeded its ${limit}`);
-const stopping = (): Error => new LockstepError('unavailable', 'the node is stopping; nothing was changed');
-const unavailable = (cause: unknown): Error =>
+const limitError = (limit: string): Error => new LockstepError('invalid-input', `the program exceeded its ${limit}`);
+const stoppingError = (): Error => new LockstepError('unavailable', 'the node is stopping; nothing was changed');
+const unavailableError = (cause: unknown): Error =>
   new LockstepError('unavailable', 'the process that runs programs failed; nothing was changed', { cause });

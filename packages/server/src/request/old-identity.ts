@@ -2,27 +2,27 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import { isObject } from '@lockstep/contract/fields';
 import type { TemplateAlias, TemplateEntity, TemplateIdentity } from '@lockstep/contract/identity-template';
 
-export interface OldToken extends Token {
+export interface OldVaultToken extends Token {
   /** Set only if the old Vault issued the token and the token has an entity. */
-  readonly oldEntity?: OldEntity | 'unreadable';
+  readonly oldEntity?: OldVaultEntity | 'unreadable';
 }
 
-export interface OldEntity extends TemplateEntity {
+export interface OldVaultEntity extends TemplateEntity {
   readonly aliases: readonly (TemplateAlias & { readonly mountPath: string })[];
 }
 
 type Fields = { readonly [name: string]: unknown };
 
 /** Parses the old Vault's response for `identity/entity/id/ID`. */
-export function oldEntityFrom(about: Fields): OldEntity {
-  const aliases = Array.isArray(about['aliases']) ? about['aliases'].filter(isObject) : [];
+export function parseOldEntity(data: Fields): OldVaultEntity {
+  const aliases = Array.isArray(data['aliases']) ? data['aliases'].filter(isObject) : [];
   return {
-    ...named(about),
+    ...parseCommonFields(data),
     aliases: aliases.map((alias) => ({
-      ...named(alias),
-      mountAccessor: textIn(alias, 'mount_accessor'),
-      mountPath: textIn(alias, 'mount_path'),
-      customMetadata: mapOf(alias['custom_metadata']),
+      ...parseCommonFields(alias),
+      mountAccessor: getStringField(alias, 'mount_accessor'),
+      mountPath: getStringField(alias, 'mount_path'),
+      customMetadata: toStringMap(alias['custom_metadata']),
     })),
   };
 }
@@ -32,8 +32,8 @@ export function oldEntityFrom(about: Fields): OldEntity {
  * local mount at the same path, which the importer writes into policies. Groups are omitted because a token cannot read
  * its own groups.
  */
-export function oldIdentity(
-  entity: OldEntity | 'unreadable',
+export function buildOldVaultIdentity(
+  entity: OldVaultEntity | 'unreadable',
   accessorAt: (mountPath: string) => string | undefined,
 ): TemplateIdentity {
   if (entity === 'unreadable') return { entity: undefined, groups: [], isPartial: true };
@@ -44,16 +44,20 @@ export function oldIdentity(
   return { entity: { ...entity, aliases }, groups: [], isPartial: true };
 }
 
-function named(about: Fields): Pick<TemplateEntity, 'id' | 'name' | 'metadata'> {
-  return { id: textIn(about, 'id'), name: textIn(about, 'name'), metadata: mapOf(about['metadata']) };
+function parseCommonFields(data: Fields): Pick<TemplateEntity, 'id' | 'name' | 'metadata'> {
+  return {
+    id: getStringField(data, 'id'),
+    name: getStringField(data, 'name'),
+    metadata: toStringMap(data['metadata']),
+  };
 }
 
-function mapOf(value: unknown): ReadonlyMap<string, string> {
-  return new Map(isObject(value) ? Object.keys(value).map((name) => [name, textIn(value, name)]) : []);
+function toStringMap(value: unknown): ReadonlyMap<string, string> {
+  return new Map(isObject(value) ? Object.keys(value).map((name) => [name, getStringField(value, name)]) : []);
 }
 
-export function textIn(about: Fields, name: string): string {
-  const value = about[name];
+export function getStringField(data: Fields, name: string): string {
+  const value = data[name];
   return typeof value === 'string' ? value : '';
 }
 

@@ -1,13 +1,13 @@
 import { entityPrefix } from '@lockstep/auth/identity/keys';
 import { tokenPrefix } from '@lockstep/auth/token/keys';
-import { type Route, routesOf } from '@lockstep/contract/engine';
+import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
-import { countedKeysAtOnce } from '../limits.ts';
+import { counterScanBatchSize } from '../limits.ts';
 import type { Host } from './host.ts';
 
-const route = routesOf<never>();
+const route = createRouteFactory<never>();
 
 const counters = [
   { path: 'tokens', name: 'service_tokens', mount: 'token', prefix: tokenPrefix },
@@ -57,7 +57,7 @@ async function countKeys(state: ReadableState, prefix: string, signal: AbortSign
   let total = 0;
   let from = prefix;
   while (!signal.aborted) {
-    const keys = await state.keys({ prefix, from, limit: countedKeysAtOnce });
+    const keys = await state.keys({ prefix, from, limit: counterScanBatchSize });
     const last = keys.at(-1);
     if (last === undefined) return total;
     total += keys.length;

@@ -1,10 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
-import { networkOf } from '@lockstep/net/bounded-connections';
+import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import type { Quota } from '@lockstep/engine-system/facts.generated';
-import { quotaFor, readExemptPaths } from '@lockstep/engine-system/quotas/read-quotas';
-import { countedAddressesMax } from '../limits.ts';
-import type { DoorRequest } from './door.ts';
+import { findMatchingQuota, readExemptPaths } from '@lockstep/engine-system/quotas/read-quotas';
+import { rateLimitAddressesMax } from '../limits.ts';
+import type { ApiRequest } from './door.ts';
 
 type RateQuota = Pick<Quota, 'name' | 'milliRate' | 'intervalSeconds' | 'blockSeconds'>;
 
@@ -15,7 +15,7 @@ interface Window {
 }
 
 /** Enforces rate limit quotas per client address on this node. Counters are in memory and reset on restart. */
-export class RateLimits {
+export class RateLimiter {
   readonly #windows = new Map<string, Window>();
   readonly #nowMs: () => number;
 
@@ -26,16 +26,16 @@ export class RateLimits {
   /** Counts a request against the matching configured quota. Throws `rate-limited` if it is exceeded. */
   take(
     system: Pick<ReadableState, 'get'>,
-    { path, remoteAddress, role }: Pick<DoorRequest, 'path' | 'remoteAddress'> & { readonly role: () => string },
+    { path, remoteAddress, role }: Pick<ApiRequest, 'path' | 'remoteAddress'> & { readonly role: () => string },
   ): void {
-    const quota = quotaFor(system, { kind: 'rate-limit', path, role });
+    const quota = findMatchingQuota(system, { kind: 'rate-limit', path, role });
     if (quota === undefined || readExemptPaths(system).some((exempt) => path.startsWith(exempt))) return;
     this.count(quota, { path, remoteAddress });
   }
 
   /** Counts a request against the given quota, which may be built in. Throws `rate-limited` if it is exceeded. */
-  count(quota: RateQuota, { path, remoteAddress }: Pick<DoorRequest, 'path' | 'remoteAddress'>): void {
-    const window = this.#windowOf(quota, networkOf({ remoteAddress }));
+  count(quota: RateQuota, { path, remoteAddress }: Pick<ApiRequest, 'path' | 'remoteAddress'>): void {
+    const window = this.#getWindow(quota, getNetworkPrefix({ remoteAddress }));
     window.used += 1;
     if (window.used * 1_000 <= Math.max(1_000, quota.milliRate)) return;
     // Start the block only once, so that further requests do not extend it.
@@ -44,15 +44,15 @@ export class RateLimits {
     throw new LockstepError('rate-limited', `request path "${path}": rate limit quota exceeded`);
   }
 
-  #windowOf(quota: RateQuota, address: string): Window {
+  #getWindow(quota: RateQuota, address: string): Window {
     // The key includes the quota's settings, so changing them starts a new window.
     const name = [quota.name, quota.milliRate, quota.intervalSeconds, address].join('\n');
     const now = this.#nowMs();
-    const known = this.#windows.get(name);
-    if (known !== undefined && known.endsMs > now) return known;
+    const current = this.#windows.get(name);
+    if (current !== undefined && current.endsMs > now) return current;
     // Evict the oldest window. A client with enough addresses to force this has a separate allowance for each anyway.
     const [oldest] = this.#windows.keys();
-    if (this.#windows.size >= countedAddressesMax && oldest !== undefined) this.#windows.delete(oldest);
+    if (this.#windows.size >= rateLimitAddressesMax && oldest !== undefined) this.#windows.delete(oldest);
     // A rate below one request per interval becomes one request per longer interval.
     const stretch = Math.max(1, 1_000 / quota.milliRate);
     const window = { endsMs: now + quota.intervalSeconds * 1_000 * stretch, used: 0, isBlocked: false };

@@ -1,5 +1,5 @@
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
-import { groupChanges } from '@lockstep/auth/identity/log-in-entity';
+import { diffExternalGroups } from '@lockstep/auth/identity/log-in-entity';
 import { requireCurrentPolicies } from '@lockstep/auth/token/issue-login';
 import type { Token } from '@lockstep/auth/token/lookup';
 import type { RenewedLogin } from '@lockstep/auth/token/token-host';
@@ -8,7 +8,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { requestDeadlineMs } from '../limits.ts';
 import type { Host } from './host.ts';
-import { mountedEngine } from './resolve-mount.ts';
+import { findMountedEngine } from './resolve-mount.ts';
 
 /**
  * Revalidates a login token against its auth method's current grant. Every renewal route calls this. The method only
@@ -16,13 +16,16 @@ import { mountedEngine } from './resolve-mount.ts';
  */
 export async function renewLogin(
   host: Host,
-  of: { readonly call: Call; readonly token: Token; readonly seconds: number },
+  options: { readonly call: Call; readonly token: Token; readonly seconds: number },
 ): Promise<RenewedLogin> {
-  const { call, token, seconds } = of;
-  const mount = mountedEngine(host.state(host.mounts.system), token.loginMount);
+  const { call, token, seconds } = options;
+  const mount = findMountedEngine(host.state(host.mounts.system), token.loginMount);
   if (mount?.engine.renew === undefined)
-    throw new LockstepError('failed-precondition', 'the auth method that issued this token was disabled or does not support renewal');
-  const decision = await mount.engine.renew(host.ownCall(mount.view, call.now, call.signal, call.from), {
+    throw new LockstepError(
+      'failed-precondition',
+      'the auth method that issued this token was disabled or does not support renewal',
+    );
+  const decision = await mount.engine.renew(host.createInternalCall(mount.view, call.now, call.signal, call.from), {
     payload: token.loginPayload,
     issuedMs: TimeMs(token.createdMs),
     expiresMs: token.expiresMs,
@@ -43,9 +46,9 @@ export async function renewLogin(
  * Removes the entity from the external groups that the auth method no longer reports, even if the renewal then fails.
  * Adds no membership, because some methods can only repeat the groups of the original login.
  */
-async function leaveGroups(host: Host, reported: Parameters<typeof groupChanges>[1]): Promise<void> {
+async function leaveGroups(host: Host, reported: Parameters<typeof diffExternalGroups>[1]): Promise<void> {
   const mount = host.mounts.identity;
-  const facts = groupChanges(host.state(mount), reported)
+  const facts = diffExternalGroups(host.state(mount), reported)
     .filter((fact) => fact.type === 'membersChanged' && fact.added.length === 0)
     .map((fact) => ({ mount, factVersion: host.factVersion, fact: identityFacts.encode(fact) }));
   await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);

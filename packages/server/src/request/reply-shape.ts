@@ -1,12 +1,12 @@
 import type { AuthReply, Operation, Reply } from '@lockstep/contract/engine';
-import { isReading } from '@lockstep/contract/operation';
+import { isReadOperation } from '@lockstep/contract/operation';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { DoorReply } from './door.ts';
+import type { ApiResponse } from './door.ts';
 
 /** Returns whether a read or list has no result, which Vault reports as `not-found` without a message. */
-export function isNothing(operation: Operation, reply: Reply): boolean {
-  if (!isReading(operation)) return false;
+export function isEmptyReadResult(operation: Operation, reply: Reply): boolean {
+  if (!isReadOperation(operation)) return false;
   const { raw, auth, warnings, wrapped } = reply;
   if ([raw, auth, warnings, wrapped].some((part) => part !== undefined)) return false;
   if (reply.data === undefined) return true;
@@ -15,7 +15,7 @@ export function isNothing(operation: Operation, reply: Reply): boolean {
 }
 
 /** Builds the `auth` object of a Vault response. */
-export function authShape(auth: AuthReply): JsonObject {
+export function formatAuth(auth: AuthReply): JsonObject {
   return {
     client_token: auth.clientToken,
     accessor: auth.accessor,
@@ -35,7 +35,7 @@ export function authShape(auth: AuthReply): JsonObject {
 }
 
 /** Builds the `wrap_info` object of a Vault response. */
-export function wrapShape(wrapped: NonNullable<Reply['wrapped']>): JsonObject {
+export function formatWrapInfo(wrapped: NonNullable<Reply['wrapped']>): JsonObject {
   return {
     token: wrapped.token,
     accessor: wrapped.accessor,
@@ -46,36 +46,36 @@ export function wrapShape(wrapped: NonNullable<Reply['wrapped']>): JsonObject {
   };
 }
 
-export type ErrorReply = Extract<DoorReply, { kind: 'error' }>;
+export type ErrorReply = Extract<ApiResponse, { kind: 'error' }>;
 
 /**
  * Converts a thrown value to an error response. Anything but a `LockstepError` becomes `internal`, with its message
  * hidden.
  */
-export function errorReplyOf(fault: unknown): ErrorReply {
-  if (!(fault instanceof LockstepError)) return { kind: 'error', code: 'internal', messages: ['internal error'] };
+export function toErrorReply(error: unknown): ErrorReply {
+  if (!(error instanceof LockstepError)) return { kind: 'error', code: 'internal', messages: ['internal error'] };
   return {
     kind: 'error',
-    code: fault.code,
-    messages: fault.message === '' ? [] : [fault.message],
-    ...(fault.field === undefined ? {} : { field: fault.field }),
-    ...(fault.replyBody === undefined ? {} : { body: fault.replyBody as JsonObject }),
+    code: error.code,
+    messages: error.message === '' ? [] : [error.message],
+    ...(error.field === undefined ? {} : { field: error.field }),
+    ...(error.replyBody === undefined ? {} : { body: error.replyBody as JsonObject }),
   };
 }
 
 /**
  * Builds Vault's response envelope. Every field is present, because clients distinguish responses by which are null.
  */
-export function envelopeOf(answer: Extract<DoorReply, { kind: 'reply' }>): JsonObject {
-  const { data, auth, warnings, wrapped, refreshSeconds = 0 } = answer.reply;
+export function buildEnvelope(response: Extract<ApiResponse, { kind: 'reply' }>): JsonObject {
+  const { data, auth, warnings, wrapped, refreshSeconds = 0 } = response.reply;
   return {
-    request_id: answer.requestId,
-    lease_id: answer.reply.lease?.id ?? '',
-    renewable: answer.reply.lease?.isRenewable ?? false,
-    lease_duration: answer.reply.lease?.ttlSeconds ?? refreshSeconds,
+    request_id: response.requestId,
+    lease_id: response.reply.lease?.id ?? '',
+    renewable: response.reply.lease?.isRenewable ?? false,
+    lease_duration: response.reply.lease?.ttlSeconds ?? refreshSeconds,
     data: data ?? null,
-    wrap_info: wrapped === undefined ? null : wrapShape(wrapped),
+    wrap_info: wrapped === undefined ? null : formatWrapInfo(wrapped),
     warnings: warnings ?? null,
-    auth: auth === undefined ? null : authShape(auth),
+    auth: auth === undefined ? null : formatAuth(auth),
   };
 }

@@ -3,55 +3,61 @@ import { readSalt } from '@lockstep/auth/token/token-id';
 import type { Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
-import { type Admitted, admit } from './admit.ts';
+import { type AdmittedRequest, admitRequest } from './admit.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
-import type { DoorReply, DoorRequest } from './door.ts';
-import { gaveCredentials, grantsOf, requireReplaceable, supersededFacts, withGrants } from './grants.ts';
+import type { ApiResponse, ApiRequest } from './door.ts';
+import {
+  hasIssuedCredentials,
+  buildGrants,
+  requireReplaceable,
+  buildSupersededRevocations,
+  withGrants,
+} from './grants.ts';
 import type { Host } from './host.ts';
-import { type RememberedOutcome, recallOutcome, rememberedKey } from '../apply/idempotency.ts';
-import { decisionAttemptsMax, rememberedReplyBytesMax, repeaterLeavesMs } from '../limits.ts';
+import { type IdempotentOutcome, readIdempotencyRecord, idempotencyStateKey } from '../apply/idempotency.ts';
+import { decisionAttemptsMax, idempotencyReplyBytesMax, disconnectDetectionMs } from '../limits.ts';
 import { hostMount } from '@lockstep/storage/mounts';
-import type { Recorded } from '../apply/pending-writes.ts';
-import { happenedFacts } from '../apply/happened-facts.ts';
-import { takeFromQuotas } from './asked-role.ts';
+import type { WriteOutcome } from '../apply/pending-writes.ts';
+import { buildEventFacts } from '../apply/happened-facts.ts';
+import { chargeRateLimitQuota } from './asked-role.ts';
 import { runEffects } from './run-effects.ts';
-import { tell } from './tell.ts';
-import { chargeFailure, type RequestProgress } from './token-uses.ts';
-import { encodeTransaction, type FactRecord, type HostExpect } from '../apply/transaction.ts';
+import { finalizeResponse } from './tell.ts';
+import { consumeUseOnFailure, type RequestProgress } from './token-uses.ts';
+import { encodeTransaction, type FactRecord, type HostExpectation } from '../apply/transaction.ts';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
-import { deadlineOf } from '../apply/wait.ts';
+import { getRequestDeadline } from '../apply/wait.ts';
 
 /**
  * Handles a request that needs the state: readIndex → token → policy → audit → handle → record → audit → reply. Never
  * throws: errors are returned as replies, and are audited when auditing is available.
  */
-export async function handleRequest(host: Host, request: DoorRequest, trace?: RequestTrace): Promise<DoorReply> {
-  const deadline = deadlineOf(request, performance.now());
+export async function handleRequest(host: Host, request: ApiRequest, trace?: RequestTrace): Promise<ApiResponse> {
+  const deadline = getRequestDeadline(request, performance.now());
   const audited = host.audit.begin(request);
   let progress: RequestProgress | undefined;
   try {
     for (let attempt = 1; attempt <= decisionAttemptsMax; attempt++) {
-      const begunMs = performance.now();
+      const startMs = performance.now();
       const now = await host.confirmRead(deadline);
-      trace?.did('confirm-read');
+      trace?.endStep('confirm-read');
       progress = { now, deadline };
       if (attempt === 1) {
-        takeFromQuotas(host, request);
-        const elsewhere = await host.features.forward(request, { now, deadline, audited });
-        if (elsewhere !== undefined) return elsewhere;
+        chargeRateLimitQuota(host, request);
+        const forwarded = await host.features.forward(request, { now, deadline, audited });
+        if (forwarded !== undefined) return forwarded;
       }
-      const admitted = admit(host, request, now, deadline);
+      const admitted = admitRequest(host, request, now, deadline);
       trace?.admitted(admitted.mount);
       progress = { now, deadline, token: admitted.token };
       if (attempt === 1) await audited.request(admitted);
-      trace?.did('audit');
+      trace?.endStep('audit');
       const outcome = await decideAndRecord(host, { request, admitted, deadline, number: attempt, trace });
       if (outcome.kind === 'again') continue;
-      const answer = { reply: withWarnings(outcome.reply, admitted), leased: outcome.leased };
-      const reply = await tell(host, { request, admitted, deadline, audited, begunMs }, answer);
-      trace?.did('tell');
+      const result = { reply: withWarnings(outcome.reply, admitted), leased: outcome.leased };
+      const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs }, result);
+      trace?.endStep('tell');
       return { kind: 'reply', reply, requestId: request.requestId };
     }
     throw new LockstepError(
@@ -59,12 +65,12 @@ export async function handleRequest(host: Host, request: DoorRequest, trace?: Re
       `the state changed under this request ${decisionAttemptsMax} times; nothing was changed, try again`,
     );
   } catch (error) {
-    const failure = progress === undefined ? error : await chargeFailure(host, request, progress, error);
-    const refusal = host.refusalOf(failure, request);
+    const failure = progress === undefined ? error : await consumeUseOnFailure(host, request, progress, error);
+    const refusal = host.toErrorResponse(failure, request);
     // Fail closed: if the error can't be audited, return only the audit failure.
     return await audited.refusal(refusal).then(
       () => refusal,
-      (cause: unknown) => host.refusalOf(cause, request),
+      (cause: unknown) => host.toErrorResponse(cause, request),
     );
   }
 }
@@ -74,8 +80,8 @@ type Outcome =
   | { readonly kind: 'again' };
 
 interface Attempt {
-  readonly request: DoorRequest;
-  readonly admitted: Admitted;
+  readonly request: ApiRequest;
+  readonly admitted: AdmittedRequest;
   readonly deadline: number;
   /** Attempt number, starting at 1. */
   readonly number: number;
@@ -85,41 +91,41 @@ interface Attempt {
 async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const { request, admitted, deadline, trace } = attempt;
   const { route, call } = admitted;
-  const once = onceOf(host, request, admitted);
-  const repeats = once?.outcome;
-  const mayReplay = route.onRepeat === 'replay' && !gaveCredentials(repeats?.results ?? []);
-  if (repeats !== undefined && mayReplay) return { kind: 'answered', reply: replayed(repeats) };
-  if (repeats !== undefined) await requireRepeater(attempt);
-  const replaceable = requireReplaceable(host, repeats?.results ?? [], call.now);
+  const idempotency = findIdempotencyRecord(host, request, admitted);
+  const previous = idempotency?.outcome;
+  const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
+  if (previous !== undefined && mayReplay) return { kind: 'answered', reply: replayReply(previous) };
+  if (previous !== undefined) await requireLiveRetry(attempt);
+  const replaceable = requireReplaceable(host, previous?.results ?? [], call.now);
   const decide = async (): Promise<Decision<Uint8Array>> =>
-    await withWorkBudget(() => route.handle({ ...call, supersedes: repeats?.results }, admitted.fields as never));
+    await withWorkBudget(() => route.handle({ ...call, supersedes: previous?.results }, admitted.fields as never));
   const decision = await (admitted.caller === undefined
-    ? host.strangersTurns.run({ address: request.remoteAddress, signal: request.signal }, decide)
+    ? host.unauthenticatedQueue.run({ address: request.remoteAddress, signal: request.signal }, decide)
     : decide());
-  trace?.did('handle');
-  if (once !== undefined) requireRepeatable(decision);
+  trace?.endStep('handle');
+  if (idempotency !== undefined) requireRevocable(decision);
   // A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it.
   if (performance.now() > deadline)
     throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
-  const grants = grantsOf(host, { request, admitted, decision });
+  const grants = buildGrants(host, { request, admitted, decision });
   // Public routes don't count against a token's use limit.
-  const use = host.tokenUse(route.isPublic ? undefined : admitted.token);
-  const superseded = route.onRepeat === 'replay' ? supersededFacts(host, repeats?.results) : [];
-  const own = {
+  const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
+  const superseded = route.onRepeat === 'replay' ? buildSupersededRevocations(host, previous?.results) : [];
+  const hostChanges = {
     facts: [...superseded, ...grants.facts, ...use.facts],
     expects: [...replaceable, ...grants.expects, ...use.expects],
-    changesMore: grants.facts.length > 0,
+    hasGrants: grants.facts.length > 0,
   };
   const outcome =
-    (decision.facts ?? []).length + own.facts.length === 0
-      ? unrecorded(host, admitted, decision)
-      : settle(
-          await host.record(transactionOf({ admitted, decision, once, own }), deadline, {
+    (decision.facts ?? []).length + hostChanges.facts.length === 0
+      ? completeWithoutWrite(host, admitted, decision)
+      : toOutcome(
+          await host.record(buildTransaction({ admitted, decision, idempotency, hostChanges }), deadline, {
             allowedWhenDiskFull: route.allowedWhenDiskFull,
           }),
           decision,
         );
-  trace?.did('record');
+  trace?.endStep('record');
   if (outcome.kind === 'again') return outcome;
   if (use.facts.length > 0) host.chargedRequests.add(request);
   if (decision.refusal !== undefined) throw decision.refusal;
@@ -131,11 +137,11 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
 }
 
 /** Checks the preconditions of a decision that records nothing, since it never reaches apply. */
-function unrecorded(host: Host, admitted: Admitted, decision: Decision<Uint8Array>): Outcome {
-  const expects = [...admitted.expects, ...expectsOf(admitted, decision)];
-  if (admitted.restoredIndex !== host.restoredIndex || !host.holds(expects, admitted.call.now))
+function completeWithoutWrite(host: Host, admitted: AdmittedRequest, decision: Decision<Uint8Array>): Outcome {
+  const expects = [...admitted.expects, ...bindExpectations(admitted, decision)];
+  if (admitted.restoredIndex !== host.restoredIndex || !host.areExpectationsMet(expects, admitted.call.now))
     return { kind: 'again' };
-  return { kind: 'answered', reply: replyOf(decision, []) };
+  return { kind: 'answered', reply: resolveReply(decision, []) };
 }
 
 /**
@@ -143,31 +149,31 @@ function unrecorded(host: Host, admitted: Admitted, decision: Decision<Uint8Arra
  * retry started after the credential was issued. Otherwise a delayed, abandoned attempt could revoke the credential
  * that a later attempt returned.
  */
-async function requireRepeater({ request, number }: Attempt): Promise<void> {
+async function requireLiveRetry({ request, number }: Attempt): Promise<void> {
   if (number > 1)
     throw new LockstepError(
       'contended',
       'a request with this idempotency key was applied concurrently; nothing was changed by this one, retry to replace the earlier result',
     );
   // A busy or paused node reads the request before it notices that the client has disconnected.
-  await setTimeout(repeaterLeavesMs);
+  await setTimeout(disconnectDetectionMs);
   if (request.signal.aborted)
     throw new LockstepError('deadline-exceeded', 'the client has disconnected; nothing was changed by this request');
 }
 
 /** An idempotency key allows one live credential. A retry can't revoke a credential that is not stored. */
-function requireRepeatable(decision: Decision<Uint8Array>): void {
-  if (decision.leavesNoTrace === true)
+function requireRevocable(decision: Decision<Uint8Array>): void {
+  if (decision.isUntracked === true)
     throw new LockstepError(
       'invalid-input',
       'an idempotency key cannot be honoured here: the issued credential is not stored, so a retry could not revoke it; leave the key out',
     );
 }
 
-function settle(recorded: Recorded, decision: Decision<Uint8Array>): Outcome {
+function toOutcome(recorded: WriteOutcome, decision: Decision<Uint8Array>): Outcome {
   switch (recorded.kind) {
     case 'applied':
-      return { kind: 'answered', reply: replyOf(decision, recorded.results) };
+      return { kind: 'answered', reply: resolveReply(decision, recorded.results) };
     case 'conflict':
     case 'not-appended':
       return { kind: 'again' };
@@ -185,31 +191,35 @@ function settle(recorded: Recorded, decision: Decision<Uint8Array>): Outcome {
   }
 }
 
-function replyOf(decision: Decision<Uint8Array>, results: readonly FactResult[]): Reply {
+function resolveReply(decision: Decision<Uint8Array>, results: readonly FactResult[]): Reply {
   return typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
 }
 
 /** The state key, version and stored outcome for a request's idempotency key. */
-interface Once {
+interface IdempotencyRecord {
   readonly key: string;
   readonly version: number;
-  readonly outcome: RememberedOutcome | undefined;
+  readonly outcome: IdempotentOutcome | undefined;
 }
 
-function onceOf(host: Host, request: DoorRequest, admitted: Admitted): Once | undefined {
+function findIdempotencyRecord(
+  host: Host,
+  request: ApiRequest,
+  admitted: AdmittedRequest,
+): IdempotencyRecord | undefined {
   if (request.idempotencyKey === undefined) return undefined;
-  const key = rememberedKey({
+  const key = idempotencyStateKey({
     salt: readSalt(host.state(host.mounts.token)),
     idempotencyKey: request.idempotencyKey,
     tokenId: admitted.caller?.tokenId ?? '',
     path: `${request.operation} ${request.path}`,
     body: JSON.stringify(request.data),
   });
-  return { key, ...recallOutcome(host.state(hostMount), key, admitted.call.now) };
+  return { key, ...readIdempotencyRecord(host.state(hostMount), key, admitted.call.now) };
 }
 
 // Rebuilds the first request's reply. Running the handler again would be wrong, because the state has changed since.
-function replayed(outcome: RememberedOutcome): Reply {
+function replayReply(outcome: IdempotentOutcome): Reply {
   if (outcome.reply !== undefined) return JSON.parse(outcome.reply);
   const first = outcome.results[0];
   if (outcome.isFromResult) return first === undefined ? {} : { data: first };
@@ -219,51 +229,51 @@ function replayed(outcome: RememberedOutcome): Reply {
   );
 }
 
-interface Decided {
-  readonly admitted: Admitted;
+interface TransactionInput {
+  readonly admitted: AdmittedRequest;
   readonly decision: Decision<Uint8Array>;
-  readonly once: Once | undefined;
+  readonly idempotency: IdempotencyRecord | undefined;
   /** Facts and expectations that the host adds to the engine's decision. */
-  readonly own: {
+  readonly hostChanges: {
     readonly facts: readonly FactRecord[];
-    readonly expects: readonly HostExpect[];
+    readonly expects: readonly HostExpectation[];
     /** Whether the host changes anything besides the token's use count. */
-    readonly changesMore: boolean;
+    readonly hasGrants: boolean;
   };
 }
 
-function expectsOf(admitted: Admitted, decision: Decision<Uint8Array>): readonly HostExpect[] {
+function bindExpectations(admitted: AdmittedRequest, decision: Decision<Uint8Array>): readonly HostExpectation[] {
   const mount = admitted.mount.view.id;
   return (decision.expects ?? []).map((expect) => ({ ...expect, mount }));
 }
 
-function transactionOf({ admitted, decision, once, own }: Decided): Buffer {
+function buildTransaction({ admitted, decision, idempotency, hostChanges }: TransactionInput): Buffer {
   const mount = admitted.mount.view.id;
-  const expects = [...admitted.expects, ...own.expects, ...expectsOf(admitted, decision)];
+  const expects = [...admitted.expects, ...hostChanges.expects, ...bindExpectations(admitted, decision)];
   const { factVersion } = admitted.call;
   const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount, factVersion, fact }));
-  const told = happenedFacts(admitted.mount.view, decision.events, factVersion);
+  const eventRecords = buildEventFacts(admitted.mount.view, decision.events, factVersion);
   return encodeTransaction({
     expects,
     restoredIndex: admitted.restoredIndex,
-    facts: [...facts, ...told, ...own.facts],
+    facts: [...facts, ...eventRecords, ...hostChanges.facts],
     // A request that changes nothing is safe to repeat, and its reply may contain a token, which must not be stored.
     // A refusal is decided again, because replaying its empty reply would report success.
     idempotency:
-      once === undefined || decision.refusal !== undefined || (!own.changesMore && facts.length === 0)
+      idempotency === undefined || decision.refusal !== undefined || (!hostChanges.hasGrants && facts.length === 0)
         ? undefined
-        : rememberedOf(once, { admitted, decision }),
+        : buildIdempotencyWrite(idempotency, { admitted, decision }),
   });
 }
 
 /**
  * Builds the idempotency record. It includes the reply only if that has no secret and does not depend on apply results.
  */
-function rememberedOf(
-  once: Once,
-  made: { readonly admitted: Admitted; readonly decision: Decision<Uint8Array> },
+function buildIdempotencyWrite(
+  idempotency: IdempotencyRecord,
+  input: { readonly admitted: AdmittedRequest; readonly decision: Decision<Uint8Array> },
 ): IdempotencyRequest {
-  const { admitted, decision } = made;
+  const { admitted, decision } = input;
   const isStorable =
     admitted.route.onRepeat === 'replay' &&
     decision.isSecret !== true &&
@@ -274,16 +284,21 @@ function rememberedOf(
     decision.reply.auth === undefined &&
     decision.reply.raw === undefined;
   const reply = isStorable ? JSON.stringify(decision.reply) : undefined;
-  if (reply !== undefined && reply.length > rememberedReplyBytesMax) {
+  if (reply !== undefined && reply.length > idempotencyReplyBytesMax) {
     throw new LockstepError(
       'too-large',
-      `the reply to this request is too large to store under an idempotency key (at most ${rememberedReplyBytesMax} bytes)`,
+      `the reply to this request is too large to store under an idempotency key (at most ${idempotencyReplyBytesMax} bytes)`,
     );
   }
-  return { key: once.key, reply, isFromResult: typeof decision.reply === 'function', supersedesVersion: once.version };
+  return {
+    key: idempotency.key,
+    reply,
+    isFromResult: typeof decision.reply === 'function',
+    supersedesVersion: idempotency.version,
+  };
 }
 
-function withWarnings(reply: Reply, admitted: Admitted): Reply {
+function withWarnings(reply: Reply, admitted: AdmittedRequest): Reply {
   if (admitted.unknownFields.length === 0) return reply;
   const warning = `Endpoint ignored these unrecognized parameters: [${[...admitted.unknownFields].sort().join(' ')}]`;
   return { ...reply, warnings: [...(reply.warnings ?? []), warning] };

@@ -4,14 +4,14 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { withWorkBudgetSync } from '@lockstep/contract/work-budget';
 import type { Acl } from '@lockstep/policy/acl';
-import { brokenDemand, type Given } from '@lockstep/policy/demands';
-import { pathChecks } from '@lockstep/policy/policy-path';
-import type { DoorRequest } from './door.ts';
+import { findConstraintViolation, type AclRequestInput } from '@lockstep/policy/demands';
+import { listPathChecks } from '@lockstep/policy/policy-path';
+import type { ApiRequest } from './door.ts';
 import type { Host } from './host.ts';
 import { type CanonicalTarget, literalTarget } from './canonicalize.ts';
 
 /** The capabilities that a request requires, and the caller's ACL. */
-export interface NeededRights {
+export interface AccessCheck {
   readonly acl: Acl;
   readonly now: TimeMs;
   /** Capabilities of which the caller needs at least one. */
@@ -27,31 +27,31 @@ export interface NeededRights {
  * Throws `denied` unless the caller's policies allow the request. The error includes an id for `lockstep policy
  * explain`.
  */
-export function requireAllowed(host: Host, request: DoorRequest, needed: NeededRights): void {
-  withWorkBudgetSync(() => checkPolicies(host, request, needed));
+export function requireAllowed(host: Host, request: ApiRequest, access: AccessCheck): void {
+  withWorkBudgetSync(() => checkPolicies(host, request, access));
 }
 
-function checkPolicies(host: Host, request: DoorRequest, needed: NeededRights): void {
-  const { acl, now, anyOf, needsSudo, target = literalTarget(request) } = needed;
+function checkPolicies(host: Host, request: ApiRequest, access: AccessCheck): void {
+  const { acl, now, anyOf, needsSudo, target = literalTarget(request) } = access;
   const { path } = target;
-  const given = { ...givenBy(request, needed), fields: target.fields, pathParameters: target.pathParameters };
-  const failed = pathChecks(acl, target).find(
+  const given = { ...getPolicyInput(request, access), fields: target.fields, pathParameters: target.pathParameters };
+  const failed = listPathChecks(acl, target).find(
     (check) =>
       !anyOf.some((capability) => check.acl.allows(check.path, capability, given)) ||
       (needsSudo && !check.acl.allowsSudo(check.path)),
   );
   if (failed === undefined) return;
-  const rule = failed.acl.deciding(failed.path);
+  const rule = failed.acl.findEffectiveRule(failed.path);
   const capability = anyOf.find((name) => rule?.capabilities.has(name));
   const broken =
-    rule?.demands === undefined || capability === undefined
+    rule?.constraints === undefined || capability === undefined
       ? undefined
-      : brokenDemand(rule.demands, { capability, given });
-  const id = host.audit.denialOf(request, { atMs: now, path, anyOf, needsSudo, broken: broken ?? '' });
+      : findConstraintViolation(rule.constraints, { capability, given });
+  const id = host.audit.createDenialId(request, { atMs: now, path, anyOf, needsSudo, broken: broken ?? '' });
   throw new LockstepError('denied', 'permission denied', { hint: `to see why: lockstep policy explain ${id}` });
 }
 
-function givenBy({ data, wrapTtl }: DoorRequest, { canWrap = true }: NeededRights): Given {
+function getPolicyInput({ data, wrapTtl }: ApiRequest, { canWrap = true }: AccessCheck): AclRequestInput {
   const seconds = parseDuration('X-Vault-Wrap-TTL', wrapTtl ?? 0);
   return {
     parameters: data,

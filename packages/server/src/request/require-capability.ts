@@ -1,18 +1,18 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
-import { askerOf } from './gate.ts';
+import { authenticateRequest } from './gate.ts';
 import { requireAllowed } from './require-allowed.ts';
-import { chargeFailure, spendUse } from './token-uses.ts';
-import type { DoorRequest } from './door.ts';
-import { deadlineOf } from '../apply/wait.ts';
-import type { SealKeeper } from '../apply/seal-keeper.ts';
+import { consumeUseOnFailure, consumeTokenUse } from './token-uses.ts';
+import type { ApiRequest } from './door.ts';
+import { getRequestDeadline } from '../apply/wait.ts';
+import type { SealController } from '../apply/seal-keeper.ts';
 import type { Host } from './host.ts';
 
 /** The parts of a node that authorize a route handled outside the request pipeline. */
 export interface AuthContext {
   readonly host: Host;
-  readonly keeper: SealKeeper;
+  readonly sealController: SealController;
 }
 
 /**
@@ -24,28 +24,28 @@ export interface AuthContext {
  */
 export async function requireCapability(
   node: AuthContext,
-  request: DoorRequest,
+  request: ApiRequest,
   capabilities: readonly Capability[],
 ): Promise<TimeMs> {
-  if (node.keeper.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
+  if (node.sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
   if (request.token === undefined) throw new LockstepError('denied', 'missing client token');
-  const deadline = deadlineOf(request, performance.now());
+  const deadline = getRequestDeadline(request, performance.now());
   const now = await node.host.confirmRead(deadline);
-  const asker = askerOf(node.host, request, now);
+  const caller = authenticateRequest(node.host, request, now);
   try {
-    if (asker === undefined) throw new LockstepError('denied', 'permission denied');
+    if (caller === undefined) throw new LockstepError('denied', 'permission denied');
     requireAllowed(node.host, request, {
-      acl: asker.acl,
+      acl: caller.acl,
       now,
       anyOf: capabilities.filter((capability) => capability !== 'sudo'),
       needsSudo: capabilities.includes('sudo'),
       canWrap: false,
     });
   } catch (error) {
-    throw await chargeFailure(node.host, request, { now, deadline }, error);
+    throw await consumeUseOnFailure(node.host, request, { now, deadline }, error);
   }
-  const { token } = asker;
+  const { token } = caller;
   await node.host.audit.beginLocal(request, token);
-  await spendUse(node.host, token, deadline);
+  await consumeTokenUse(node.host, token, deadline);
   return now;
 }

@@ -4,16 +4,16 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
 import { readTokenMount } from '@lockstep/engine-system/built-in-mounts';
 import {
-  classOf,
-  engineKind,
-  type FoundMount,
-  leftMountOf,
-  mountAt,
-  mountOf,
+  getMountClass,
+  getEngineKind,
+  type MountEntry,
+  findDetachedMount,
+  findMountByPath,
+  findMountById,
   readMountTable,
 } from '@lockstep/engine-system/mount-table';
 import type { Host } from './host.ts';
-import { engineFor } from '../apply/mount-engines.ts';
+import { findEngine } from '../apply/mount-engines.ts';
 import type { FixedMount } from './host-features.ts';
 
 /** The mount, engine and route table that serve a request path. */
@@ -26,38 +26,40 @@ export interface ResolvedMount {
 }
 
 const tables = new WeakMap<Engine, RouteTable<Uint8Array>>();
-function routesOf(engine: Engine): RouteTable<Uint8Array> {
-  const known = tables.get(engine) ?? new RouteTable(engine.routes);
-  tables.set(engine, known);
-  return known;
+function getRouteTable(engine: Engine): RouteTable<Uint8Array> {
+  const table = tables.get(engine) ?? new RouteTable(engine.routes);
+  tables.set(engine, table);
+  return table;
 }
 
 /** Returns the mount with the longest matching path, or undefined if there is none. */
 export function resolveMount(host: Host, operation: Operation, path: string): ResolvedMount | undefined {
-  const asked = `${path}/`;
-  const candidates = host.features.mounts.filter((mount) => asked.startsWith(mount.path));
+  const target = `${path}/`;
+  const candidates = host.features.mounts.filter((mount) => target.startsWith(mount.path));
   const first = (kind: 'found' | 'other-operations'): FixedMount | undefined =>
-    candidates.find((mount) => routesOf(mount.engine).find(operation, path.slice(mount.path.length)).kind === kind);
+    candidates.find(
+      (mount) => getRouteTable(mount.engine).find(operation, path.slice(mount.path.length)).kind === kind,
+    );
   const found = first('found') ?? first('other-operations') ?? candidates.at(-1);
-  if (found !== undefined) return resolved(fixedView(host, found), found.engine, path);
-  const mount = mountAt(host.state(host.mounts.system), path);
+  if (found !== undefined) return toResolvedMount(createBuiltInView(host, found), found.engine, path);
+  const mount = findMountByPath(host.state(host.mounts.system), path);
   if (mount === undefined) return undefined;
-  const engine = engineFor(mount);
-  return engine === undefined ? undefined : resolved(mount.view, engine, path);
+  const engine = findEngine(mount);
+  return engine === undefined ? undefined : toResolvedMount(mount.view, engine, path);
 }
 
 /** Lists all mounts with their engines. Engines that share a path appear in routing order. */
-export function mountsOf(host: Host): readonly { readonly path: string; readonly engine: Engine }[] {
+export function listMountedEngines(host: Host): readonly { readonly path: string; readonly engine: Engine }[] {
   const mounted = readMountTable(host.state(host.mounts.system)).mounts.map((mount) => ({
     path: mount.path,
-    engine: engineFor({ class: classOf(mount), kind: engineKind(mount) }),
+    engine: findEngine({ class: getMountClass(mount), kind: getEngineKind(mount) }),
   }));
   return [...host.features.mounts, ...mounted].flatMap(({ path, engine }) =>
     engine === undefined ? [] : [{ path, engine }],
   );
 }
 
-function fixedView(host: Host, mount: FixedMount): MountView {
+function createBuiltInView(host: Host, mount: FixedMount): MountView {
   const token = mount.engine === host.tokenEngine ? readTokenMount(host.state(host.mounts.system)) : undefined;
   return {
     id: mount.id,
@@ -70,20 +72,20 @@ function fixedView(host: Host, mount: FixedMount): MountView {
   };
 }
 
-function resolved(view: MountView, engine: Engine, path: string): ResolvedMount {
-  return { view, engine, routes: routesOf(engine), relativePath: path.slice(view.path.length) };
+function toResolvedMount(view: MountView, engine: Engine, path: string): ResolvedMount {
+  return { view, engine, routes: getRouteTable(engine), relativePath: path.slice(view.path.length) };
 }
 
 /**
  * Returns a mount and its engine by id, even if it is closing or recently unmounted (`leftMs`). Returns undefined after
  * its removal.
  */
-export function mountedEngine(
+export function findMountedEngine(
   system: Pick<ReadableState, 'get'>,
   id: string,
-): (FoundMount & { readonly engine: Engine; readonly leftMs?: number }) | undefined {
-  const mount = mountOf(system, id) ?? leftMountOf(system, id);
-  const engine = mount === undefined ? undefined : engineFor(mount);
+): (MountEntry & { readonly engine: Engine; readonly leftMs?: number }) | undefined {
+  const mount = findMountById(system, id) ?? findDetachedMount(system, id);
+  const engine = mount === undefined ? undefined : findEngine(mount);
   return mount === undefined || engine === undefined ? undefined : { ...mount, engine };
 }
 
@@ -91,12 +93,12 @@ export function mountedEngine(
  * Returns the engine that runs a mount's scheduled jobs. Among built-in engines that share an id, it is the one that
  * implements `due`.
  */
-export function engineWoken(
+export function findJobEngine(
   host: Host,
   id: string,
 ): { readonly view: MountView; readonly engine: Engine; readonly leftMs?: number } | undefined {
-  const fixed = host.features.mounts.find((mount) => mount.id === id && mount.engine.due !== undefined);
-  return fixed === undefined
-    ? mountedEngine(host.state(host.mounts.system), id)
-    : { view: fixedView(host, fixed), engine: fixed.engine };
+  const builtIn = host.features.mounts.find((mount) => mount.id === id && mount.engine.due !== undefined);
+  return builtIn === undefined
+    ? findMountedEngine(host.state(host.mounts.system), id)
+    : { view: createBuiltInView(host, builtIn), engine: builtIn.engine };
 }

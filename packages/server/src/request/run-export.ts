@@ -1,4 +1,4 @@
-import type { OffloadAnswer } from './offload.ts';
+import type { OffloadResult } from './offload.ts';
 
 /** Offloaded work, as it is sent to a worker thread or process. `module` is a URL. */
 export interface ExportCall {
@@ -8,7 +8,7 @@ export interface ExportCall {
 }
 
 /** Imports a module and calls the named export. Never rejects: an error is returned as its message. */
-export async function runExport(call: ExportCall): Promise<OffloadAnswer> {
+export async function runExport(call: ExportCall): Promise<OffloadResult> {
   try {
     const loaded: { readonly [name: string]: (argument: unknown) => unknown } = await import(call.module);
     return { result: await loaded[call.exportName]?.(call.argument) };

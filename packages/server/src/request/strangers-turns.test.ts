@@ -1,14 +1,14 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { FairQueue } from './fair-queue.ts';
-import { Offload } from './offload.ts';
-import { StrangersTurns } from './strangers-turns.ts';
+import { RoundRobinQueue } from './fair-queue.ts';
+import { WorkerPool } from './offload.ts';
+import { UnauthenticatedQueue } from './strangers-turns.ts';
 
 const { signal } = new AbortController();
 
 describe('RoundRobinQueue', () => {
   test('serves networks in turn regardless of their backlog', () => {
-    const queue = new FairQueue<string>();
+    const queue = new RoundRobinQueue<string>();
     for (const item of ['a1', 'a2', 'a3']) queue.add('a', item);
     queue.add('b', 'b1');
     expect(Array.from({ length: 5 }, () => queue.next())).toEqual(['a1', 'b1', 'a2', 'a3', undefined]);
@@ -16,11 +16,11 @@ describe('RoundRobinQueue', () => {
   });
 
   test('evicts from the network with the longest queue', () => {
-    const queue = new FairQueue<string>();
+    const queue = new RoundRobinQueue<string>();
     for (const item of ['a1', 'b1', 'b2', 'c1']) queue.add(item.slice(0, 1), item);
-    expect(queue.giveWay()).toBe('b2');
+    expect(queue.evict()).toBe('b2');
     expect(queue.size).toBe(3);
-    expect(new FairQueue().giveWay()).toBeUndefined();
+    expect(new RoundRobinQueue().evict()).toBeUndefined();
   });
 });
 
@@ -34,26 +34,26 @@ describe('UnauthenticatedQueue', () => {
   }
 
   test('yields to the event loop during a burst', async () => {
-    const turns = new StrangersTurns();
+    const queue = new UnauthenticatedQueue();
     let done = 0;
     const all = Array.from({ length: 20 }, () =>
-      turns.run({ address: '192.0.2.1', signal }, () => slowWork(() => done++)),
+      queue.run({ address: '192.0.2.1', signal }, () => slowWork(() => done++)),
     );
-    let most = 0;
+    let maxPerTurn = 0;
     while (done < all.length) {
       const before = done;
       await setImmediate();
-      most = Math.max(most, done - before);
+      maxPerTurn = Math.max(maxPerTurn, done - before);
     }
     await Promise.all(all);
-    expect(most).toBeLessThanOrEqual(2);
+    expect(maxPerTurn).toBeLessThanOrEqual(2);
   });
 
   test('skips the work of a disconnected client', async () => {
-    const turns = new StrangersTurns();
-    const begun = turns.run({ address: '192.0.2.1', signal: AbortSignal.abort() }, () => Promise.resolve('begun'));
-    await expect(begun).rejects.toMatchObject({ code: 'deadline-exceeded' });
-    await expect(turns.run({ address: '192.0.2.1', signal }, () => Promise.resolve('next'))).resolves.toBe('next');
+    const queue = new UnauthenticatedQueue();
+    const result = queue.run({ address: '192.0.2.1', signal: AbortSignal.abort() }, () => Promise.resolve('begun'));
+    await expect(result).rejects.toMatchObject({ code: 'deadline-exceeded' });
+    await expect(queue.run({ address: '192.0.2.1', signal }, () => Promise.resolve('next'))).resolves.toBe('next');
   });
 });
 
@@ -61,18 +61,18 @@ describe('WorkerPool', () => {
   const work = { module: new URL('heavy-work.fixture.ts', import.meta.url), exportName: 'busyWait', argument: 20 };
 
   test('a flood from one network does not starve authenticated clients or other networks', async () => {
-    const offload = new Offload();
+    const offload = new WorkerPool();
     const order: string[] = [];
-    const ask = async (who: string, address?: string): Promise<void> => {
+    const submit = async (label: string, address?: string): Promise<void> => {
       await offload.run(work, address === undefined ? undefined : { address, signal }).then(
-        () => order.push(who),
+        () => order.push(label),
         () => order.push('refused'),
       );
     };
-    const crowd = Array.from({ length: 30 }, () => ask('crowd', '192.0.2.1'));
-    await Promise.all([ask('other', '198.51.100.1'), ask('known')]);
-    expect(order.filter((who) => who === 'crowd').length).toBeLessThan(10);
-    await Promise.all(crowd);
+    const flood = Array.from({ length: 30 }, () => submit('crowd', '192.0.2.1'));
+    await Promise.all([submit('other', '198.51.100.1'), submit('known')]);
+    expect(order.filter((label) => label === 'crowd').length).toBeLessThan(10);
+    await Promise.all(flood);
     await offload.close();
   });
 });

@@ -1,5 +1,5 @@
 /** An event as delivered to subscribers. */
-export interface ToldEvent {
+export interface PublishedEvent {
   /** Position in the event history. A subscriber can resume after this ID. */
   readonly id: string;
   /** Identifier of the originating cluster, in Vault's format. */
@@ -19,7 +19,7 @@ export interface ToldEvent {
 /** A subscription holds only a position. It has no queue: a slow client reads from the stored events. */
 export interface Subscription {
   /** Ends when `close` is called. Throws when the client loses access, or its position is no longer stored. */
-  readonly events: AsyncIterable<ToldEvent>;
+  readonly events: AsyncIterable<PublishedEvent>;
   /** The position reached, in the form of an event's id. */
   readonly position: () => string;
   readonly close: () => Promise<void>;

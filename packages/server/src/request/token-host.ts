@@ -3,21 +3,21 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { hasPolicy } from '@lockstep/policy/read-policy';
 import { requestDeadlineMs } from '../limits.ts';
 import { renewLogin } from './renew-login.ts';
-import type { SealKeeper } from '../apply/seal-keeper.ts';
-import { CurrentSealer } from './current-sealer.ts';
-import { entityOf } from './grants.ts';
-import { policiesOfIdentity, readIdentity } from './gate.ts';
+import type { SealController } from '../apply/seal-keeper.ts';
+import { KeyringSealer } from './current-sealer.ts';
+import { bindLoginEntity } from './grants.ts';
+import { listIdentityPolicies, readIdentity } from './gate.ts';
 import type { Host } from './host.ts';
 
 /** Creates the node services that the token engine depends on. */
-export function tokenHostOf(host: Host, keeper: SealKeeper): TokenHost {
-  const sealer = new CurrentSealer(keeper, 'token');
+export function createTokenHost(host: Host, sealController: SealController): TokenHost {
+  const sealer = new KeyringSealer(sealController, 'token');
   return {
-    identityPolicies: (entityId) => policiesOfIdentity(readIdentity(host, entityId)),
+    identityPolicies: (entityId) => listIdentityPolicies(readIdentity(host, entityId)),
     unknownPolicies: (names) => names.filter((name) => !hasPolicy(host.state(host.mounts.policy), name)),
-    entityOfAlias: async (call, name) => {
+    resolveAliasEntity: async (call, name) => {
       const login = { alias: { name, metadata: {} }, groups: [] };
-      const { entityId, facts, expects } = entityOf(host, { call, mount: { view: call.mount } }, login);
+      const { entityId, facts, expects } = bindLoginEntity(host, { call, mount: { view: call.mount } }, login);
       await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
       return entityId;
     },

@@ -1,10 +1,10 @@
 import type { Token } from '@lockstep/auth/token/lookup';
-import { isWithin } from '@lockstep/net/cidr';
+import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
-import { encodeTransaction, type HostExpect } from '../apply/transaction.ts';
-import type { DoorRequest } from './door.ts';
-import { tokenPresented } from './gate.ts';
+import { encodeTransaction, type HostExpectation } from '../apply/transaction.ts';
+import type { ApiRequest } from './door.ts';
+import { findValidToken } from './gate.ts';
 import type { Host } from './host.ts';
 import { resolveMount } from './resolve-mount.ts';
 
@@ -13,11 +13,11 @@ import { resolveMount } from './resolve-mount.ts';
  *
  * @throws {LockstepError} `denied` if another request spent the last use.
  */
-export async function spendUse(host: Host, token: Token, deadline: number): Promise<void> {
+export async function consumeTokenUse(host: Host, token: Token, deadline: number): Promise<void> {
   const { restoredIndex } = host;
-  const { facts, expects } = host.tokenUse(token);
+  const { facts, expects } = host.buildTokenUse(token);
   if (facts.length === 0) return;
-  const alive: HostExpect = { kind: 'token-alive', tokenId: token.id };
+  const alive: HostExpectation = { kind: 'token-alive', tokenId: token.id };
   const transaction = encodeTransaction({ facts, expects: [...expects, alive], idempotency: undefined, restoredIndex });
   const { kind } = await host.record(transaction, deadline, { allowedWhenDiskFull: false });
   if (kind === 'applied') return;
@@ -41,18 +41,18 @@ export interface RequestProgress {
  *
  * @returns The error to report. An error can reveal information, so it is replaced if the use cannot be recorded.
  */
-export async function chargeFailure(
+export async function consumeUseOnFailure(
   host: Host,
-  request: DoorRequest,
+  request: ApiRequest,
   progress: RequestProgress,
   error: unknown,
 ): Promise<unknown> {
   if (request.token === undefined || host.chargedRequests.has(request) || !isClientError(error)) return error;
   try {
-    const token = progress.token ?? tokenPresented(host, request.token, progress.now);
-    if (token === undefined || token.numUses === 0 || isFree(host, request)) return error;
-    if (token.boundCidrs.length === 0 || isWithin(token.boundCidrs, request.remoteAddress))
-      await spendUse(host, token, progress.deadline);
+    const token = progress.token ?? findValidToken(host, request.token, progress.now);
+    if (token === undefined || token.numUses === 0 || isUseExempt(host, request)) return error;
+    if (token.boundCidrs.length === 0 || isAddressInCidrs(token.boundCidrs, request.remoteAddress))
+      await consumeTokenUse(host, token, progress.deadline);
     return error;
   } catch (cause) {
     // Keep the original error: clients match its message to detect a wrapping token that was already used.
@@ -66,7 +66,7 @@ function isClientError(error: unknown): boolean {
 }
 
 /** As in OpenBao, unauthenticated routes and the CLI's mount lookup spend no use. */
-function isFree(host: Host, { operation, path }: DoorRequest): boolean {
+function isUseExempt(host: Host, { operation, path }: ApiRequest): boolean {
   if (path.startsWith('sys/internal/ui/mounts/')) return true;
   const mount = resolveMount(host, operation, path);
   const found = mount?.routes.find(operation, mount.relativePath);

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { archived, unarchived } from './archive.ts';
+import { createSnapshotArchive, extractSnapshotArchive } from './archive.ts';
 
-async function* pieces(data: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < data.length; at += size) yield data.subarray(at, at + size);
+async function* splitIntoChunks(data: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
+  for (let offset = 0; offset < data.length; offset += size) yield data.subarray(offset, offset + size);
 }
 
-async function collected(data: AsyncIterable<Uint8Array>): Promise<Buffer> {
+async function collect(data: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const all: Uint8Array[] = [];
   for await (const piece of data) all.push(piece);
   return Buffer.concat(all);
@@ -21,19 +21,19 @@ test.each([0, 1, 511, 512, 65_023, 65_535, 200_000])(
   'round-trips a file of %i bytes and predicts the archive size',
   async (size) => {
     const file = randomBytes(size);
-    const { bytes, chunks } = archived({ bytes: size, chunks: pieces(file, 70_001) });
-    const archive = await collected(chunks);
+    const { bytes, chunks } = createSnapshotArchive({ bytes: size, chunks: splitIntoChunks(file, 70_001) });
+    const archive = await collect(chunks);
     expect(archive.length).toBe(bytes);
     for (const step of [1_000, 70_000])
-      expect((await collected(unarchived(pieces(archive, step)))).equals(file)).toBe(true);
-    expect((await collected(unarchived(pieces(file, 1_000)))).equals(file)).toBe(true);
+      expect((await collect(extractSnapshotArchive(splitIntoChunks(archive, step)))).equals(file)).toBe(true);
+    expect((await collect(extractSnapshotArchive(splitIntoChunks(file, 1_000)))).equals(file)).toBe(true);
   },
 );
 
 test('tar extracts the archive and its checksums match', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-archive-'));
-  const { chunks } = archived({ bytes: 100_000, chunks: pieces(randomBytes(100_000), 4_096) });
-  writeFileSync(join(folder, 'a.snapshot'), await collected(chunks));
+  const { chunks } = createSnapshotArchive({ bytes: 100_000, chunks: splitIntoChunks(randomBytes(100_000), 4_096) });
+  writeFileSync(join(folder, 'a.snapshot'), await collect(chunks));
   execFileSync('tar', ['-xzf', 'a.snapshot'], { cwd: folder });
   expect(execFileSync('sha256sum', ['-c', 'SHA256SUMS'], { cwd: folder, encoding: 'utf8' })).toBe(
     'state.lockstep: OK\n',
@@ -45,7 +45,11 @@ test('tar extracts the archive and its checksums match', async () => {
 test.each([
   [
     'a truncated archive',
-    async () => (await collected(archived({ bytes: 9, chunks: pieces(randomBytes(9), 9) }).chunks)).subarray(0, 900),
+    async () =>
+      (await collect(createSnapshotArchive({ bytes: 9, chunks: splitIntoChunks(randomBytes(9), 9) }).chunks)).subarray(
+        0,
+        900,
+      ),
   ],
   ['an archive without a snapshot', () => gzipSync(Buffer.alloc(10_240))],
   [
@@ -53,28 +57,34 @@ test.each([
     () => gzipSync(Buffer.concat([Buffer.from('a'), Buffer.alloc(123), Buffer.from('77777777777'), Buffer.alloc(377)])),
   ],
 ])('rejects %s', async (_, make) => {
-  await expect(collected(unarchived(pieces(await make(), 100)))).rejects.toMatchObject({ code: 'invalid-input' });
+  await expect(collect(extractSnapshotArchive(splitIntoChunks(await make(), 100)))).rejects.toMatchObject({
+    code: 'invalid-input',
+  });
 });
 
 const header = (name: string, size: string): Buffer => Buffer.from((name.padEnd(124, '\0') + size).padEnd(512, '\0'));
-const ours = header('state.lockstep', '0');
+const stateHeader = header('state.lockstep', '0');
 
 test.each([
-  ['endless padding', [ours, Buffer.alloc(2 ** 22)], /expands/],
-  ['endless entries', [ours, ...Array.from({ length: 2 ** 13 }, () => header('a', '0'))], /expands/],
+  ['endless padding', [stateHeader, Buffer.alloc(2 ** 22)], /expands/],
+  ['endless entries', [stateHeader, ...Array.from({ length: 2 ** 13 }, () => header('a', '0'))], /expands/],
   ['a huge state of zeros', [header('state.lockstep', '77777777777'), Buffer.alloc(2 ** 22)], /expands/],
   ['a negative size', [header('state.lockstep', '-1000'), Buffer.alloc(2048)], /not a Lockstep snapshot/],
-])('rejects an archive with %s', async (_, parts, message) => {
-  await expect(collected(unarchived(pieces(gzipSync(Buffer.concat(parts)), 1000)))).rejects.toThrow(message);
+])('rejects an archive with %s', async (_, deps, message) => {
+  await expect(collect(extractSnapshotArchive(splitIntoChunks(gzipSync(Buffer.concat(deps)), 1000)))).rejects.toThrow(
+    message,
+  );
 });
 
 test('accepts a recompressed archive', async () => {
   const file = randomBytes(2 ** 21);
   const archive = gzipSync(Buffer.concat([header('state.lockstep', file.length.toString(8)), file]));
-  expect((await collected(unarchived(pieces(archive, 70_000)))).equals(file)).toBe(true);
+  expect((await collect(extractSnapshotArchive(splitIntoChunks(archive, 70_000)))).equals(file)).toBe(true);
 });
 
 test('a header has an empty link name, followed by the ustar magic', async () => {
-  const tar = gunzipSync(await collected(archived({ bytes: 1, chunks: pieces(randomBytes(1), 1) }).chunks));
+  const tar = gunzipSync(
+    await collect(createSnapshotArchive({ bytes: 1, chunks: splitIntoChunks(randomBytes(1), 1) }).chunks),
+  );
   expect(tar.toString('latin1', 157, 263)).toBe(`${'\0'.repeat(100)}ustar\0`);
 });

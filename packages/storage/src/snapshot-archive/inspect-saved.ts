@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
-import { decodeSealConfiguration, sharesOf } from '@lockstep/seal/seal-configuration';
-import { unarchived } from './archive.ts';
-import { SavedFileParser } from './saved-file.ts';
+import { decodeSealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
+import { extractSnapshotArchive } from './archive.ts';
+import { SavedSnapshotParser } from './saved-file.ts';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
 /** Snapshot file metadata that is readable without a key. */
@@ -19,24 +19,24 @@ export interface InspectedSnapshot extends SavedSnapshot {
  * Reads a snapshot file offline, verifies its checksums and returns its metadata. Throws `invalid-input` if the file is
  * malformed or truncated.
  */
-export async function inspectSaved(path: string): Promise<InspectedSnapshot> {
-  return await inspectStream(createReadStream(path));
+export async function inspectSnapshotFile(path: string): Promise<InspectedSnapshot> {
+  return await inspectSnapshotStream(createReadStream(path));
 }
 
 /** Verifies a snapshot stream's checksums and returns its metadata, like `inspectSnapshotFile`. */
-export async function inspectStream(file: AsyncIterable<Uint8Array>): Promise<InspectedSnapshot> {
-  const parser = new SavedFileParser({ onHead: () => undefined });
+export async function inspectSnapshotStream(file: AsyncIterable<Uint8Array>): Promise<InspectedSnapshot> {
+  const parser = new SavedSnapshotParser({ onHeader: () => undefined });
   let fileBytes = 0;
-  const counted = async function* (): AsyncGenerator<Uint8Array> {
+  const countBytes = async function* (): AsyncGenerator<Uint8Array> {
     for await (const data of file) {
       fileBytes += data.length;
       yield data;
     }
   };
-  for await (const data of unarchived(counted())) parser.push(data);
+  for await (const data of extractSnapshotArchive(countBytes())) parser.push(data);
   const { id, saved } = parser.finish();
   const seal = decodeSealConfiguration(saved.seal);
-  const { shares = 0, threshold = 0 } = sharesOf(seal) ?? {};
+  const { shares = 0, threshold = 0 } = findShamirSeal(seal) ?? {};
   const sealKinds = seal.seals.map(({ kind }) => kind);
   return { ...saved, fileId: id, fileBytes, sealKinds, unsealShares: shares, unsealThreshold: threshold };
 }

@@ -1,18 +1,18 @@
 const KiB = 1024;
 
 /** Maximum size of a snapshot file's header. It includes the keyring, which takes 180 KiB with 4,096 key versions. */
-export const savedHeadBytesMax: number = 512 * KiB;
+export const savedSnapshotHeaderBytesMax: number = 512 * KiB;
 
 /** Plaintext bytes per encrypted chunk. One chunk blocks the event loop for about a millisecond. */
-export const savedChunkBytes: number = 256 * KiB;
+export const savedSnapshotChunkBytes: number = 256 * KiB;
 
 /** Maximum concurrent snapshot saves per node, because each reads the disk at full speed. */
-export const savesAtOnceMax = 2;
+export const concurrentSnapshotSavesMax = 2;
 
 /** Interval at which a save retries while another snapshot is being taken for a follower. */
-export const takeRetryMs = 250;
+export const takeSnapshotRetryMs = 250;
 /** Maximum time that a save waits to take its snapshot. */
-export const takeDeadlineMs = 60_000;
+export const takeSnapshotTimeoutMs = 60_000;
 
 /**
  * Fixed allowance for an archive's growth on decompression. Only the header and tar padding compress; ciphertext does
@@ -20,4 +20,4 @@ export const takeDeadlineMs = 60_000;
  */
 export const archiveGrowthBytesMax: number = 2048 * KiB;
 /** Maximum decompression ratio of an archive. Allows for chunk framing, which grows with the file. */
-export const archiveRatioMax = 2;
+export const archiveExpansionRatioMax = 2;

@@ -3,7 +3,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import { type SnapshotHeader, SnapshotReader } from '../snapshot-file.ts';
-import { chunkPlace, SavedFileParser } from './saved-file.ts';
+import { buildChunkAssociatedData, SavedSnapshotParser } from './saved-file.ts';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
 /**
@@ -13,17 +13,17 @@ import type { SavedSnapshot } from '@lockstep/contract/log.generated';
  * @throws {LockstepError} `failed-precondition` if the keys do not decrypt the file, or `invalid-input` if it is
  * corrupt.
  */
-export async function openSaved(from: {
+export async function decryptSnapshotFile(options: {
   readonly path: string;
   readonly target: string;
   readonly sealer: RecordSealer;
 }): Promise<{ readonly saved: SavedSnapshot; readonly header: SnapshotHeader }> {
-  const { path, target, sealer } = from;
+  const { path, target, sealer } = options;
   const temporary = `${target}.new`;
   await rm(temporary, { force: true });
   try {
-    const saved = await unseal(path, { temporary, sealer });
-    const header = await readThrough(temporary, saved.snapshotId);
+    const saved = await decryptToFile(path, { temporary, sealer });
+    const header = await verifySnapshot(temporary, saved.snapshotId);
     await rename(temporary, target);
     return { saved, header };
   } catch (error) {
@@ -32,20 +32,20 @@ export async function openSaved(from: {
   }
 }
 
-async function unseal(
+async function decryptToFile(
   path: string,
-  to: { readonly temporary: string; readonly sealer: RecordSealer },
+  options: { readonly temporary: string; readonly sealer: RecordSealer },
 ): Promise<SavedSnapshot> {
-  const target = await open(to.temporary, 'wx', 0o600);
+  const target = await open(options.temporary, 'wx', 0o600);
   try {
     let headHash: Uint8Array = new Uint8Array(0);
     const opened: Buffer[] = [];
-    const parser = new SavedFileParser({
-      onHead: (_saved, hash) => {
+    const parser = new SavedSnapshotParser({
+      onHeader: (_saved, hash) => {
         headHash = hash;
       },
       onChunk: (sealed, { number, isLast }) => {
-        opened.push(openChunk(to.sealer, chunkPlace(headHash, number, isLast), sealed));
+        opened.push(openChunk(options.sealer, buildChunkAssociatedData(headHash, number, isLast), sealed));
       },
     });
     const file: AsyncIterable<Buffer> = createReadStream(path);
@@ -59,25 +59,25 @@ async function unseal(
   }
 }
 
-function openChunk(sealer: RecordSealer, place: Uint8Array, sealed: Uint8Array): Buffer {
+function openChunk(sealer: RecordSealer, associatedData: Uint8Array, sealed: Uint8Array): Buffer {
   try {
-    return sealer.open(place, sealed);
+    return sealer.open(associatedData, sealed);
   } catch (cause) {
     if (!(cause instanceof LockstepError)) throw cause;
     throw new LockstepError(
       'failed-precondition',
-      'the file is not encrypted with this cluster\'s keys, or was modified: test it in a new cluster before you restore it by force',
+      "the file is not encrypted with this cluster's keys, or was modified: test it in a new cluster before you restore it by force",
       { cause },
     );
   }
 }
 
 async function writeAll(target: FileHandle, data: Uint8Array): Promise<void> {
-  for (let at = 0; at < data.length; ) at += (await target.write(data, at)).bytesWritten;
+  for (let offset = 0; offset < data.length; ) offset += (await target.write(data, offset)).bytesWritten;
 }
 
 /** Verifies a snapshot by reading all of its records, and returns its header. */
-async function readThrough(path: string, id: string): Promise<SnapshotHeader> {
+async function verifySnapshot(path: string, id: string): Promise<SnapshotHeader> {
   const reader = await SnapshotReader.open(path, id);
   try {
     for await (const _records of reader.records());

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { WireError } from '@lockstep/contract/wire';
 import { type SavedSnapshot, savedSnapshotCodec } from '@lockstep/contract/log.generated';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
-import { savedChunkBytes, savedHeadBytesMax } from './limits.ts';
+import { savedSnapshotChunkBytes, savedSnapshotHeaderBytesMax } from './limits.ts';
 
 // Format of a saved snapshot file, in order:
 // - Header: "LKOS", format (u8), length (u32), and a SavedSnapshot (protos/lockstep/log/v1/saved.proto).
@@ -19,7 +19,7 @@ const headStartBytes = 9;
 const hashBytes = 32;
 const trailerBytes: number = 4 + hashBytes;
 
-export function savedHead(saved: SavedSnapshot): Buffer {
+export function encodeSavedSnapshotHeader(saved: SavedSnapshot): Buffer {
   const body = savedSnapshotCodec.encode(saved);
   const head = Buffer.alloc(headStartBytes + body.length);
   head.set(magic);
@@ -30,23 +30,23 @@ export function savedHead(saved: SavedSnapshot): Buffer {
 }
 
 /** Returns the total size of a snapshot file in bytes. */
-export function savedFileBytes(headBytes: number, snapshotBytes: number): number {
-  const chunks = chunksOf(snapshotBytes);
+export function computeSnapshotFileBytes(headBytes: number, snapshotBytes: number): number {
+  const chunks = countSnapshotChunks(snapshotBytes);
   return headBytes + chunks * (4 + recordOverheadBytes) + snapshotBytes + trailerBytes;
 }
 
 /** Returns the number of chunks needed for a snapshot of the given size. */
-export function chunksOf(snapshotBytes: number): number {
-  return Math.max(1, Math.ceil(snapshotBytes / savedChunkBytes));
+export function countSnapshotChunks(snapshotBytes: number): number {
+  return Math.max(1, Math.ceil(snapshotBytes / savedSnapshotChunkBytes));
 }
 
 /** Builds the AEAD associated data that binds a chunk to its file header and zero-based position. */
-export function chunkPlace(headHash: Uint8Array, number: number, isLast: boolean): Buffer {
-  const place = Buffer.alloc(hashBytes + 9);
-  place.set(headHash);
-  place.writeBigUInt64BE(BigInt(number), hashBytes);
-  place[hashBytes + 8] = isLast ? 1 : 0;
-  return place;
+export function buildChunkAssociatedData(headHash: Uint8Array, number: number, isLast: boolean): Buffer {
+  const associatedData = Buffer.alloc(hashBytes + 9);
+  associatedData.set(headHash);
+  associatedData.writeBigUInt64BE(BigInt(number), hashBytes);
+  associatedData[hashBytes + 8] = isLast ? 1 : 0;
+  return associatedData;
 }
 
 export function sha256(data: Uint8Array): Buffer {
@@ -54,13 +54,13 @@ export function sha256(data: Uint8Array): Buffer {
 }
 
 /** Parser callbacks, invoked for the header and then for each encrypted chunk in order. */
-export interface SavedFileEvents {
-  readonly onHead: (saved: SavedSnapshot, headHash: Buffer) => void;
+export interface SavedSnapshotParserEvents {
+  readonly onHeader: (saved: SavedSnapshot, headHash: Buffer) => void;
   /** Receives an encrypted chunk. The buffer is valid only during the call. */
   readonly onChunk?: (sealed: Uint8Array, chunk: { readonly number: number; readonly isLast: boolean }) => void;
 }
 
-type Step =
+type ParserState =
   | { readonly wants: 'start' }
   | { readonly wants: 'head'; readonly bytes: number }
   | { readonly wants: 'length' }
@@ -73,53 +73,53 @@ type Step =
  * format, truncation, a checksum mismatch or trailing bytes. Data passed to the callbacks is unverified until `finish`
  * returns.
  */
-export class SavedFileParser {
-  readonly #events: SavedFileEvents;
+export class SavedSnapshotParser {
+  readonly #events: SavedSnapshotParserEvents;
   readonly #hash: Hash = createHash('sha256');
-  #step: Step = { wants: 'start' };
+  #step: ParserState = { wants: 'start' };
   #start: Buffer = Buffer.alloc(0);
   /** Input that has not been parsed yet. */
-  #waiting: Buffer[] = [];
-  #waitingBytes = 0;
+  #buffered: Buffer[] = [];
+  #bufferedBytes = 0;
   #saved: SavedSnapshot | undefined;
   #chunks = 0;
   #plainBytes = 0;
 
-  constructor(events: SavedFileEvents) {
+  constructor(events: SavedSnapshotParserEvents) {
     this.#events = events;
   }
 
   push(data: Uint8Array): void {
-    this.#waiting.push(Buffer.from(data.buffer, data.byteOffset, data.length));
-    this.#waitingBytes += data.length;
-    for (let taken = this.#take(); taken !== undefined; taken = this.#take()) this.#took(taken);
+    this.#buffered.push(Buffer.from(data.buffer, data.byteOffset, data.length));
+    this.#bufferedBytes += data.length;
+    for (let field = this.#nextField(); field !== undefined; field = this.#nextField()) this.#consume(field);
     // Copy the remainder, because the caller may reuse its buffer.
-    const last = this.#waiting.pop();
-    if (last !== undefined) this.#waiting.push(Buffer.from(last));
+    const last = this.#buffered.pop();
+    if (last !== undefined) this.#buffered.push(Buffer.from(last));
   }
 
   /** Returns the header and the file's id, its hex checksum. Throws `invalid-input` if the file is truncated. */
   finish(): { readonly id: string; readonly saved: SavedSnapshot } {
-    if (this.#step.wants !== 'nothing' || this.#saved === undefined) throw bad('is truncated');
+    if (this.#step.wants !== 'nothing' || this.#saved === undefined) throw invalidFileError('is truncated');
     return { id: this.#step.id, saved: this.#saved };
   }
 
   /** Removes and returns the next field, or undefined if it has not fully arrived. */
-  #take(): Buffer | undefined {
+  #nextField(): Buffer | undefined {
     const wanted = this.#wantedBytes();
     if (wanted === undefined) {
-      if (this.#waitingBytes > 0) throw bad('has bytes after its end');
+      if (this.#bufferedBytes > 0) throw invalidFileError('has bytes after its end');
       return undefined;
     }
-    if (this.#waitingBytes < wanted) {
-      this.#refuseEarly();
+    if (this.#bufferedBytes < wanted) {
+      this.#checkPartialMagic();
       return undefined;
     }
-    const [first] = this.#waiting;
-    const whole = first !== undefined && first.length >= wanted ? first : Buffer.concat(this.#waiting);
-    const rest = whole === first ? this.#waiting.slice(1) : [];
-    this.#waiting = whole.length === wanted ? rest : [whole.subarray(wanted), ...rest];
-    this.#waitingBytes -= wanted;
+    const [first] = this.#buffered;
+    const whole = first !== undefined && first.length >= wanted ? first : Buffer.concat(this.#buffered);
+    const rest = whole === first ? this.#buffered.slice(1) : [];
+    this.#buffered = whole.length === wanted ? rest : [whole.subarray(wanted), ...rest];
+    this.#bufferedBytes -= wanted;
     return whole.subarray(0, wanted);
   }
 
@@ -143,35 +143,35 @@ export class SavedFileParser {
   }
 
   /** Rejects wrong magic bytes without waiting for more input. */
-  #refuseEarly(): void {
+  #checkPartialMagic(): void {
     if (this.#step.wants !== 'start') return;
-    const known = Buffer.concat(this.#waiting).subarray(0, magic.length);
-    if (!known.equals(magic.subarray(0, known.length))) throw bad('is not a saved snapshot');
+    const prefix = Buffer.concat(this.#buffered).subarray(0, magic.length);
+    if (!prefix.equals(magic.subarray(0, prefix.length))) throw invalidFileError('is not a saved snapshot');
   }
 
-  #took(taken: Buffer): void {
+  #consume(field: Buffer): void {
     const step = this.#step;
-    if (step.wants !== 'hash') this.#hash.update(taken);
+    if (step.wants !== 'hash') this.#hash.update(field);
     switch (step.wants) {
       case 'start':
-        this.#refuseOther(taken);
-        this.#start = Buffer.from(taken);
-        this.#step = { wants: 'head', bytes: taken.readUInt32BE(5) };
+        this.#validatePreamble(field);
+        this.#start = Buffer.from(field);
+        this.#step = { wants: 'head', bytes: field.readUInt32BE(5) };
         return;
       case 'head':
-        this.#saved = savedOf(taken);
-        this.#events.onHead(this.#saved, sha256(Buffer.concat([this.#start, taken])));
+        this.#saved = decodeHeader(field);
+        this.#events.onHeader(this.#saved, sha256(Buffer.concat([this.#start, field])));
         this.#step = { wants: 'length' };
         return;
       case 'length':
-        this.#begin(taken.readUInt32BE());
+        this.#beginChunk(field.readUInt32BE());
         return;
       case 'chunk':
-        this.#chunk(taken);
+        this.#chunk(field);
         return;
       case 'hash': {
         const hash = this.#hash.digest();
-        if (!timingSafeEqual(hash, taken)) throw bad('was changed: its hash differs');
+        if (!timingSafeEqual(hash, field)) throw invalidFileError('was changed: its hash differs');
         this.#step = { wants: 'nothing', id: hash.toString('hex') };
         return;
       }
@@ -182,30 +182,33 @@ export class SavedFileParser {
     }
   }
 
-  #refuseOther(start: Buffer): void {
-    if (!start.subarray(0, magic.length).equals(magic)) throw bad('is not a saved snapshot');
-    if (start[4] !== format) throw bad(`has format ${start[4]}; this version reads format ${format}`);
+  #validatePreamble(start: Buffer): void {
+    if (!start.subarray(0, magic.length).equals(magic)) throw invalidFileError('is not a saved snapshot');
+    if (start[4] !== format) throw invalidFileError(`has format ${start[4]}; this version reads format ${format}`);
     const length = start.readUInt32BE(5);
-    if (length > savedHeadBytesMax)
-      throw bad(`has a header of ${length} bytes, at most ${savedHeadBytesMax} are allowed`);
+    if (length > savedSnapshotHeaderBytesMax)
+      throw invalidFileError(`has a header of ${length} bytes, at most ${savedSnapshotHeaderBytesMax} are allowed`);
   }
 
-  #begin(length: number): void {
-    const expected = chunksOf(this.#saved?.bytes ?? 0);
+  #beginChunk(length: number): void {
+    const expected = countSnapshotChunks(this.#saved?.bytes ?? 0);
     if (length === 0) {
-      if (this.#chunks !== expected) throw bad(`has ${this.#chunks} chunks, but its header declares ${expected}`);
+      if (this.#chunks !== expected)
+        throw invalidFileError(`has ${this.#chunks} chunks, but its header declares ${expected}`);
       this.#step = { wants: 'hash' };
       return;
     }
-    if (this.#chunks === expected) throw bad(`has more than the ${expected} chunks that its header declares`);
+    if (this.#chunks === expected)
+      throw invalidFileError(`has more than the ${expected} chunks that its header declares`);
     const isLast = this.#chunks === expected - 1;
-    const plain = isLast ? (this.#saved?.bytes ?? 0) - this.#plainBytes : savedChunkBytes;
-    if (length !== plain + recordOverheadBytes) throw bad(`has a chunk with an unexpected size of ${length} bytes`);
+    const plain = isLast ? (this.#saved?.bytes ?? 0) - this.#plainBytes : savedSnapshotChunkBytes;
+    if (length !== plain + recordOverheadBytes)
+      throw invalidFileError(`has a chunk with an unexpected size of ${length} bytes`);
     this.#step = { wants: 'chunk', bytes: length };
   }
 
   #chunk(sealed: Buffer): void {
-    const expected = chunksOf(this.#saved?.bytes ?? 0);
+    const expected = countSnapshotChunks(this.#saved?.bytes ?? 0);
     this.#events.onChunk?.(sealed, { number: this.#chunks, isLast: this.#chunks === expected - 1 });
     this.#chunks++;
     this.#plainBytes += sealed.length - recordOverheadBytes;
@@ -213,7 +216,7 @@ export class SavedFileParser {
   }
 }
 
-function savedOf(body: Buffer): SavedSnapshot {
+function decodeHeader(body: Buffer): SavedSnapshot {
   try {
     // Copy the buffer, because the decoded `seal` field keeps a reference to it.
     return savedSnapshotCodec.decode(Buffer.from(body));
@@ -223,6 +226,6 @@ function savedOf(body: Buffer): SavedSnapshot {
   }
 }
 
-function bad(how: string): LockstepError {
-  return new LockstepError('invalid-input', `the file ${how}`);
+function invalidFileError(problem: string): LockstepError {
+  return new LockstepError('invalid-input', `the file ${problem}`);
 }

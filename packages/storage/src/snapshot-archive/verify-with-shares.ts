@@ -4,13 +4,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { Barrier } from '@lockstep/seal/barrier';
 import { unwrapWithKey } from '@lockstep/seal/root-key';
-import { decodeSealConfiguration, type SealConfiguration, sharesOf } from '@lockstep/seal/seal-configuration';
+import { decodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
-import { unarchived } from './archive.ts';
-import { inspectStream } from './inspect-saved.ts';
-import { chunkPlace, SavedFileParser } from './saved-file.ts';
+import { extractSnapshotArchive } from './archive.ts';
+import { inspectSnapshotStream } from './inspect-saved.ts';
+import { buildChunkAssociatedData, SavedSnapshotParser } from './saved-file.ts';
 
-type NextShare = (given: number, threshold: number) => Promise<string>;
+type NextShare = (submitted: number, threshold: number) => Promise<string>;
 
 /**
  * Authenticates a snapshot offline by decrypting every chunk with the snapshot's own keyring.
@@ -20,11 +20,11 @@ type NextShare = (given: number, threshold: number) => Promise<string>;
  * @returns The snapshot's SHA-256, in hexadecimal.
  * @throws {LockstepError} If a share is wrong, the file was modified, or its seal has no key shares.
  */
-export async function verifyWithShares(
+export async function verifySnapshotWithShares(
   openFile: () => AsyncIterable<Uint8Array>,
   nextShare: NextShare,
 ): Promise<string> {
-  const seal = decodeSealConfiguration((await inspectStream(openFile())).seal);
+  const seal = decodeSealConfiguration((await inspectSnapshotStream(openFile())).seal);
   const rootKey = await recoverRootKey(seal, nextShare);
   const barrier = new Barrier({ clusterId: seal.clusterId, random: randomBytes });
   try {
@@ -32,15 +32,15 @@ export async function verifyWithShares(
     const sealer = barrier.snapshots();
     assert(sealer !== undefined);
     let headHash: Uint8Array = new Uint8Array(0);
-    const parser = new SavedFileParser({
-      onHead: (_saved, hash) => {
+    const parser = new SavedSnapshotParser({
+      onHeader: (_saved, hash) => {
         headHash = hash;
       },
       onChunk: (ciphertext, { number, isLast }) => {
-        sealer.open(chunkPlace(headHash, number, isLast), ciphertext).fill(0);
+        sealer.open(buildChunkAssociatedData(headHash, number, isLast), ciphertext).fill(0);
       },
     });
-    for await (const data of unarchived(openFile())) parser.push(data);
+    for await (const data of extractSnapshotArchive(openFile())) parser.push(data);
     return parser.finish().id;
   } catch (cause) {
     if (!(cause instanceof LockstepError)) throw cause;
@@ -52,7 +52,7 @@ export async function verifyWithShares(
 }
 
 async function recoverRootKey(seal: SealConfiguration, nextShare: NextShare): Promise<Secret> {
-  const guarded = sharesOf(seal);
+  const guarded = findShamirSeal(seal);
   if (guarded === undefined)
     throw new LockstepError(
       'failed-precondition',
@@ -60,7 +60,7 @@ async function recoverRootKey(seal: SealConfiguration, nextShare: NextShare): Pr
     );
   const collection = new ShareCollection(guarded, randomBytes);
   for (;;) {
-    const outcome = collection.give(await nextShare(collection.progress.given, guarded.threshold));
+    const outcome = collection.submit(await nextShare(collection.progress.given, guarded.threshold));
     if (outcome.kind !== 'complete') continue;
     try {
       return unwrapWithKey({ clusterId: seal.clusterId, guarded }, outcome.key);

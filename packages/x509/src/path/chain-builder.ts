@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { intermediatesMax, pathWorkMax, signatureWork } from '../limits.ts';
+import { intermediatesMax, pathWorkMax, signatureVerificationCost } from '../limits.ts';
 import { isSignedBy } from '../parse-certificate.ts';
-import { commonNameHosts, satisfiesConstraints } from './name-constraints.ts';
+import { getCommonNameHosts, satisfiesConstraints } from './name-constraints.ts';
 import type { PathCertificate } from './path-certificate.ts';
 import { satisfiesPolicies } from './policies.ts';
 
@@ -64,9 +64,9 @@ export class ChainBuilder {
   #extend(issuer: PathCertificate, above: Chain): readonly Chain[] {
     const path = [issuer, ...above];
     return this.#candidates.flatMap((next) => {
-      if (!namesIssuer(next, issuer)) return [];
+      if (!matchesIssuer(next, issuer)) return [];
       if (next !== this.#leaf && path.some((ca) => isSameCa(ca, next))) return [];
-      this.#spend(signatureWork);
+      this.#spend(signatureVerificationCost);
       if (!isSignedBy(next, issuer) || !this.#hasPermittedNames(next, path)) return [];
       if (next !== this.#leaf) return this.#extend(next, path);
       const chain = [next, ...path];
@@ -81,7 +81,7 @@ export class ChainBuilder {
     if (certificate.isSelfIssued && !isLeaf) return true;
     return issuers.every(({ nameConstraints }) => {
       if (nameConstraints === undefined) return true;
-      const names = [...certificate.generalNames, ...(isLeaf ? commonNameHosts(certificate) : [])];
+      const names = [...certificate.generalNames, ...(isLeaf ? getCommonNameHosts(certificate) : [])];
       this.#spend((names.length + 1) * (nameConstraints.permitted.length + nameConstraints.excluded.length + 1));
       return names.every((name) => satisfiesConstraints(name, nameConstraints));
     });
@@ -97,7 +97,7 @@ export class ChainBuilder {
   }
 }
 
-function namesIssuer(
+function matchesIssuer(
   { issuerName, authorityKeyId }: PathCertificate,
   { subjectName, keyId }: PathCertificate,
 ): boolean {

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DerElement } from '../der-reader.ts';
-import { attributesOf } from '../name-text.ts';
+import { parseNameAttributes } from '../name-text.ts';
 
 /**
  * Returns the form in which DER names are compared. As in OpenSSL, it ignores the string type, ASCII case and insignificant spaces
@@ -10,7 +10,7 @@ import { attributesOf } from '../name-text.ts';
  * @throws {LockstepError} `invalid-input` if the name is malformed.
  */
 export function canonicalName(name: Uint8Array): string {
-  const rdns = attributesOf(name, 'name').map((rdn) =>
+  const rdns = parseNameAttributes(name, 'name').map((rdn) =>
     rdn.map((attribute) => {
       const type = Buffer.from(attribute.type).toString('hex');
       const text = decodeString(attribute);
@@ -24,7 +24,7 @@ export function canonicalName(name: Uint8Array): string {
 
 /** Returns the values of one attribute type. A value that is not a string is empty. */
 export function attributeValues(name: Uint8Array, type: Buffer): readonly string[] {
-  const attributes = attributesOf(name, 'name').flat();
+  const attributes = parseNameAttributes(name, 'name').flat();
   return attributes.filter((one) => type.equals(one.type)).map((one) => decodeString(one) ?? '');
 }
 

@@ -82,14 +82,14 @@ function isInNetwork(address: string, network: string): boolean {
 }
 
 /** Returns the names in a subject that constraints apply to: the subject itself and its email addresses. */
-export function subjectNames(subject: Uint8Array): readonly GeneralName[] {
+export function getSubjectNames(subject: Uint8Array): readonly GeneralName[] {
   const value = canonicalName(subject);
   const emails = attributeValues(subject, oids.emailAddress).map((email) => normalize(forms.email, email));
   return value === '' ? [] : [{ form: forms.directory, value }, ...emails];
 }
 
 /** Returns the common names that look like host names, if the leaf has no DNS name. OpenSSL constrains these too. */
-export function commonNameHosts(leaf: {
+export function getCommonNameHosts(leaf: {
   readonly subject: Uint8Array;
   readonly dnsNames: readonly string[];
 }): readonly GeneralName[] {

@@ -8,7 +8,7 @@ import {
   readGeneralName,
   readNameConstraints,
   type Subtrees,
-  subjectNames,
+  getSubjectNames,
 } from './name-constraints.ts';
 import type { PolicyExtensions } from './policies.ts';
 
@@ -58,7 +58,7 @@ export function parsePathCertificate(der: Uint8Array, field: string): PathCertif
     signsCertificates: parsed.isAuthority && (usage & keyCertSign) !== 0,
     signsCrls: parsed.isAuthority && (usage & crlSign) !== 0,
     purposes: extensions.take(oids.extendedKeyUsage, (from) => new Set(from.enter(0x30).readAll(readOid))),
-    generalNames: [...subjectNames(parsed.subject), ...extensions.takeList(oids.subjectAltName, readGeneralName)],
+    generalNames: [...getSubjectNames(parsed.subject), ...extensions.takeList(oids.subjectAltName, readGeneralName)],
     nameConstraints: extensions.take(oids.nameConstraints, (from) => readNameConstraints(from.enter(0x30))),
     policy: readPolicyExtensions(extensions),
   };

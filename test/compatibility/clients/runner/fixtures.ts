@@ -4,18 +4,18 @@
 import { createPublicKey } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { client, startProvider } from '@lockstep/auth/jwt/provider.fixture';
+import { testClient, startProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
-import { startDirectory } from '@lockstep/auth/ldap/slapd.fixture';
+import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { isObject } from '@lockstep/contract/fields';
 import { adminCall } from '@lockstep/dev-cluster/admin-call';
 import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import type { Place, Server } from './servers.ts';
+import type { SetupContext, Server } from './servers.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
-interface Setup extends Place {
+interface Setup extends SetupContext {
   /** Returns the response's `data`. */
   readonly write: (path: string, body: Fields) => Promise<Fields>;
   readonly save: (files: Fields) => void;
@@ -28,30 +28,34 @@ const grant = { token_policies: 'app', token_ttl: '1h' };
 const password = 'ann-password';
 
 /** Returns the clients' environment variables. */
-export async function prepareFixtures(server: Server, place: Place): Promise<NodeJS.ProcessEnv> {
-  const folder = join(place.directory, 'fixtures');
+export async function prepareFixtures(server: Server, context: SetupContext): Promise<NodeJS.ProcessEnv> {
+  const folder = join(context.directory, 'fixtures');
   mkdirSync(folder);
   const setup: Setup = {
-    ...place,
+    ...context,
     write: async (path, body) => {
-      const answer = await adminCall({ ...server, method: 'POST', path, body, withinMs: 60_000 });
-      if (answer.status >= 300) throw new Error(`${path} returned ${answer.status}: ${answer.text}`);
-      return isObject(answer.body['data']) ? answer.body['data'] : {};
+      const response = await adminCall({ ...server, method: 'POST', path, body, withinMs: 60_000 });
+      if (response.status >= 300) throw new Error(`${path} returned ${response.status}: ${response.text}`);
+      return isObject(response.body['data']) ? response.body['data'] : {};
     },
     save: (files) => {
       for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), String(text));
     },
   };
   await mountAll(setup);
-  await localLogins(setup);
+  await setUpLocalLogins(setup);
   const provider = await startProvider();
-  place.stops.push(provider.close);
-  setup.save({ 'oidc-client-id': client.id, 'oidc-client-secret': client.secret, 'service-ca.pem': certificate });
+  context.cleanups.push(provider.close);
+  setup.save({
+    'oidc-client-id': testClient.id,
+    'oidc-client-secret': testClient.secret,
+    'service-ca.pem': certificate,
+  });
   const services = {
     OIDC_URL: provider.url,
-    KUBERNETES_URL: await kubernetes(setup),
-    LDAP_URL: await ldap(setup),
-    POSTGRES_URL: await postgresql(setup),
+    KUBERNETES_URL: await setUpKubernetes(setup),
+    LDAP_URL: await setUpLdap(setup),
+    POSTGRES_URL: await setUpPostgresql(setup),
   };
   // Last, because OpenBao refuses writes for a moment after a KV version 2 engine is mounted.
   await setup.write('kv1/app', { password: 'one' });
@@ -69,7 +73,7 @@ async function mountAll({ write }: Setup): Promise<void> {
   await write('transit/keys/app', {});
 }
 
-async function localLogins({ write, save }: Setup): Promise<void> {
+async function setUpLocalLogins({ write, save }: Setup): Promise<void> {
   await write('auth/userpass/users/ann', { ...grant, password });
   await write('auth/approle/role/app', { ...grant, role_id: 'app' });
   const secretId = await write('auth/approle/role/app/secret-id', {});
@@ -82,7 +86,7 @@ async function localLogins({ write, save }: Setup): Promise<void> {
 }
 
 /** One service account token logs in to both `kubernetes` and `jwt`. */
-async function kubernetes({ write, save, stops }: Setup): Promise<string> {
+async function setUpKubernetes({ write, save, cleanups: stops }: Setup): Promise<string> {
   const { url, accounts, close } = await startApiServer(() => Date.now());
   stops.push(close);
   const reviewer = await accounts.token('kube-system/reviewer');
@@ -99,8 +103,8 @@ async function kubernetes({ write, save, stops }: Setup): Promise<string> {
   return url;
 }
 
-async function ldap({ write, stops }: Setup): Promise<string> {
-  const directory = await startDirectory();
+async function setUpLdap({ write, cleanups: stops }: Setup): Promise<string> {
+  const directory = await startLdapServer();
   if (directory === undefined) return '';
   stops.push(directory.stop);
   const { url, admin } = directory;
@@ -108,7 +112,7 @@ async function ldap({ write, stops }: Setup): Promise<string> {
   return url;
 }
 
-async function postgresql({ write, save, stops, basePort }: Setup): Promise<string> {
+async function setUpPostgresql({ write, save, cleanups: stops, basePort }: Setup): Promise<string> {
   const database = await startDevPostgresql(basePort + 50);
   if ('missing' in database) return '';
   stops.push(database.stop);

@@ -1,9 +1,9 @@
-import type { Ended } from './run-program.ts';
+import type { ProgramResult } from './run-program.ts';
 
 /** Maximum number of output characters shown for a crashed client; enough for a stack trace. */
 const tailMax = 2_000;
 
-export interface Result {
+export interface ClientResult {
   readonly version: string;
   readonly passed: readonly string[];
   readonly failed: readonly string[];
@@ -11,7 +11,7 @@ export interface Result {
 }
 
 /** A client prints `version V`, and `ok NAME`, `FAIL NAME: WHY` or `skip NAME` for each check. A crash or an empty run is a failure. */
-export function resultOf({ status, output }: Ended): Result {
+export function parseClientResult({ status, output }: ProgramResult): ClientResult {
   const after = (word: string): string[] =>
     output.split('\n').flatMap((line) => (line.startsWith(`${word} `) ? [line.slice(word.length + 1)] : []));
   const [passed, failed] = [after('ok'), after('FAIL')];
@@ -21,7 +21,12 @@ export function resultOf({ status, output }: Ended): Result {
 }
 
 /** Writes a result into the client's row of docs/reference/clients.md. The last three cells are the version and the two servers' counts. */
-export function withRow(page: string, name: string, column: 'Lockstep' | 'OpenBao', result: Result): string {
+export function updateResultRow(
+  page: string,
+  name: string,
+  column: 'Lockstep' | 'OpenBao',
+  result: ClientResult,
+): string {
   const row = page.split('\n').find((line) => line.startsWith(`| [\`${name}\`]`));
   if (row === undefined) throw new Error(`docs/reference/clients.md has no row for ${name}`);
   const { version, passed, failed, skipped } = result;

@@ -2,14 +2,14 @@ import { type SpawnOptions, spawn } from 'node:child_process';
 
 export type Command = readonly [string, ...string[]];
 
-export interface Ended {
+export interface ProgramResult {
   readonly status: number;
   /** Standard output, then standard error. */
   readonly output: string;
 }
 
 /** Never rejects: a program that can't start has status 127, and one that is killed has status 1. */
-export function runProgram([command, ...args]: Command, options: SpawnOptions): Promise<Ended> {
+export function runProgram([command, ...args]: Command, options: SpawnOptions): Promise<ProgramResult> {
   return new Promise((resolve) => {
     const child = spawn(command, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
     let [out, errors] = ['', ''];

@@ -8,10 +8,10 @@ import { certificate, privateKey } from '@lockstep/auth/signed-token/tls-server.
 import { adminCall } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { install, installed, openBao } from './install.ts';
+import { install, clientInstallDirectory, openBaoInstallation } from './install.ts';
 
 /** OpenBao's first election takes seconds, and much longer on a busy machine. */
-const withinMs = 120_000;
+const timeoutMs = 120_000;
 
 export interface Server {
   readonly address: string;
@@ -19,25 +19,25 @@ export interface Server {
   readonly token: string;
 }
 
-export interface Place {
+export interface SetupContext {
   readonly directory: string;
   readonly basePort: number;
   /** Functions that stop the services started so far. */
-  readonly stops: (() => Promise<void>)[];
+  readonly cleanups: (() => Promise<void>)[];
 }
 
 /** Returns a follower's address if there is one. */
-export async function startLockstep({ directory, basePort, stops }: Place, nodes: number): Promise<Server> {
+export async function startLockstep({ directory, basePort, cleanups }: SetupContext, nodes: number): Promise<Server> {
   const choice = { directory: join(directory, 'lockstep'), nodes, basePort, plainHttp: false };
   const cluster = await DevCluster.start(choice, { report: () => undefined });
-  stops.push(() => cluster.stop());
+  cleanups.push(() => cluster.stop());
   const leader = await cluster.waitForLeader();
   const { http } = cluster.nodes.find((node) => node !== leader) ?? leader;
   return { address: http, caFile: cluster.files.caFile, token: cluster.rootToken };
 }
 
-export async function startOpenBao({ directory, basePort, stops }: Place): Promise<Server> {
-  await install(openBao);
+export async function startOpenBao({ directory, basePort, cleanups }: SetupContext): Promise<Server> {
+  await install(openBaoInstallation);
   const cwd = join(directory, 'openbao');
   const [ports] = await pickPorts(1, basePort);
   const [api, peer] = [`127.0.0.1:${ports?.http}`, `127.0.0.1:${ports?.peer}`];
@@ -50,28 +50,28 @@ export async function startOpenBao({ directory, basePort, stops }: Place): Promi
   mkdirSync(cwd);
   for (const [name, text] of Object.entries({ 'config.hcl': config, 'tls.pem': certificate, 'tls.key': privateKey }))
     writeFileSync(join(cwd, name), text);
-  const bao = join(installed, openBao.name, 'bin', 'bao');
+  const bao = join(clientInstallDirectory, openBaoInstallation.name, 'bin', 'bao');
   const child = spawn(bao, ['server', '-config=config.hcl'], { cwd, stdio: 'ignore' });
   const exited = once(child, 'exit');
-  stops.push(async () => {
+  cleanups.push(async () => {
     child.kill('SIGKILL');
     await exited;
   });
-  const at = { address: `https://${api}`, caFile: join(cwd, 'tls.pem'), withinMs };
-  await waitForHealth(at, 501);
+  const endpoint = { address: `https://${api}`, caFile: join(cwd, 'tls.pem'), withinMs: timeoutMs };
+  await waitForHealth(endpoint, 501);
   const shares = { secret_shares: 1, secret_threshold: 1 };
-  const { body } = await adminCall({ ...at, method: 'PUT', path: 'sys/init', body: shares });
-  await adminCall({ ...at, method: 'PUT', path: 'sys/unseal', body: { key: String(body['keys']) } });
-  await waitForHealth(at, 200);
-  return { ...at, token: String(body['root_token']) };
+  const { body } = await adminCall({ ...endpoint, method: 'PUT', path: 'sys/init', body: shares });
+  await adminCall({ ...endpoint, method: 'PUT', path: 'sys/unseal', body: { key: String(body['keys']) } });
+  await waitForHealth(endpoint, 200);
+  return { ...endpoint, token: String(body['root_token']) };
 }
 
-async function waitForHealth(at: Omit<Server, 'token'>, status: number): Promise<void> {
-  const deadline = performance.now() + withinMs;
+async function waitForHealth(endpoint: Omit<Server, 'token'>, status: number): Promise<void> {
+  const deadline = performance.now() + timeoutMs;
   while (performance.now() < deadline) {
-    const answer = await adminCall({ ...at, method: 'GET', path: 'sys/health' }).catch(() => undefined);
-    if (answer?.status === status) return;
+    const response = await adminCall({ ...endpoint, method: 'GET', path: 'sys/health' }).catch(() => undefined);
+    if (response?.status === status) return;
     await setTimeout(100);
   }
-  throw new Error(`OpenBao's health check did not return ${status} in ${withinMs / 1000} s`);
+  throw new Error(`OpenBao's health check did not return ${status} in ${timeoutMs / 1000} s`);
 }

@@ -1,4 +1,4 @@
-import { type ApiRequest, type Fields, get, operation, post, remove, type Scenario } from '../scenario.ts';
+import { type ApiRequest, type Fields, get, defineOperation, post, remove, type Scenario } from '../scenario.ts';
 import { createDelegate, enableAuth, passwordHashes, writePolicy } from './steps.ts';
 
 const asDelegate = { token: '$delegate', isIndependent: true };
@@ -26,7 +26,7 @@ function protect(capabilities: readonly string[]): ApiRequest {
 }
 
 /** A delegate may manage every object of a collection but one, and tries other spellings of that object's name. */
-export const paths: Scenario = {
+export const pathsScenario: Scenario = {
   name: 'paths',
   setup: [
     ...enableAuth('userpass'),
@@ -35,17 +35,17 @@ export const paths: Scenario = {
     createDelegate,
   ],
   operations: [
-    operation('change rule', 1, [[['read'], ['deny'], ['create'], ['list']]], protect),
+    defineOperation('change rule', 1, [[['read'], ['deny'], ['create'], ['list']]], protect),
     ...collections.map(([path, body]) =>
-      operation(`write ${path}`, 2, [[...names, ...malformedNames]], (name) =>
+      defineOperation(`write ${path}`, 2, [[...names, ...malformedNames]], (name) =>
         post(`${path}/${name}`, body, asDelegate),
       ),
     ),
-    operation('read', 2, [collections, names], ([path, body], name) => [
+    defineOperation('read', 2, [collections, names], ([path, body], name) => [
       post(`${path}/${name}`, body),
       get(`${path}/${name}`, asDelegate),
     ]),
-    operation('delete', 2, [collections, names], ([path, body], name) => [
+    defineOperation('delete', 2, [collections, names], ([path, body], name) => [
       remove(`${path}/${name}`, asDelegate),
       post(`${path}/guarded`, body),
     ]),
@@ -65,7 +65,7 @@ const constrain = (constraint: Fields): ApiRequest =>
   writePolicy('delegate', { [role]: { capabilities: write, ...constraint } });
 
 /** A delegate writes a role under parameter constraints, with other spellings of the names and values. */
-export const parameters: Scenario = {
+export const parametersScenario: Scenario = {
   name: 'parameters',
   setup: [...enableAuth('approle'), post(role, { token_bound_cidrs: ['127.0.0.0/8'] }), constrain({}), createDelegate],
   operations: fields.flatMap(([field, named, values]) => {
@@ -78,11 +78,11 @@ export const parameters: Scenario = {
     ];
     const send = (name: string, value: unknown): ApiRequest => post(role, { [name]: value }, asDelegate);
     return [
-      operation(`constrain ${field}`, 2, [constraints, values], (constraint, value: unknown) => [
+      defineOperation(`constrain ${field}`, 2, [constraints, values], (constraint, value: unknown) => [
         constrain(constraint),
         send(field, value),
       ]),
-      operation(`write ${field}`, 1, [[field, field.toUpperCase()], values], send),
+      defineOperation(`write ${field}`, 1, [[field, field.toUpperCase()], values], send),
     ];
   }),
 };

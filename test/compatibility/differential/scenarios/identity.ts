@@ -1,6 +1,6 @@
 import { probedTokens } from '../probes.ts';
-import { type ApiRequest, operation, post, remove, type Scenario } from '../scenario.ts';
-import { enableAuth, jwtRole, logIn, passwordHashes, policyLists, renew } from './steps.ts';
+import { type ApiRequest, defineOperation, post, remove, type Scenario } from '../scenario.ts';
+import { enableAuth, jwtRole, logIn, passwordHashes, policyLists, defineRenewOperation } from './steps.ts';
 
 const saveId = (variable: string): Pick<ApiRequest, 'save'> => ({ save: { [variable]: 'data.id' } });
 const createEntity = post('identity/entity', { policies: ['reader'] }, saveId('entity'));
@@ -10,7 +10,7 @@ const logInAs = (variable: string, name: string): ApiRequest => logIn(variable, 
 const names = ['ann', 'Ann', 'ANN'];
 
 /** A user gets policies from an entity and its nested internal groups. */
-export const entities: Scenario = {
+export const entitiesScenario: Scenario = {
   name: 'entities',
   setup: [
     ...enableAuth('userpass'),
@@ -22,28 +22,33 @@ export const entities: Scenario = {
     logInAs('token', 'ann'),
   ],
   operations: [
-    operation('log in', 6, [probedTokens, names], logInAs),
-    operation('disable', 3, [[true, 'true', false]], (disabled) => post('identity/entity/id/$entity', { disabled })),
-    operation('replace alias', 3, [names], (name) => [remove('identity/entity-alias/id/$alias'), createAlias(name)]),
-    operation('replace entity', 1, [names], (name) => [
+    defineOperation('log in', 6, [probedTokens, names], logInAs),
+    defineOperation('disable', 3, [[true, 'true', false]], (disabled) =>
+      post('identity/entity/id/$entity', { disabled }),
+    ),
+    defineOperation('replace alias', 3, [names], (name) => [
+      remove('identity/entity-alias/id/$alias'),
+      createAlias(name),
+    ]),
+    defineOperation('replace entity', 1, [names], (name) => [
       remove('identity/entity/id/$entity'),
       createEntity,
       createAlias(name),
     ]),
-    operation(
+    defineOperation(
       'change policies',
       2,
       [['entity/id/$entity', 'group/id/$group', 'group/id/$parent'], policyLists],
       (path, policies) => post(`identity/${path}`, { policies }),
     ),
-    operation('change members', 1, [[[], ['$entity']]], (ids) =>
+    defineOperation('change members', 1, [[[], ['$entity']]], (ids) =>
       post('identity/group/id/$group', { member_entity_ids: ids }),
     ),
-    operation('change subgroups', 1, [[[], ['$group']]], (ids) =>
+    defineOperation('change subgroups', 1, [[[], ['$group']]], (ids) =>
       post('identity/group/id/$parent', { member_group_ids: ids }),
     ),
-    operation('delete group', 1, [['$group', '$parent']], (id) => remove(`identity/group/id/${id}`)),
-    renew(2),
+    defineOperation('delete group', 1, [['$group', '$parent']], (id) => remove(`identity/group/id/${id}`)),
+    defineRenewOperation(2),
   ],
 };
 
@@ -53,7 +58,7 @@ const writeGroupAlias = (path: string, name: string): ApiRequest =>
 const logInWithGroups = (variable: string, jwt: string): ApiRequest => logIn(variable, { role: 'web', jwt });
 
 /** A user gets policies from an external group, through a JWT's groups claim and a group alias. */
-export const externalGroups: Scenario = {
+export const externalGroupsScenario: Scenario = {
   name: 'external-groups',
   setup: [
     ...enableAuth('jwt'),
@@ -65,19 +70,19 @@ export const externalGroups: Scenario = {
     logInWithGroups('token', '$jwtInOps'),
   ],
   operations: [
-    operation(
+    defineOperation(
       'log in',
       6,
       [probedTokens, ['$jwtInOps', '$jwtInDev', '$jwtInNoGroup', '$jwtInUpperCase']],
       logInWithGroups,
     ),
-    operation('delete alias', 2, [], () => remove('identity/group-alias/id/$alias')),
-    operation('create alias', 2, [['dev', 'qa', 'DEV', 'ops']], (name) =>
+    defineOperation('delete alias', 2, [], () => remove('identity/group-alias/id/$alias')),
+    defineOperation('create alias', 2, [['dev', 'qa', 'DEV', 'ops']], (name) =>
       writeGroupAlias('identity/group-alias', name),
     ),
-    operation('rename alias', 1, [groupNames], (name) => writeGroupAlias('identity/group-alias/id/$alias', name)),
-    operation('change policies', 1, [policyLists], (policies) => post('identity/group/id/$group', { policies })),
+    defineOperation('rename alias', 1, [groupNames], (name) => writeGroupAlias('identity/group-alias/id/$alias', name)),
+    defineOperation('change policies', 1, [policyLists], (policies) => post('identity/group/id/$group', { policies })),
     // A renewal refreshes the entity's external groups.
-    renew(2, { isIndependent: false }),
+    defineRenewOperation(2, { isIndependent: false }),
   ],
 };

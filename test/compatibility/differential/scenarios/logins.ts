@@ -4,18 +4,26 @@ import {
   type Fields,
   get,
   type Operation,
-  operation,
+  defineOperation,
   post,
   remove,
   type Scenario,
   type Step,
 } from '../scenario.ts';
-import { enableAuth, jwtRole, logIn, otherAddress, passwordHashes, policyLists, renew } from './steps.ts';
+import {
+  enableAuth,
+  jwtRole,
+  logIn,
+  secondLoopbackAddress,
+  passwordHashes,
+  policyLists,
+  defineRenewOperation,
+} from './steps.ts';
 
 const role = 'auth/$run/role/web';
 const roleSpellings = [role, 'auth/$run/role/WEB'];
 const initialSettings = { token_policies: ['reader', 'admin'], token_period: '2h' };
-const addresses = ['127.0.0.1', otherAddress];
+const addresses = ['127.0.0.1', secondLoopbackAddress];
 const tokenSettings = [
   { token_period: 0, token_ttl: '1h' },
   { token_period: '1h' },
@@ -28,13 +36,15 @@ const tokenSettings = [
 function roleOperations(spellings: readonly string[], required: Fields, lists = policyLists): readonly Operation[] {
   const write = (path: string, settings: Fields): ApiRequest => post(path, { ...required, ...settings });
   return [
-    operation('change policies', 2, [spellings, lists], (path, policies) => write(path, { token_policies: policies })),
-    operation('bind to CIDR', 1, [spellings, [[otherAddress], ['127.0.0.1/32'], []]], (path, cidrs) =>
+    defineOperation('change policies', 2, [spellings, lists], (path, policies) =>
+      write(path, { token_policies: policies }),
+    ),
+    defineOperation('bind to CIDR', 1, [spellings, [[secondLoopbackAddress], ['127.0.0.1/32'], []]], (path, cidrs) =>
       write(path, { token_bound_cidrs: cidrs }),
     ),
-    operation('change token settings', 1, [spellings, tokenSettings], write),
-    operation('delete', 1, [spellings], (path) => remove(path)),
-    renew(4),
+    defineOperation('change token settings', 1, [spellings, tokenSettings], write),
+    defineOperation('delete', 1, [spellings], (path) => remove(path)),
+    defineRenewOperation(4),
   ];
 }
 
@@ -50,7 +60,7 @@ const password = { password_hash: passwordHashes.first };
 const userPolicyLists = [['reader'], ['admin'], ['reader', 'admin'], [], 'admin,reader', [' admin']];
 const failedLogin = withIdempotencyKey(logIn('token', { password: 'wrong' }, 'login/ann'));
 
-export const userpass: Scenario = {
+export const userpassScenario: Scenario = {
   name: 'userpass',
   setup: [
     ...enableAuth('userpass'),
@@ -59,12 +69,14 @@ export const userpass: Scenario = {
   ],
   operations: [
     ...roleOperations([user, 'auth/$run/users/Ann'], password, userPolicyLists),
-    operation('log in', 5, [probedTokens, ['ann', 'ANN'], addresses], (variable, name, localAddress) => ({
+    defineOperation('log in', 5, [probedTokens, ['ann', 'ANN'], addresses], (variable, name, localAddress) => ({
       ...logIn(variable, { password: 'first' }, `login/${name}`),
       localAddress,
     })),
-    operation('change password', 1, [Object.values(passwordHashes)], (hash) => post(user, { password_hash: hash })),
-    operation('retry failed login', 1, [], () => [failedLogin, failedLogin]),
+    defineOperation('change password', 1, [Object.values(passwordHashes)], (hash) =>
+      post(user, { password_hash: hash }),
+    ),
+    defineOperation('retry failed login', 1, [], () => [failedLogin, failedLogin]),
   ],
 };
 
@@ -74,7 +86,7 @@ const issueSecretId = (body: Fields): readonly Step[] => [
   post(`${role}/secret-id`, body, { save: { secretId: 'data.secret_id' } }),
 ];
 
-export const approle: Scenario = {
+export const appRoleScenario: Scenario = {
   name: 'approle',
   setup: [
     ...enableAuth('approle'),
@@ -84,18 +96,18 @@ export const approle: Scenario = {
   ],
   operations: [
     ...roleOperations(roleSpellings, {}),
-    operation('log in', 4, [probedTokens, addresses], (variable, localAddress) => ({
+    defineOperation('log in', 4, [probedTokens, addresses], (variable, localAddress) => ({
       ...logIn(variable, credentials),
       localAddress,
     })),
-    operation(
+    defineOperation(
       'issue secret ID',
       3,
-      [[{}, { num_uses: 1 }, { num_uses: 2 }, { cidr_list: `${otherAddress}/32` }]],
+      [[{}, { num_uses: 1 }, { num_uses: 2 }, { cidr_list: `${secondLoopbackAddress}/32` }]],
       issueSecretId,
     ),
-    operation('destroy secret ID', 1, [], () => post(`${role}/secret-id/destroy`, { secret_id: '$secretId' })),
-    operation('retry revoked login', 2, [probedTokens], (variable) => {
+    defineOperation('destroy secret ID', 1, [], () => post(`${role}/secret-id/destroy`, { secret_id: '$secretId' })),
+    defineOperation('retry revoked login', 2, [probedTokens], (variable) => {
       const login = withIdempotencyKey(logIn(variable, credentials));
       return [login, post('auth/token/revoke', { token: `$${variable}` }), login];
     }),
@@ -112,7 +124,7 @@ const logInWithJwt = (variable: string, token: string): ApiRequest => ({
   isIndependent: true,
 });
 
-export const jwt: Scenario = {
+export const jwtScenario: Scenario = {
   name: 'jwt',
   setup: [
     ...enableAuth('jwt'),
@@ -122,12 +134,12 @@ export const jwt: Scenario = {
   ],
   operations: [
     ...roleOperations(roleSpellings, jwtRole),
-    operation('log in', 7, [probedTokens, ['$jwtInOps', '$jwtInUpperCase', '$jwtByKeyB']], logInWithJwt),
-    operation('publish key', 3, [['A', 'B']], publishKey),
-    operation('configure static key', 1, [['$keyA', '$keyB']], (key) =>
+    defineOperation('log in', 7, [probedTokens, ['$jwtInOps', '$jwtInUpperCase', '$jwtByKeyB']], logInWithJwt),
+    defineOperation('publish key', 3, [['A', 'B']], publishKey),
+    defineOperation('configure static key', 1, [['$keyA', '$keyB']], (key) =>
       post('auth/$run/config', { jwt_validation_pubkeys: [key], jwt_supported_algs: ['ES256'] }),
     ),
-    operation(
+    defineOperation(
       'bind claims',
       1,
       [[{ bound_subject: 'ann' }, { bound_claims: { groups: 'OPS' } }, { bound_audiences: ['Lockstep'] }]],
@@ -145,7 +157,7 @@ const configureReviewer = (token: string): ApiRequest =>
   });
 const podRole = { bound_service_account_names: ['web'], bound_service_account_namespaces: ['shop'] };
 
-export const kubernetes: Scenario = {
+export const kubernetesScenario: Scenario = {
   name: 'kubernetes',
   setup: [
     ...enableAuth('kubernetes'),
@@ -156,12 +168,12 @@ export const kubernetes: Scenario = {
   ],
   operations: [
     ...roleOperations(roleSpellings, podRole),
-    operation('log in', 4, [probedTokens], (variable) => logInWithJwt(variable, '$podJwt')),
-    operation('delete or restore account', 2, [[false, true]], (hasServiceAccount) => ({
+    defineOperation('log in', 4, [probedTokens], (variable) => logInWithJwt(variable, '$podJwt')),
+    defineOperation('delete or restore account', 2, [[false, true]], (hasServiceAccount) => ({
       issuer: { hasServiceAccount },
     })),
-    operation('configure reviewer', 1, [['', '$podJwt']], configureReviewer),
-    operation('bind accounts', 1, [['db', 'Web', 'w*']], (name) =>
+    defineOperation('configure reviewer', 1, [['', '$podJwt']], configureReviewer),
+    defineOperation('bind accounts', 1, [['db', 'Web', 'w*']], (name) =>
       post(role, { ...podRole, bound_service_account_names: [name] }),
     ),
   ],

@@ -1,6 +1,6 @@
 // Requests and values that several scenarios use.
 import { probedTokens } from '../probes.ts';
-import { type ApiRequest, type Fields, get, type Operation, operation, post } from '../scenario.ts';
+import { type ApiRequest, type Fields, get, type Operation, defineOperation, post } from '../scenario.ts';
 
 /** bcrypt hashes of the passwords `first` and `second`, at OpenBao's minimum cost, which keeps logins fast. */
 export const passwordHashes = {
@@ -11,7 +11,7 @@ export const passwordHashes = {
 export const policyLists: readonly unknown[] = [['reader'], ['admin'], ['reader', 'admin'], [], ['Admin'], [' admin']];
 
 /** Clients connect from 127.0.0.1 unless a request sets this address. */
-export const otherAddress = '127.0.0.2';
+export const secondLoopbackAddress = '127.0.0.2';
 
 /** Enables an auth method at `auth/$run` and saves `$mountAccessor`. Disables the userpass lockout, which would hide later results. */
 export function enableAuth(type: string): readonly ApiRequest[] {
@@ -50,11 +50,14 @@ export const jwtRole: Fields = {
 };
 
 /** Renews a probed token through one of the three endpoints. */
-export function renew(weight: number, options: Pick<ApiRequest, 'isIndependent'> = { isIndependent: true }): Operation {
+export function defineRenewOperation(
+  weight: number,
+  options: Pick<ApiRequest, 'isIndependent'> = { isIndependent: true },
+): Operation {
   const requests = probedTokens.flatMap((variable) => [
     post('auth/token/renew-self', {}, { token: `$${variable}`, ...options }),
     post('auth/token/renew', { token: `$${variable}`, increment: '3h' }, options),
     post('auth/token/renew-accessor', { accessor: `$${variable}Accessor` }, options),
   ]);
-  return operation('renew', weight, [requests], (request) => request);
+  return defineOperation('renew', weight, [requests], (request) => request);
 }

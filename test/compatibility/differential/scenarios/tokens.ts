@@ -1,6 +1,13 @@
 import { probedTokens, resetPolicies } from '../probes.ts';
-import { type ApiRequest, get, operation, post, remove, type Scenario } from '../scenario.ts';
-import { createDelegate, otherAddress, policyLists, renew, saveToken, writePolicy } from './steps.ts';
+import { type ApiRequest, get, defineOperation, post, remove, type Scenario } from '../scenario.ts';
+import {
+  createDelegate,
+  secondLoopbackAddress,
+  policyLists,
+  defineRenewOperation,
+  saveToken,
+  writePolicy,
+} from './steps.ts';
 
 const allowCreation = writePolicy('delegate', { 'auth/token/create*': { capabilities: ['update'] } });
 const tokenOptions = [
@@ -17,12 +24,12 @@ const createParent = (policy: string): ApiRequest =>
   post('auth/token/create', { policies: ['delegate', policy] }, saveToken('token'));
 
 /** A token creates children, while tokens are revoked and policies change. */
-export const tokens: Scenario = {
+export const tokensScenario: Scenario = {
   name: 'tokens',
   setup: [allowCreation, createParent('admin')],
   operations: [
-    operation('create parent', 2, [['reader', 'admin', 'ADMIN']], createParent),
-    operation(
+    defineOperation('create parent', 2, [['reader', 'admin', 'ADMIN']], createParent),
+    defineOperation(
       'create child',
       6,
       [['create', 'create-orphan'], [...policyLists, ['root'], ['Root']], tokenOptions],
@@ -33,15 +40,15 @@ export const tokens: Scenario = {
           { token: '$token', isIndependent: true, ...saveToken('otherToken') },
         ),
     ),
-    renew(3),
-    operation('revoke', 1, [['revoke', 'revoke-orphan'], probedTokens], (path, variable) =>
+    defineRenewOperation(3),
+    defineOperation('revoke', 1, [['revoke', 'revoke-orphan'], probedTokens], (path, variable) =>
       post(`auth/token/${path}`, { token: `$${variable}` }),
     ),
-    operation('revoke self', 1, [probedTokens], (variable) =>
+    defineOperation('revoke self', 1, [probedTokens], (variable) =>
       post('auth/token/revoke-self', {}, { token: `$${variable}` }),
     ),
-    operation('delete policy', 1, [['admin', 'Admin', 'reader']], (name) => remove(`sys/policies/acl/${name}`)),
-    operation(
+    defineOperation('delete policy', 1, [['admin', 'Admin', 'reader']], (name) => remove(`sys/policies/acl/${name}`)),
+    defineOperation(
       'write policy',
       1,
       [
@@ -51,7 +58,7 @@ export const tokens: Scenario = {
       ],
       (name, path, capability) => writePolicy(name, { [path]: { capabilities: [capability] } }),
     ),
-    operation('restore policies', 1, [], () => resetPolicies),
+    defineOperation('restore policies', 1, [], () => resetPolicies),
   ],
 };
 
@@ -63,19 +70,19 @@ const roleSettings = [
   { token_period: 0 },
   { token_explicit_max_ttl: '1h' },
   { renewable: false },
-  { token_bound_cidrs: [otherAddress] },
+  { token_bound_cidrs: [secondLoopbackAddress] },
   { token_no_default_policy: true },
 ];
 const createWithRole = (variable: string, policies: unknown): ApiRequest =>
   post('auth/token/create/$run', { policies }, { token: '$delegate', isIndependent: true, ...saveToken(variable) });
 
 /** A delegate creates tokens with a role, while the role changes or is deleted. */
-export const tokenRoles: Scenario = {
+export const tokenRolesScenario: Scenario = {
   name: 'token-roles',
   setup: [allowCreation, createDelegate, post(role, initialRole), createWithRole('token', ['admin'])],
   operations: [
-    operation('create', 6, [probedTokens, policyLists], createWithRole),
-    operation(
+    defineOperation('create', 6, [probedTokens, policyLists], createWithRole),
+    defineOperation(
       'restrict policies',
       2,
       [
@@ -84,7 +91,7 @@ export const tokenRoles: Scenario = {
       ],
       (field, value) => post(role, { [field]: value }),
     ),
-    operation(
+    defineOperation(
       'restrict by glob',
       1,
       [
@@ -93,9 +100,9 @@ export const tokenRoles: Scenario = {
       ],
       (field, value) => post(role, { [field]: value }),
     ),
-    operation('change role', 2, [roleSettings], (settings) => post(role, settings)),
-    operation('delete role', 1, [], () => remove(role)),
-    renew(4),
+    defineOperation('change role', 2, [roleSettings], (settings) => post(role, settings)),
+    defineOperation('delete role', 1, [], () => remove(role)),
+    defineRenewOperation(4),
   ],
 };
 
@@ -111,17 +118,17 @@ const failingRequests = [
 ];
 
 /** Both successful and failed requests spend the uses of a token. */
-export const useLimits: Scenario = {
+export const useLimitsScenario: Scenario = {
   name: 'use-limits',
   setup: [allowCreation, createLimited(2)],
   operations: [
-    operation('create', 1, [[1, 2, 3]], createLimited),
-    operation(
+    defineOperation('create', 1, [[1, 2, 3]], createLimited),
+    defineOperation(
       'succeed',
       2,
       [[get('probe/reader', asLimited), post('cubbyhole/note', { text: 'a' }, asLimited)]],
       (request) => request,
     ),
-    operation('fail', 2, [failingRequests], (request) => request),
+    defineOperation('fail', 2, [failingRequests], (request) => request),
   ],
 };

@@ -1,4 +1,4 @@
-import { type ApiRequest, type Fields, get, operation, post, type Scenario } from '../scenario.ts';
+import { type ApiRequest, type Fields, get, defineOperation, post, type Scenario } from '../scenario.ts';
 import { createDelegate, writePolicy } from './steps.ts';
 
 const save = { wrapped: 'wrap_info.token' };
@@ -19,24 +19,26 @@ const read = (ttl: string): ApiRequest =>
   });
 
 /** Policies require response wrapping, and a wrapping token can be used once. */
-export const wrapping: Scenario = {
+export const wrappingScenario: Scenario = {
   name: 'wrapping',
   setup: [requireWrapping({ max_wrapping_ttl: '1h' }), createDelegate, { ...read('1h'), save }],
   operations: [
-    operation('change limits', 1, [limits], requireWrapping),
+    defineOperation('change limits', 1, [limits], requireWrapping),
     // These tokens are not saved, because they could expire during the sequence.
-    operation('read with a short TTL', 3, [['', '0', '0s', '500ms', '1', '-1']], read),
-    operation('wrap', 4, [['1h', '3600', '3601', '2h']], (ttl) => ({ ...read(ttl), save })),
-    operation('unwrap', 1, [], () => post('sys/wrapping/unwrap', {}, { token: '$wrapped' })),
-    operation('unwrap for another client', 1, [], () =>
+    defineOperation('read with a short TTL', 3, [['', '0', '0s', '500ms', '1', '-1']], read),
+    defineOperation('wrap', 4, [['1h', '3600', '3601', '2h']], (ttl) => ({ ...read(ttl), save })),
+    defineOperation('unwrap', 1, [], () => post('sys/wrapping/unwrap', {}, { token: '$wrapped' })),
+    defineOperation('unwrap for another client', 1, [], () =>
       post('sys/wrapping/unwrap', { token: '$wrapped' }, { token: '$delegate' }),
     ),
-    operation('look up', 1, [], () =>
+    defineOperation('look up', 1, [], () =>
       post('sys/wrapping/lookup', { token: '$wrapped' }, { token: '', isIndependent: true }),
     ),
-    operation('rewrap', 1, [[{ save }, {}]], (options) => post('sys/wrapping/rewrap', { token: '$wrapped' }, options)),
-    operation('revoke', 1, [], () => post('auth/token/revoke', { token: '$wrapped' })),
-    operation('misuse', 1, [['probe/admin', 'auth/token/lookup-self', 'cubbyhole/response']], (path) =>
+    defineOperation('rewrap', 1, [[{ save }, {}]], (options) =>
+      post('sys/wrapping/rewrap', { token: '$wrapped' }, options),
+    ),
+    defineOperation('revoke', 1, [], () => post('auth/token/revoke', { token: '$wrapped' })),
+    defineOperation('misuse', 1, [['probe/admin', 'auth/token/lookup-self', 'cubbyhole/response']], (path) =>
       get(path, { token: '$wrapped' }),
     ),
   ],

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
 const config = process.argv[process.argv.indexOf('--config') + 1] ?? '';
-const [flag, sign] = ['HOLD', 'HELD'].map((name) => join(dirname(config), name)) as [string, string];
+const [flag, heldMarker] = ['HOLD', 'HELD'].map((name) => join(dirname(config), name)) as [string, string];
 
 const handle = await open('/dev/null');
 const prototype: { write: (...args: readonly unknown[]) => Promise<unknown> } = Object.getPrototypeOf(handle);
@@ -15,7 +15,7 @@ const { write } = prototype;
 prototype.write = async function heldWrite(this: object, ...args: readonly unknown[]): Promise<unknown> {
   const [bytes] = args;
   if (bytes instanceof Buffer && existsSync(flag) && bytes.includes('"type":"response"')) {
-    writeFileSync(sign, '');
+    writeFileSync(heldMarker, '');
     while (existsSync(flag)) await pause(10);
   }
   return await Reflect.apply(write, this, args);

@@ -6,25 +6,25 @@ import { fileURLToPath } from 'node:url';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 
 /** Returns the configuration of the database plugin that connects to `FakeExternalSystem`. */
-export function outsidePlugin(): PluginFile {
+export function externalSystemPlugin(): PluginFile {
   const path = fileURLToPath(import.meta.resolve('@lockstep/engine-database/test-servers/outside-plugin.fixture'));
   return { name: 'outside', path, sha256: createHash('sha256').update(readFileSync(path)).digest('hex') };
 }
 
 /** Point at which a call can be paused: after the handshake, before it takes effect, or before its response. */
-export type Gate = 'greeted' | 'asked' | 'done';
+export type PausePoint = 'greeted' | 'asked' | 'done';
 
-interface Held {
+interface HeldCall {
   readonly arrived: PromiseWithResolvers<void>;
   readonly released: PromiseWithResolvers<void>;
-  readonly answered: PromiseWithResolvers<void>;
-  readonly gate: Gate;
+  readonly completed: PromiseWithResolvers<void>;
+  readonly gate: PausePoint;
 }
 
 /** An account store that completes every call, however late, like a database that waits for a lock. */
-export class OutsideSystem {
+export class FakeExternalSystem {
   readonly accounts: Set<string> = new Set();
-  readonly #held = new Map<string, Held>();
+  readonly #held = new Map<string, HeldCall>();
   readonly #server = createServer((request, response) => void this.#serve(request, response));
 
   async start(): Promise<string> {
@@ -43,16 +43,16 @@ export class OutsideSystem {
   }
 
   /** Returns the names of the accounts created for `role`. */
-  accountsOf(role: string): readonly string[] {
-    return [...this.accounts].filter((username) => roleOf(username) === role);
+  listAccounts(role: string): readonly string[] {
+    return [...this.accounts].filter((username) => parseRole(username) === role);
   }
 
   /** Pauses matching calls from process `pid` at `gate`. */
-  hold(call: { readonly pid: number; readonly operation: string; readonly role: string }, gate: Gate): void {
+  hold(call: { readonly pid: number; readonly operation: string; readonly role: string }, gate: PausePoint): void {
     this.#held.set(`${call.pid} ${call.operation} ${call.role}`, {
       arrived: Promise.withResolvers(),
       released: Promise.withResolvers(),
-      answered: Promise.withResolvers(),
+      completed: Promise.withResolvers(),
       gate,
     });
   }
@@ -63,26 +63,26 @@ export class OutsideSystem {
   }
 
   /** Resumes the matching calls. */
-  release(which: (call: string) => boolean): void {
-    for (const [call, held] of this.#held) if (which(call)) held.released.resolve();
+  release(matches: (call: string) => boolean): void {
+    for (const [call, held] of this.#held) if (matches(call)) held.released.resolve();
   }
 
   /** Resolves when the matching calls have completed. */
-  async allAnswered(which: (call: string) => boolean): Promise<void> {
-    const asked = [...this.#held].filter(([call]) => which(call));
-    await Promise.all(asked.map(([, held]) => held.answered.promise));
+  async allCompleted(matches: (call: string) => boolean): Promise<void> {
+    const selected = [...this.#held].filter(([call]) => matches(call));
+    await Promise.all(selected.map(([, held]) => held.completed.promise));
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const [, word, operation = '', username = '', pid] = (request.url ?? '').split('/');
-    const held = this.#held.get(`${pid} ${operation} ${roleOf(username)}`);
-    const pass = async (gate: Gate): Promise<void> => {
+    const [, action, operation = '', username = '', pid] = (request.url ?? '').split('/');
+    const held = this.#held.get(`${pid} ${operation} ${parseRole(username)}`);
+    const pass = async (gate: PausePoint): Promise<void> => {
       if (held?.gate !== gate) return;
       held.arrived.resolve();
       await held.released.promise;
     };
-    response.on('close', () => (word === 'do' ? held?.answered.resolve() : undefined));
-    if (word === 'greet') await pass('greeted');
+    response.on('close', () => (action === 'do' ? held?.completed.resolve() : undefined));
+    if (action === 'greet') await pass('greeted');
     else {
       await pass('asked');
       if (operation === 'create') this.accounts.add(username);
@@ -94,6 +94,6 @@ export class OutsideSystem {
 }
 
 /** Extracts the role from a username of the form v-DISPLAYNAME-ROLE-RANDOM-TIME. */
-function roleOf(username: string): string {
+function parseRole(username: string): string {
   return username.split('-')[2] ?? '';
 }

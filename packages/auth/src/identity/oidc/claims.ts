@@ -1,18 +1,18 @@
 import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { nobody, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import { emptyIdentity, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { chargeWork } from '@lockstep/contract/work-budget';
 
 /** Claims that a template must not set. */
-const ownClaims = ['iat', 'aud', 'exp', 'iss', 'sub', 'namespace', 'nonce', 'auth_time', 'at_hash', 'c_hash'];
+const reservedClaims = ['iat', 'aud', 'exp', 'iss', 'sub', 'namespace', 'nonce', 'auth_time', 'at_hash', 'c_hash'];
 
 /** Validates a claims template, which may be base64-encoded, and returns its text. */
 export function requireTemplate(given: string): string {
   const decoded = Buffer.from(given, 'base64').toString();
   const template = /^[\w+/\s]+=*\s*$/.test(given) && decoded.trimStart().startsWith('{') ? decoded : given;
-  if (template !== '') claimsOf(template, { who: nobody, nowMs: 0 });
+  if (template !== '') renderClaims(template, { identity: emptyIdentity, nowMs: 0 });
   return template;
 }
 
@@ -20,29 +20,29 @@ export function requireTemplate(given: string): string {
  * Renders a claims template for an identity. The template is JSON in which each `{{…}}` placeholder is a complete
  * value.
  */
-export function claimsOf(
+export function renderClaims(
   template: string,
-  { who, nowMs }: { readonly who: TemplateIdentity; readonly nowMs: number },
+  { identity, nowMs }: { readonly identity: TemplateIdentity; readonly nowMs: number },
 ): JsonObject {
   if (template === '') return {};
   if (template.split('{{').length !== template.split('}}').length)
     throw new LockstepError('invalid-input', 'error parsing template: unbalanced templating characters');
   const filled = template.replaceAll(/\{\{(.*?)\}\}/gs, (_all, name: string) => {
-    const json = JSON.stringify(valueOf(name.trim(), { who, nowMs }));
+    const json = JSON.stringify(resolvePlaceholder(name.trim(), { identity, nowMs }));
     chargeWork('expanding identity templates', 50 * json.length);
     return json;
   });
-  const claims = parsed(filled);
-  const own = ownClaims.find((name) => Object.hasOwn(claims, name));
-  if (own !== undefined)
+  const claims = parseClaims(filled);
+  const reserved = reservedClaims.find((name) => Object.hasOwn(claims, name));
+  if (reserved !== undefined)
     throw new LockstepError(
       'invalid-input',
-      `top level key "${own}" not allowed. Restricted keys: ${ownClaims.join(', ')}`,
+      `top level key "${reserved}" not allowed. Restricted keys: ${reservedClaims.join(', ')}`,
     );
   return claims;
 }
 
-function parsed(text: string): JsonObject {
+function parseClaims(text: string): JsonObject {
   try {
     const claims: unknown = JSON.parse(text);
     if (isObject(claims)) return claims as JsonObject;
@@ -53,23 +53,26 @@ function parsed(text: string): JsonObject {
 }
 
 /** Resolves one placeholder. As in Vault, a missing value becomes an empty string, list or object. */
-function valueOf(name: string, { who, nowMs }: { readonly who: TemplateIdentity; readonly nowMs: number }): Json {
+function resolvePlaceholder(
+  name: string,
+  { identity, nowMs }: { readonly identity: TemplateIdentity; readonly nowMs: number },
+): Json {
   const [, sign, duration = ''] = /^time\.now(?:\.(plus|minus)\.(.+))?$/.exec(name) ?? [undefined, 'none'];
   if (sign !== 'none') {
     const shift = sign === undefined ? 0 : parseDuration('template', duration);
     return Math.floor(nowMs / 1000) + (sign === 'minus' ? -shift : shift);
   }
-  if (name === 'identity.entity.groups.ids') return who.groups.map(({ id }) => id);
-  if (name === 'identity.entity.groups.names') return who.groups.map((group) => group.name);
-  if (name === 'identity.entity.metadata') return Object.fromEntries(who.entity?.metadata ?? []);
+  if (name === 'identity.entity.groups.ids') return identity.groups.map(({ id }) => id);
+  if (name === 'identity.entity.groups.names') return identity.groups.map((group) => group.name);
+  if (name === 'identity.entity.metadata') return Object.fromEntries(identity.entity?.metadata ?? []);
   const [, accessor, kind] = /^identity\.entity\.aliases\.([^.]+)\.(metadata|custom_metadata)$/.exec(name) ?? [];
   if (kind !== undefined) {
-    const alias = who.entity?.aliases.find(({ mountAccessor }) => mountAccessor === accessor);
+    const alias = identity.entity?.aliases.find(({ mountAccessor }) => mountAccessor === accessor);
     return Object.fromEntries((kind === 'metadata' ? alias?.metadata : alias?.customMetadata) ?? []);
   }
   const refuse = (rule: string): never => {
     throw fieldError('template', rule);
   };
   const [lookup] = (parseTemplate(`{{${name}}}`, refuse) ?? []).filter((part) => typeof part === 'function');
-  return lookup?.(who) ?? '';
+  return lookup?.(identity) ?? '';
 }

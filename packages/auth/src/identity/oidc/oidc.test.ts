@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Caller } from '@lockstep/contract/engine';
 import type { TemplateIdentity } from '@lockstep/contract/identity-template';
-import { trialCaller, type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { harnessCaller, type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { createLocalJWKSet, decodeJwt, type JWTPayload, jwtVerify } from 'jose';
 import { describe, expect, it } from 'vitest';
 import { identity } from '../engine.ts';
@@ -19,67 +19,70 @@ const ann: TemplateIdentity = {
   groups: [{ id: 'g-1', name: 'ops', metadata: new Map() }],
 };
 
-function trial(changed: Partial<Caller> = {}): TriedEngine {
-  const caller = { ...trialCaller, entityId: 'e-1', identity: ann, ...changed };
+function createHarness(changed: Partial<Caller> = {}): EngineHarness {
+  const caller = { ...harnessCaller, entityId: 'e-1', identity: ann, ...changed };
   return tryEngine(identity, { random: randomBytes, mountPath: 'identity/', caller });
 }
 
-async function plain(tried: TriedEngine, path: string): Promise<{ readonly [name: string]: unknown }> {
+async function readRawJson(tried: EngineHarness, path: string): Promise<{ readonly [name: string]: unknown }> {
   const { raw } = await tried.request('read', path);
   return JSON.parse(Buffer.from(raw?.body ?? []).toString());
 }
 
-const textIn = (value: unknown): string => (typeof value === 'string' ? value : '');
-const tokenOf = async (tried: TriedEngine): Promise<string> =>
-  textIn((await tried.request('read', 'oidc/token/web')).data?.['token']);
+const asString = (value: unknown): string => (typeof value === 'string' ? value : '');
+const issueToken = async (tried: EngineHarness): Promise<string> =>
+  asString((await tried.request('read', 'oidc/token/web')).data?.['token']);
 
 /** Verifies a token as a third party would, using only the public discovery endpoints. */
-async function verified(tried: TriedEngine, token: string): Promise<JWTPayload> {
-  const { issuer } = await plain(tried, 'oidc/.well-known/openid-configuration');
-  const jwks = await plain(tried, 'oidc/.well-known/keys');
-  const options = { issuer: textIn(issuer), currentDate: new Date(tried.nowMs()) };
+async function verifyToken(tried: EngineHarness, token: string): Promise<JWTPayload> {
+  const { issuer } = await readRawJson(tried, 'oidc/.well-known/openid-configuration');
+  const jwks = await readRawJson(tried, 'oidc/.well-known/keys');
+  const options = { issuer: asString(issuer), currentDate: new Date(tried.nowMs()) };
   return (await jwtVerify(token, createLocalJWKSet(jwks as { keys: [] }), options)).payload;
 }
 
 describe('an identity token', () => {
-  it.each(['RS256', 'ES384', 'EdDSA'])('signed with %s carries the caller\'s claims and is publicly verifiable', async (algorithm) => {
-    const tried = trial();
-    await tried.request('write', 'oidc/key/k', { algorithm, allowed_client_ids: '*' });
-    const template = `{"who": {{identity.entity.name}}, "groups": {{identity.entity.groups.names}}, "team": {{identity.entity.metadata.team}},
+  it.each(['RS256', 'ES384', 'EdDSA'])(
+    "signed with %s carries the caller's claims and is publicly verifiable",
+    async (algorithm) => {
+      const tried = createHarness();
+      await tried.request('write', 'oidc/key/k', { algorithm, allowed_client_ids: '*' });
+      const template = `{"who": {{identity.entity.name}}, "groups": {{identity.entity.groups.names}}, "team": {{identity.entity.metadata.team}},
       "of": {{identity.entity.aliases.jwt_1.metadata}}, "none": {{identity.entity.metadata.none}}, "later": {{time.now.plus.1h}}}`;
-    await tried.request('write', 'oidc/role/web', { key: 'k', client_id: 'shop', ttl: '10m', template });
-    const seconds = Math.floor(tried.nowMs() / 1000);
-    expect(await verified(tried, await tokenOf(tried))).toEqual({
-      who: 'ann "the" {{first}}',
-      groups: ['ops'],
-      team: 'web',
-      of: { k: 'v' },
-      none: '',
-      later: seconds + 3600,
-      iss: 'https://lockstep.example.com/v1/identity/oidc',
-      sub: 'e-1',
-      aud: 'shop',
-      iat: seconds,
-      exp: seconds + 600,
-      namespace: 'root',
-    });
-  });
+      await tried.request('write', 'oidc/role/web', { key: 'k', client_id: 'shop', ttl: '10m', template });
+      const seconds = Math.floor(tried.nowMs() / 1000);
+      expect(await verifyToken(tried, await issueToken(tried))).toEqual({
+        who: 'ann "the" {{first}}',
+        groups: ['ops'],
+        team: 'web',
+        of: { k: 'v' },
+        none: '',
+        later: seconds + 3600,
+        iss: 'https://lockstep.example.com/v1/identity/oidc',
+        sub: 'e-1',
+        aud: 'shop',
+        iat: seconds,
+        exp: seconds + 600,
+        namespace: 'root',
+      });
+    },
+  );
 
   it('verifies for verification_ttl after rotation, and the next key is published in advance', async () => {
-    const tried = trial();
+    const tried = createHarness();
     await tried.request('write', 'oidc/role/web', { key: 'default', ttl: '24h' });
     const kids = async (): Promise<readonly string[]> =>
-      ((await plain(tried, 'oidc/.well-known/keys'))['keys'] as { kid: string }[]).map(({ kid }) => kid);
-    const token = await tokenOf(tried);
+      ((await readRawJson(tried, 'oidc/.well-known/keys'))['keys'] as { kid: string }[]).map(({ kid }) => kid);
+    const token = await issueToken(tried);
     const before = await kids();
     tried.advance(dayMs - 1);
     expect(await tried.runDue()).toEqual([]);
-    const late = await tokenOf(tried);
+    const late = await issueToken(tried);
     tried.advance(1);
     expect(await tried.runDue()).toEqual(['oidc-key/default']);
-    await expect(verified(tried, token)).rejects.toThrow('"exp" claim timestamp check failed');
-    expect(decodeJwt(late).sub).toBe((await verified(tried, late)).sub);
-    const next = JSON.parse(Buffer.from((await tokenOf(tried)).split('.')[0] ?? '', 'base64url').toString());
+    await expect(verifyToken(tried, token)).rejects.toThrow('"exp" claim timestamp check failed');
+    expect(decodeJwt(late).sub).toBe((await verifyToken(tried, late)).sub);
+    const next = JSON.parse(Buffer.from((await issueToken(tried)).split('.')[0] ?? '', 'base64url').toString());
     expect(before).toContain(next.kid);
     tried.advance(dayMs);
     await tried.runDue();
@@ -87,19 +90,19 @@ describe('an identity token', () => {
   });
 
   it('requires an entity and a role that the key allows', async () => {
-    await expect(tokenOf(trial())).rejects.toThrow('role "web" not found');
-    const nobody = trial({ entityId: '' });
-    await nobody.request('write', 'oidc/role/web', { key: 'default' });
-    await expect(tokenOf(nobody)).rejects.toThrow("no entity associated with the request's token");
-    const tried = trial();
+    await expect(issueToken(createHarness())).rejects.toThrow('role "web" not found');
+    const withoutEntity = createHarness({ entityId: '' });
+    await withoutEntity.request('write', 'oidc/role/web', { key: 'default' });
+    await expect(issueToken(withoutEntity)).rejects.toThrow("no entity associated with the request's token");
+    const tried = createHarness();
     await tried.request('write', 'oidc/key/k', { algorithm: 'ES256', allowed_client_ids: 'other' });
     await tried.request('write', 'oidc/role/web', { key: 'k' });
-    await expect(tokenOf(tried)).rejects.toThrow('does not list the client ID');
+    await expect(issueToken(tried)).rejects.toThrow('does not list the client ID');
   });
 });
 
 describe('introspection', () => {
-  const said = async (tried: TriedEngine, fields: { readonly [name: string]: unknown }): Promise<unknown> => {
+  const introspect = async (tried: EngineHarness, fields: { readonly [name: string]: unknown }): Promise<unknown> => {
     const { raw } = await tried.request('write', 'oidc/introspect', fields);
     return JSON.parse(Buffer.from(raw?.body ?? []).toString());
   };
@@ -109,21 +112,21 @@ describe('introspection', () => {
     const tried = tryEngine(identity, {
       random: randomBytes,
       get caller() {
-        return { ...trialCaller, entityId };
+        return { ...harnessCaller, entityId };
       },
     });
     await tried.request('write', 'oidc/role/web', { key: 'default', client_id: 'shop' });
-    const ofNobody = await tokenOf(tried);
-    entityId = textIn((await tried.request('write', 'entity', { name: 'ann' })).data?.['id']);
-    const token = await tokenOf(tried);
-    expect(await said(tried, { token, client_id: 'shop' })).toEqual({ active: true });
+    const unknownEntityToken = await issueToken(tried);
+    entityId = asString((await tried.request('write', 'entity', { name: 'ann' })).data?.['id']);
+    const token = await issueToken(tried);
+    expect(await introspect(tried, { token, client_id: 'shop' })).toEqual({ active: true });
     await tried.request('write', 'entity/name/ann', { disabled: true });
-    const ended = { active: false, error: 'entity was not found or disabled' };
-    expect(await said(tried, { token })).toEqual(ended);
-    expect(await said(tried, { token: ofNobody })).toEqual(ended);
-    expect(await said(tried, { token, client_id: 'other' })).toMatchObject({ active: false });
-    expect(await said(tried, { token: `${token.slice(0, -4)}AAAA` })).toMatchObject({ active: false });
-    expect(await said(tried, {})).toMatchObject({ active: false });
+    const inactive = { active: false, error: 'entity was not found or disabled' };
+    expect(await introspect(tried, { token })).toEqual(inactive);
+    expect(await introspect(tried, { token: unknownEntityToken })).toEqual(inactive);
+    expect(await introspect(tried, { token, client_id: 'other' })).toMatchObject({ active: false });
+    expect(await introspect(tried, { token: `${token.slice(0, -4)}AAAA` })).toMatchObject({ active: false });
+    expect(await introspect(tried, {})).toMatchObject({ active: false });
   });
 });
 
@@ -142,11 +145,11 @@ describe('key and role validation', () => {
     ['role/r', { key: 'default', template: '{"a": {{identity.password}}}' }, 'which is not an identity attribute'],
     ['config', { issuer: 'https://a.example/path' }, 'only a scheme, host'],
   ])('rejects oidc/%s with %j', async (path, fields, message) => {
-    await expect(trial().request('write', `oidc/${path}`, fields)).rejects.toThrow(message);
+    await expect(createHarness().request('write', `oidc/${path}`, fields)).rejects.toThrow(message);
   });
 
   it('rejects deleting the default key or a key in use', async () => {
-    const tried = trial();
+    const tried = createHarness();
     await tried.request('write', 'oidc/key/k', { algorithm: 'ES256' });
     await tried.request('write', 'oidc/role/r', { key: 'k', ttl: '2h' });
     await expect(tried.request('delete', 'oidc/key/k')).rejects.toThrow('referenced by these roles: r');
@@ -158,7 +161,7 @@ describe('key and role validation', () => {
   });
 
   it('limits the number of rotations within verification_ttl', async () => {
-    const tried = trial();
+    const tried = createHarness();
     await tried.request('write', 'oidc/key/k', { algorithm: 'ES256' });
     const rotations = async (): Promise<void> => {
       for (let n = 0; n < 40; n++) await tried.request('write', 'oidc/key/k/rotate');

@@ -1,33 +1,40 @@
-import { type Call, type Decision, type Expect, observe, type Route, routesOf } from '@lockstep/contract/engine';
+import {
+  type Call,
+  type Decision,
+  type Expectation,
+  observe,
+  type Route,
+  createRouteFactory,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, textField } from '@lockstep/contract/fields';
-import { memoise } from '@lockstep/contract/state';
+import { memoizeParser } from '@lockstep/contract/state';
 import { roleNameField } from '../../roles/role-name.ts';
 import { oidcRoleKey, oidcRolePrefix } from '../keys.ts';
 import { nameLengthMax, oidcNamesMax } from '../limits.ts';
 import { requireTemplate } from './claims.ts';
 import { type IdentityFact, type OidcRole, oidcRoleCodec } from '../facts.generated.ts';
-import { findKey, withVersions } from './signing-keys.ts';
+import { findKey, ensureKeyVersions } from './signing-keys.ts';
 
-const route = routesOf<IdentityFact>();
-const decode = memoise((bytes) => oidcRoleCodec.decode(bytes));
+const route = createRouteFactory<IdentityFact>();
+const decode = memoizeParser((bytes) => oidcRoleCodec.decode(bytes));
 const daySeconds = 86_400;
 
 export function findRole(
   call: Pick<Call, 'state'>,
   name: string,
-): { readonly role: OidcRole | undefined; readonly unchanged: Expect } {
+): { readonly role: OidcRole | undefined; readonly unchanged: Expectation } {
   const { value, unchanged } = observe(call.state, oidcRoleKey(name));
   return { role: value === undefined ? undefined : decode(value), unchanged };
 }
 
-export async function rolesOfKey(call: Call, key: string): Promise<readonly OidcRole[]> {
+export async function listRolesUsingKey(call: Call, key: string): Promise<readonly OidcRole[]> {
   const names = await call.state.keys({ prefix: oidcRolePrefix, limit: oidcNamesMax });
   const roles = names.map((stateKey) => findRole(call, stateKey.slice(oidcRolePrefix.length)).role);
   return roles.filter((role) => role !== undefined && role.key === key).filter((role) => role !== undefined);
 }
 
-interface Given {
+interface RoleInput {
   readonly name: string;
   readonly key: string | undefined;
   readonly client_id: string | undefined;
@@ -35,14 +42,14 @@ interface Given {
   readonly ttl: number | undefined;
 }
 
-async function writeRole(call: Call, given: Given): Promise<Decision<IdentityFact>> {
-  const { role: before, unchanged } = findRole(call, given.name);
+async function writeRole(call: Call, input: RoleInput): Promise<Decision<IdentityFact>> {
+  const { role: before, unchanged } = findRole(call, input.name);
   const role: OidcRole = {
-    name: given.name,
-    key: given.key ?? before?.key ?? '',
-    clientId: given.client_id ?? before?.clientId ?? call.random(13).toString('hex'),
-    template: given.template === undefined ? (before?.template ?? '') : requireTemplate(given.template),
-    ttlSeconds: given.ttl ?? before?.ttlSeconds ?? daySeconds,
+    name: input.name,
+    key: input.key ?? before?.key ?? '',
+    clientId: input.client_id ?? before?.clientId ?? call.random(13).toString('hex'),
+    template: input.template === undefined ? (before?.template ?? '') : requireTemplate(input.template),
+    ttlSeconds: input.ttl ?? before?.ttlSeconds ?? daySeconds,
   };
   if (role.key === '') throw new LockstepError('invalid-input', 'the key parameter is required');
   const { key, unchanged: sameKey } = findKey(call, role.key);
@@ -53,7 +60,7 @@ async function writeRole(call: Call, given: Given): Promise<Decision<IdentityFac
       "a role's token ttl cannot be longer than the verification_ttl of the key it references",
     );
   const facts: IdentityFact[] = [{ type: 'oidcRoleStored', ...role }];
-  if (key.versions.length === 0) facts.push({ type: 'oidcKeyStored', ...(await withVersions(call, key)) });
+  if (key.versions.length === 0) facts.push({ type: 'oidcKeyStored', ...(await ensureKeyVersions(call, key)) });
   return { facts, expects: [unchanged, sameKey], reply: {} };
 }
 
@@ -66,10 +73,12 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
       name: roleNameField,
       key: textField({ description: 'Name of the signing key', max: nameLengthMax }),
       client_id: textField({ description: 'Audience (aud) of the tokens; generated if omitted', max: nameLengthMax }),
-      template: textField({ description: 'JSON template for additional claims, with placeholders such as {{identity.entity.name}}' }),
+      template: textField({
+        description: 'JSON template for additional claims, with placeholders such as {{identity.entity.name}}',
+      }),
       ttl: durationField({ description: 'Token lifetime; defaults to 24h' }),
     },
-    exists: (call, given) => findRole(call, given.name).role !== undefined,
+    exists: (call, input) => findRole(call, input.name).role !== undefined,
     handle: writeRole,
   }),
   route({
@@ -77,8 +86,8 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
     path: 'oidc/role/:name',
     summary: 'Read an identity token role',
     fields: { name: roleNameField },
-    handle: (call, given) => {
-      const { role } = findRole(call, given.name);
+    handle: (call, input) => {
+      const { role } = findRole(call, input.name);
       if (role === undefined) throw new LockstepError('not-found', '');
       const { clientId, key, template, ttlSeconds } = role;
       return { reply: { data: { client_id: clientId, key, template, ttl: ttlSeconds } } };
@@ -89,7 +98,7 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
     path: 'oidc/role/:name',
     summary: 'Delete an identity token role; issued tokens remain valid until they expire',
     fields: { name: roleNameField },
-    handle: (_call, given) => ({ facts: [{ type: 'oidcRoleDeleted', name: given.name }], reply: {} }),
+    handle: (_call, input) => ({ facts: [{ type: 'oidcRoleDeleted', name: input.name }], reply: {} }),
   }),
   route({
     operation: 'list',

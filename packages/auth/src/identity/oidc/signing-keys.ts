@@ -1,8 +1,8 @@
-import { type Call, type Decision, type Expect, observe } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expectation, observe } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { memoise } from '@lockstep/contract/state';
+import { memoizeParser } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { oidcKeyKey, oidcKeyPrefix } from '../keys.ts';
+import { oidcSigningKeyKey, oidcKeyPrefix } from '../keys.ts';
 import { keyVersionsMax, oidcNamesMax } from '../limits.ts';
 import { type IdentityFact, type OidcKey, oidcKeyCodec, type OidcKeyVersion } from '../facts.generated.ts';
 
@@ -10,9 +10,9 @@ const worker = new URL('./make-key.ts', import.meta.url);
 const daySeconds = 86_400;
 
 /** Name of the built-in signing key. Its versions are generated when a role first uses it. */
-export const defaultKey = 'default';
-const usual: OidcKey = {
-  name: defaultKey,
+export const defaultKeyName = 'default';
+const builtInKey: OidcKey = {
+  name: defaultKeyName,
   algorithm: 'RS256',
   allowedClientIds: ['*'],
   rotationSeconds: daySeconds,
@@ -21,22 +21,22 @@ const usual: OidcKey = {
   versions: [],
 };
 /** Default settings of a newly created key. */
-export const newKey: OidcKey = { ...usual, allowedClientIds: [] };
+export const newKeyDefaults: OidcKey = { ...builtInKey, allowedClientIds: [] };
 
-const decode = memoise((bytes) => oidcKeyCodec.decode(bytes));
+const decode = memoizeParser((bytes) => oidcKeyCodec.decode(bytes));
 
 export function findKey(
   call: Pick<Call, 'state'>,
   name: string,
-): { readonly key: OidcKey | undefined; readonly unchanged: Expect } {
-  const { value, unchanged } = observe(call.state, oidcKeyKey(name));
-  return { key: value === undefined ? (name === defaultKey ? usual : undefined) : decode(value), unchanged };
+): { readonly key: OidcKey | undefined; readonly unchanged: Expectation } {
+  const { value, unchanged } = observe(call.state, oidcSigningKeyKey(name));
+  return { key: value === undefined ? (name === defaultKeyName ? builtInKey : undefined) : decode(value), unchanged };
 }
 
 /** Generates any missing versions, so that the key has a current and a next version. */
-export async function withVersions(call: Call, key: OidcKey): Promise<OidcKey> {
+export async function ensureKeyVersions(call: Call, key: OidcKey): Promise<OidcKey> {
   const versions = [...key.versions];
-  while (versions.filter(isLive).length < 2) versions.push(await drawVersion(call, key.algorithm));
+  while (versions.filter(isActiveVersion).length < 2) versions.push(await generateVersion(call, key.algorithm));
   return {
     ...key,
     versions,
@@ -44,17 +44,17 @@ export async function withVersions(call: Call, key: OidcKey): Promise<OidcKey> {
   };
 }
 
-async function drawVersion(call: Call, algorithm: string): Promise<OidcKeyVersion> {
-  const made = await call.offload<Pick<OidcKeyVersion, 'jwk' | 'pkcs8'>>({
+async function generateVersion(call: Call, algorithm: string): Promise<OidcKeyVersion> {
+  const keyPair = await call.offload<Pick<OidcKeyVersion, 'jwk' | 'pkcs8'>>({
     module: worker,
     exportName: 'makeKey',
     argument: { algorithm },
   });
-  return { ...made, id: generateUuid(call.random), expiresMs: 0 };
+  return { ...keyPair, id: generateUuid(call.random), expiresMs: 0 };
 }
 
 /** Reports whether this is the current or next version of its key. */
-export function isLive({ expiresMs }: OidcKeyVersion): boolean {
+export function isActiveVersion({ expiresMs }: OidcKeyVersion): boolean {
   return expiresMs === 0;
 }
 
@@ -62,42 +62,44 @@ export function isLive({ expiresMs }: OidcKeyVersion): boolean {
  * Retires the current version and promotes the next one; with `all`, replaces both. Retired versions still verify for
  * `verificationSeconds`.
  */
-export async function rotated(
+export async function rotateKey(
   call: Call,
   key: OidcKey,
   { verificationSeconds, all }: { readonly verificationSeconds: number; readonly all: boolean },
 ): Promise<OidcKey> {
   const expiresMs = call.now + verificationSeconds * 1000;
-  const signing = key.versions.find(isLive);
+  const signing = key.versions.find(isActiveVersion);
   const versions = key.versions
-    .filter((version) => isLive(version) || version.expiresMs > call.now)
+    .filter((version) => isActiveVersion(version) || version.expiresMs > call.now)
     .map((version) =>
-      isLive(version) && (all || version === signing) ? { ...version, pkcs8: Buffer.alloc(0), expiresMs } : version,
+      isActiveVersion(version) && (all || version === signing)
+        ? { ...version, pkcs8: Buffer.alloc(0), expiresMs }
+        : version,
     );
   if (versions.length > keyVersionsMax)
     throw new LockstepError(
       'failed-precondition',
       `key "${key.name}" was rotated ${keyVersionsMax} times within its verification_ttl; try again later`,
     );
-  return await withVersions(call, { ...key, versions, nextRotationMs: 0 });
+  return await ensureKeyVersions(call, { ...key, versions, nextRotationMs: 0 });
 }
 
 /** Rotates a key whose `rotation_period` has elapsed. */
-export async function rotateDue(call: Call, stateKey: string): Promise<Decision<IdentityFact>> {
+export async function rotateKeyIfDue(call: Call, stateKey: string): Promise<Decision<IdentityFact>> {
   const { key, unchanged } = findKey(call, stateKey.slice(oidcKeyPrefix.length));
   if (key === undefined || key.nextRotationMs > call.now) return { reply: {} };
-  const next = await rotated(call, key, { verificationSeconds: key.verificationSeconds, all: false });
+  const next = await rotateKey(call, key, { verificationSeconds: key.verificationSeconds, all: false });
   return { facts: [{ type: 'oidcKeyStored', ...next }], expects: [unchanged], reply: {} };
 }
 
 /** Returns all key versions that are currently valid for verification. */
-export async function publishedVersions(
+export async function listPublishedVersions(
   call: Call,
 ): Promise<readonly (OidcKeyVersion & { readonly algorithm: string })[]> {
   const names = await call.state.keys({ prefix: oidcKeyPrefix, limit: oidcNamesMax });
   return names.flatMap((stateKey) => {
     const { key } = findKey(call, stateKey.slice(oidcKeyPrefix.length));
-    const versions = key?.versions.filter((version) => isLive(version) || version.expiresMs > call.now) ?? [];
+    const versions = key?.versions.filter((version) => isActiveVersion(version) || version.expiresMs > call.now) ?? [];
     return versions.map((version) => ({ ...version, algorithm: key?.algorithm ?? '' }));
   });
 }

@@ -1,4 +1,11 @@
-import { type Call, type Decision, observe, type Reply, type Route, routesOf } from '@lockstep/contract/engine';
+import {
+  type Call,
+  type Decision,
+  observe,
+  type Reply,
+  type Route,
+  createRouteFactory,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -7,32 +14,32 @@ import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { errors, jwtVerify, SignJWT } from 'jose';
 import { roleNameField } from '../../roles/role-name.ts';
 import { oidcConfigKey } from '../keys.ts';
-import { jwksSeconds, nameLengthMax, signedTokenLengthMax } from '../limits.ts';
+import { jwksCacheSeconds, nameLengthMax, signedTokenLengthMax } from '../limits.ts';
 import { readEntity } from '../read-identity.ts';
-import { claimsOf } from './claims.ts';
+import { renderClaims } from './claims.ts';
 import { signatureAlgorithms } from './key-routes.ts';
 import { type IdentityFact, oidcConfigCodec } from '../facts.generated.ts';
 import { findRole } from './role-routes.ts';
-import { findKey, isLive, publishedVersions } from './signing-keys.ts';
+import { findKey, isActiveVersion, listPublishedVersions } from './signing-keys.ts';
 
-const route = routesOf<IdentityFact>();
+const route = createRouteFactory<IdentityFact>();
 
-function configuredIssuer(call: Pick<Call, 'state'>): string {
+function readConfiguredIssuer(call: Pick<Call, 'state'>): string {
   const { value } = observe(call.state, oidcConfigKey);
   return value === undefined ? '' : oidcConfigCodec.decode(value).issuer;
 }
 
 /** Returns the `iss` claim, which is also the base URL of the discovery documents. */
-function issuerOf(call: Call): string {
-  return `${configuredIssuer(call) || call.cluster.address()}/v1/${call.mount.path}oidc`;
+function getIssuerUrl(call: Call): string {
+  return `${readConfiguredIssuer(call) || call.cluster.address()}/v1/${call.mount.path}oidc`;
 }
 
 /** Signs an identity token for the caller's entity, with the role's claims and TTL. */
-async function signToken(call: Call, given: { readonly name: string }): Promise<Decision<IdentityFact>> {
-  const { role, unchanged } = findRole(call, given.name);
-  if (role === undefined) throw new LockstepError('invalid-input', `role "${given.name}" not found`);
+async function signToken(call: Call, input: { readonly name: string }): Promise<Decision<IdentityFact>> {
+  const { role, unchanged } = findRole(call, input.name);
+  if (role === undefined) throw new LockstepError('invalid-input', `role "${input.name}" not found`);
   const { key, unchanged: sameKey } = findKey(call, role.key);
-  const signing = key?.versions.find(isLive);
+  const signing = key?.versions.find(isActiveVersion);
   if (key === undefined || signing === undefined)
     throw new LockstepError('invalid-input', `key "${role.key}" not found`);
   if (!key.allowedClientIds.some((id) => id === '*' || id === role.clientId))
@@ -45,8 +52,8 @@ async function signToken(call: Call, given: { readonly name: string }): Promise<
     throw new LockstepError('invalid-input', "no entity associated with the request's token");
   const seconds = Math.floor(call.now / 1000);
   const claims = {
-    ...claimsOf(role.template, { who: caller.identity, nowMs: call.now }),
-    iss: issuerOf(call),
+    ...renderClaims(role.template, { identity: caller.identity, nowMs: call.now }),
+    iss: getIssuerUrl(call),
     sub: caller.entityId,
     aud: role.clientId,
     iat: seconds,
@@ -65,41 +72,43 @@ async function signToken(call: Call, given: { readonly name: string }): Promise<
 /** Reports whether a token was signed by this mount, has not expired and belongs to an enabled entity. */
 async function introspect(
   call: Call,
-  given: { readonly token: string; readonly client_id: string },
+  input: { readonly token: string; readonly client_id: string },
 ): Promise<Decision<IdentityFact>> {
-  const versions = await publishedVersions(call);
+  const versions = await listPublishedVersions(call);
   try {
     const { payload } = await jwtVerify(
-      given.token,
+      input.token,
       ({ kid, alg }) => {
         const version = versions.find(({ id, algorithm }) => id === kid && algorithm === alg);
         if (version === undefined) throw new errors.JWKSNoMatchingKey();
         return parseUntrustedPublicKey({ jwk: JSON.parse(version.jwk) }, 'key');
       },
       {
-        issuer: issuerOf(call),
+        issuer: getIssuerUrl(call),
         currentDate: new Date(call.now),
-        ...(given.client_id === '' ? {} : { audience: given.client_id }),
+        ...(input.client_id === '' ? {} : { audience: input.client_id }),
       },
     );
     const entity = readEntity(call.state, payload.sub ?? '');
     const isActive = entity !== undefined && !entity.isDisabled;
-    return { reply: plain(isActive ? { active: true } : { active: false, error: 'entity was not found or disabled' }) };
+    return {
+      reply: rawJsonReply(isActive ? { active: true } : { active: false, error: 'entity was not found or disabled' }),
+    };
   } catch (error) {
     if (!(error instanceof errors.JOSEError)) throw error;
-    return { reply: plain({ active: false, error: `token is not valid: ${error.message}` }) };
+    return { reply: rawJsonReply({ active: false, error: `token is not valid: ${error.message}` }) };
   }
 }
 
 /** Builds a plain JSON reply without Vault's response envelope. */
-function plain(body: JsonObject, headers: { readonly [name: string]: string } = {}): Reply {
+function rawJsonReply(body: JsonObject, headers: { readonly [name: string]: string } = {}): Reply {
   return {
     raw: { contentType: 'application/json', body: Buffer.from(JSON.stringify(body)) },
     http: { status: 200, headers },
   };
 }
 
-const cached = { 'cache-control': `max-age=${jwksSeconds}` };
+const cacheHeaders = { 'cache-control': `max-age=${jwksCacheSeconds}` };
 
 export const tokenRoutes: readonly Route<IdentityFact>[] = [
   route({
@@ -126,7 +135,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     fields: {},
     isPublic: true,
     handle: (call) => {
-      const issuer = issuerOf(call);
+      const issuer = getIssuerUrl(call);
       const body = {
         issuer,
         jwks_uri: `${issuer}/.well-known/keys`,
@@ -134,7 +143,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
         subject_types_supported: ['public'],
         id_token_signing_alg_values_supported: signatureAlgorithms,
       };
-      return { reply: plain(body, cached) };
+      return { reply: rawJsonReply(body, cacheHeaders) };
     },
   }),
   route({
@@ -144,14 +153,14 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     fields: {},
     isPublic: true,
     handle: async (call) => {
-      const versions = await publishedVersions(call);
+      const versions = await listPublishedVersions(call);
       const keys = versions.map(({ id, jwk, algorithm }) => ({
         use: 'sig',
         kid: id,
         alg: algorithm,
         ...(JSON.parse(jwk) as JsonObject),
       }));
-      return { reply: plain({ keys }, cached) };
+      return { reply: rawJsonReply({ keys }, cacheHeaders) };
     },
   }),
   route({
@@ -159,13 +168,19 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     path: 'oidc/config',
     summary: 'Read the identity token issuer',
     fields: {},
-    handle: (call) => ({ reply: { data: { issuer: configuredIssuer(call) } } }),
+    handle: (call) => ({ reply: { data: { issuer: readConfiguredIssuer(call) } } }),
   }),
   route({
     operation: 'write',
     path: 'oidc/config',
     summary: 'Set the identity token issuer',
-    fields: { issuer: textField({ description: 'Issuer base URL, such as https://lockstep.example.com', default: '', max: nameLengthMax }) },
+    fields: {
+      issuer: textField({
+        description: 'Issuer base URL, such as https://lockstep.example.com',
+        default: '',
+        max: nameLengthMax,
+      }),
+    },
     handle: (_call, { issuer }) => {
       if (issuer !== '' && URL.parse(issuer)?.origin !== issuer.replace(/\/$/, ''))
         throw new LockstepError(

@@ -1,39 +1,39 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Api } from '../../api.ts';
-import { Failure } from '../../failure.ts';
-import { spelled } from '../../output.ts';
-import { found, type Kind } from './kind.ts';
+import { CliError } from '../../failure.ts';
+import { formatValue } from '../../output.ts';
+import { readIfExists, type ResourceHandler } from './kind.ts';
 
 /** Creates a PKI mount's initial CA, as a root or signed by another mount. An existing CA is never modified. */
-export const authorities: Kind = {
+export const caHandler: ResourceHandler = {
   read: async (api, { path }) => {
-    const issuers = await found(api, `${path}/config/issuers`);
-    return spelled(issuers?.['default'] ?? '') === '' ? undefined : {};
+    const issuers = await readIfExists(api, `${path}/config/issuers`);
+    return formatValue(issuers?.['default'] ?? '') === '' ? undefined : {};
   },
-  compared: () => ({}),
-  make: async (api, { path, data: { issuer, ...data } }, now) => {
+  comparableFields: () => ({}),
+  write: async (api, { path, data: { issuer, ...data } }, current) => {
     // A concurrent `apply` created the CA after the plan was computed.
-    if (now !== undefined) return;
+    if (current !== undefined) return;
     if (issuer === undefined) return void (await api.call('write', `${path}/root/generate/internal`, data));
-    const asked = await api.call('write', `${path}/intermediate/generate/internal`, data);
-    const signed = await api.call('write', `${spelled(issuer)}/root/sign-intermediate`, {
+    const request = await api.call('write', `${path}/intermediate/generate/internal`, data);
+    const signed = await api.call('write', `${formatValue(issuer)}/root/sign-intermediate`, {
       ...data,
-      csr: text(asked.data, 'csr'),
+      csr: requireString(request.data, 'csr'),
       format: 'pem_bundle',
     });
-    await takeSigned(api, path, text(signed.data, 'certificate'));
+    await installCertificate(api, path, requireString(signed.data, 'certificate'));
   },
 };
 
 /** Imports the signed certificate and makes it the mount's default issuer. */
-async function takeSigned(api: Api, path: string, certificate: string): Promise<void> {
+async function installCertificate(api: Api, path: string, certificate: string): Promise<void> {
   const { data } = await api.call('write', `${path}/intermediate/set-signed`, { certificate });
-  const [own] = Array.isArray(data?.['imported_issuers']) ? data['imported_issuers'] : [];
-  if (own !== undefined) await api.call('write', `${path}/config/issuers`, { default: own });
+  const [issuerId] = Array.isArray(data?.['imported_issuers']) ? data['imported_issuers'] : [];
+  if (issuerId !== undefined) await api.call('write', `${path}/config/issuers`, { default: issuerId });
 }
 
-function text(data: JsonObject | undefined, field: string): string {
+function requireString(data: JsonObject | undefined, field: string): string {
   const value = data?.[field];
-  if (typeof value !== 'string') throw new Failure(2, `the response has no ${field}`);
+  if (typeof value !== 'string') throw new CliError(2, `the response has no ${field}`);
   return value;
 }

@@ -1,26 +1,26 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Api } from '../../api.ts';
-import { Failure } from '../../failure.ts';
-import type { Declared } from '../read-file.ts';
+import { CliError } from '../../failure.ts';
+import type { DeclaredResource } from '../read-file.ts';
 
 /** Reads and writes one kind of resource in a cluster file. */
-export interface Kind {
+export interface ResourceHandler {
   /** Returns the current state under the cluster file's field names, or undefined if the resource does not exist. */
-  readonly read: (api: Api, declared: Declared) => Promise<JsonObject | undefined>;
+  readonly read: (api: Api, declared: DeclaredResource) => Promise<JsonObject | undefined>;
   /** Selects the declared fields to compare with the current state. Defaults to all fields. */
-  readonly compared?: (declared: Declared, now: JsonObject) => JsonObject;
-  readonly make: (api: Api, declared: Declared, now: JsonObject | undefined) => Promise<void>;
+  readonly comparableFields?: (declared: DeclaredResource, current: JsonObject) => JsonObject;
+  readonly write: (api: Api, declared: DeclaredResource, current: JsonObject | undefined) => Promise<void>;
 }
 
 /** Returns the data at an API path, or undefined if it does not exist. */
-export async function found(api: Api, path: string): Promise<JsonObject | undefined> {
+export async function readIfExists(api: Api, path: string): Promise<JsonObject | undefined> {
   try {
     return (await api.call('read', path)).data ?? {};
-  } catch (fault) {
-    if (!(fault instanceof Failure)) throw fault;
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
     // Vault returns 400 for a missing mount or SSH CA.
-    const isAbsent = fault.status === 400 && /^\* (No (secret|auth) engine|no default issuer) /m.test(fault.message);
-    if (fault.status === 404 || isAbsent) return undefined;
-    throw fault;
+    const isAbsent = error.status === 400 && /^\* (No (secret|auth) engine|no default issuer) /m.test(error.message);
+    if (error.status === 404 || isAbsent) return undefined;
+    throw error;
   }
 }

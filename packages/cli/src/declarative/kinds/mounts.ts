@@ -1,14 +1,14 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject } from '../../api.ts';
-import { Failure } from '../../failure.ts';
-import { spelled } from '../../output.ts';
-import type { Declared } from '../read-file.ts';
-import { found, type Kind } from './kind.ts';
+import { CliError } from '../../failure.ts';
+import { formatValue } from '../../output.ts';
+import type { DeclaredResource } from '../read-file.ts';
+import { readIfExists, type ResourceHandler } from './kind.ts';
 
 /** Enables and tunes secrets engines and auth methods. */
-export const mounts: Kind = {
-  read: async (api, { path }) => await found(api, path),
-  compared: ({ data }) => {
+export const mountHandler: ResourceHandler = {
+  read: async (api, { path }) => await readIfExists(api, path),
+  comparableFields: ({ data }) => {
     const { type, options, config, description } = data;
     return {
       ...(type === 'kv-v2' ? { type: 'kv', options: { version: '2' } } : { type }),
@@ -17,10 +17,10 @@ export const mounts: Kind = {
       ...(description === undefined ? {} : { description }),
     };
   },
-  make: async (api, declared, now) => {
+  write: async (api, declared, current) => {
     const { path, data } = declared;
-    if (now === undefined) return void (await api.call('write', path, data));
-    refuseOtherType(declared, now);
+    if (current === undefined) return void (await api.call('write', path, data));
+    requireSameType(declared, current);
     const { config, description } = data;
     await api.call('write', `${path}/tune`, {
       ...(isObject(config) ? config : {}),
@@ -30,20 +30,23 @@ export const mounts: Kind = {
 };
 
 /** Enables audit devices. Existing devices cannot be modified. */
-export const auditDevices: Kind = {
+export const auditDeviceHandler: ResourceHandler = {
   read: async (api, { path }) => {
     const device = (await api.call('read', 'sys/audit')).data?.[`${path.slice('sys/audit/'.length)}/`];
     return isObject(device) ? device : undefined;
   },
-  make: async (api, declared, now) => {
-    if (now !== undefined)
-      throw new Failure(2, `${declared.path} already exists with other settings, which can't be changed: disable it first`);
+  write: async (api, declared, current) => {
+    if (current !== undefined)
+      throw new CliError(
+        2,
+        `${declared.path} already exists with other settings, which can't be changed: disable it first`,
+      );
     await api.call('write', declared.path, declared.data);
   },
 };
 
-function refuseOtherType({ path, data }: Declared, now: JsonObject): void {
-  const wanted = data['type'] === 'kv-v2' ? 'kv' : data['type'];
-  if (spelled(now['type']) !== spelled(wanted))
-    throw new Failure(2, `${path} has another type, which can't be changed: unmount it first`);
+function requireSameType({ path, data }: DeclaredResource, current: JsonObject): void {
+  const desired = data['type'] === 'kv-v2' ? 'kv' : data['type'];
+  if (formatValue(current['type']) !== formatValue(desired))
+    throw new CliError(2, `${path} has another type, which can't be changed: unmount it first`);
 }

@@ -2,26 +2,29 @@ import type { AppliedAt } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { WritableState } from '@lockstep/contract/state';
 import { progressCodec, webhookCodec, type WebhookFact, webhookNamesCodec } from './facts.generated.ts';
-import { namesKey, progressKey, readNames, readProgress, webhookKey } from './records.ts';
+import { webhookNamesKey, progressKey, readWebhookNames, readWebhookProgress, webhookKey } from './records.ts';
 
 export function applyWebhook(state: WritableState, fact: WebhookFact, at: AppliedAt): undefined {
   switch (fact.type) {
     case 'webhookWritten': {
       assert(fact.webhook !== undefined, 'webhookWritten must include the webhook');
       const { name } = fact.webhook;
-      const names = readNames(state);
+      const names = readWebhookNames(state);
       const isNew = !names.includes(name);
       // A new webhook starts at this entry. A changed one keeps its position and retries at once.
       const change = isNew ? { index: at.index, restoredMs: fact.restoredMs } : { attempts: 0, retryAtMs: 0 };
-      state.put(progressKey(name), progressCodec.encode({ ...readProgress(state, name), ...change }));
+      state.put(progressKey(name), progressCodec.encode({ ...readWebhookProgress(state, name), ...change }));
       state.put(webhookKey(name), webhookCodec.encode(fact.webhook));
-      if (isNew) state.put(namesKey, webhookNamesCodec.encode({ names: [...names, name] }));
+      if (isNew) state.put(webhookNamesKey, webhookNamesCodec.encode({ names: [...names, name] }));
       return undefined;
     }
     case 'webhookDeleted':
       state.delete(webhookKey(fact.name));
       state.delete(progressKey(fact.name));
-      state.put(namesKey, webhookNamesCodec.encode({ names: readNames(state).filter((name) => name !== fact.name) }));
+      state.put(
+        webhookNamesKey,
+        webhookNamesCodec.encode({ names: readWebhookNames(state).filter((name) => name !== fact.name) }),
+      );
       return undefined;
     case 'webhookAdvanced':
       assert(fact.progress !== undefined, 'webhookAdvanced must include the progress');

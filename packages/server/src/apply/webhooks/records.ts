@@ -4,13 +4,13 @@ import { type Progress, progressCodec, type Webhook, webhookCodec, webhookNamesC
 type PointState = Pick<ReadableState, 'get'>;
 
 // These keys share a mount with those of event-history.ts.
-export const namesKey = 'webhooks';
+export const webhookNamesKey = 'webhooks';
 export const webhookKey = (name: string): string => `webhook/${name}`;
 /** Every fact about a webhook writes this key, so its version shows any change. */
 export const progressKey = (name: string): string => `progress/${name}`;
 
-export function readNames(state: PointState): readonly string[] {
-  return webhookNamesCodec.decode(state.get(namesKey) ?? emptyValue).names;
+export function readWebhookNames(state: PointState): readonly string[] {
+  return webhookNamesCodec.decode(state.get(webhookNamesKey) ?? emptyValue).names;
 }
 
 export function readWebhook(state: PointState, name: string): Webhook | undefined {
@@ -19,6 +19,6 @@ export function readWebhook(state: PointState, name: string): Webhook | undefine
 }
 
 /** Reads a webhook's delivery progress. All fields are zero if the webhook does not exist. */
-export function readProgress(state: PointState, name: string): Progress {
+export function readWebhookProgress(state: PointState, name: string): Progress {
   return progressCodec.decode(state.get(progressKey(name)) ?? emptyValue);
 }

@@ -17,7 +17,7 @@ import {
   reject,
   section,
 } from '../../config-reader.ts';
-import { prepareDevice, sinkKindNames } from './prepare-device.ts';
+import { prepareAuditDevice, sinkKindNames } from './prepare-device.ts';
 
 /** An audit device defined in this node's configuration. */
 export interface AuditDeviceConfig {
@@ -37,7 +37,7 @@ export interface AuditDeviceConfig {
 }
 
 /** Restrictions on the audit devices that can be enabled through `sys/audit`. */
-export interface AuditBounds {
+export interface AuditApiRestrictions {
   /** Dedicated directory for the log files of these devices. */
   readonly directory: string | undefined;
   /** Allowed destinations, each a `host:port` or a socket path. */
@@ -108,7 +108,7 @@ export function auditDevicesSchema(file: string): z.ZodType<readonly AuditDevice
 }
 
 /** Schema of `audit_by_api` in the configuration file `file`. */
-export function auditBoundsSchema(file: string): z.ZodType<AuditBounds> {
+export function auditBoundsSchema(file: string): z.ZodType<AuditApiRestrictions> {
   return section({
     directory: filePath(file).optional().describe('Directory in which file devices may write.'),
     addresses: list(nonEmptyString).default([]).describe('Allowed destinations: `host:port` or a socket path.'),
@@ -136,7 +136,7 @@ function readDevice(file: string, given: z.output<typeof deviceSchema>): AuditDe
     device = { ...device, path: path === 'stdout' ? path : resolve(dirname(file), path), rotation: rotate };
   } else if ((given.path ?? rotate) !== undefined) reject([], 'may have path and rotate only if its type is file');
   try {
-    prepareDevice(device);
+    prepareAuditDevice(device);
   } catch (error) {
     if (!(error instanceof LockstepError)) throw error;
     reject(['options'], `can't be used: ${error.message}`);
@@ -151,7 +151,7 @@ function readOptions(file: string, raw: object | undefined): Pick<AuditDeviceCon
   if (raw === undefined) return {};
   const options: { [key: string]: string } = {};
   const fromFiles: { [key: string]: string } = {};
-  const resolved = (value: unknown, at: string[]): unknown =>
+  const resolveFileReference = (value: unknown, at: string[]): unknown =>
     typeof value === 'string' && value.startsWith('file://')
       ? readReferencedFile(file, value.slice('file://'.length), at).trimEnd()
       : value;
@@ -159,16 +159,18 @@ function readOptions(file: string, raw: object | undefined): Pick<AuditDeviceCon
     const at = ['options', key];
     // Headers may be an object or, as in Vault, a JSON-encoded object.
     const members = isObject(value) ? value : undefined;
-    const taken =
+    const resolvedValue =
       members === undefined
-        ? resolved(value, at)
-        : Object.fromEntries(Object.entries(members).map(([member, one]) => [member, resolved(one, [...at, member])]));
-    options[key] = spelled(value);
-    if (spelled(taken) !== options[key]) fromFiles[key] = spelled(taken);
+        ? resolveFileReference(value, at)
+        : Object.fromEntries(
+            Object.entries(members).map(([member, one]) => [member, resolveFileReference(one, [...at, member])]),
+          );
+    options[key] = formatOption(value);
+    if (formatOption(resolvedValue) !== options[key]) fromFiles[key] = formatOption(resolvedValue);
   }
   return { options, ...(Object.keys(fromFiles).length === 0 ? {} : { fromFiles }) };
 }
 
-function spelled(value: unknown): string {
+function formatOption(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }

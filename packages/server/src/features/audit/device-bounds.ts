@@ -2,25 +2,28 @@ import { constants, open } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
 import type { SinkTarget } from '@lockstep/audit/sink-kind';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import type { AuditBounds } from './audit-config.ts';
-import type { PreparedDevice } from './prepare-device.ts';
+import type { AuditApiRestrictions } from './audit-config.ts';
+import type { PreparedAuditDevice } from './prepare-device.ts';
 
 /**
  * Throws `invalid-input` if this node's configuration does not allow the device. A token holder must not be able to
  * make a node write arbitrary files or send audit data to arbitrary hosts.
  */
-export async function requireWithinBounds(device: PreparedDevice, bounds: AuditBounds | undefined): Promise<void> {
-  if (bounds === undefined)
+export async function requireAllowedAuditDevice(
+  device: PreparedAuditDevice,
+  restrictions: AuditApiRestrictions | undefined,
+): Promise<void> {
+  if (restrictions === undefined)
     throw new LockstepError(
       'invalid-input',
       "cannot enable audit device via API: name it under audit in each node's configuration, or allow such devices there by audit_by_api",
     );
-  if (device.prefix !== '' && !bounds.allowsPrefix)
+  if (device.prefix !== '' && !restrictions.allowsPrefix)
     throw fieldError('prefix', "is not allowed by audit_by_api in this node's configuration");
-  await requireTarget(device.sink.target, bounds);
+  await requireAllowedTarget(device.sink.target, restrictions);
 }
 
-async function requireTarget(target: SinkTarget, { directory, addresses }: AuditBounds): Promise<void> {
+async function requireAllowedTarget(target: SinkTarget, { directory, addresses }: AuditApiRestrictions): Promise<void> {
   switch (target.kind) {
     case 'machine':
       return;
@@ -38,7 +41,7 @@ async function requireTarget(target: SinkTarget, { directory, addresses }: Audit
         throw fieldError(
           'file_path',
           directory === undefined
-            ? 'is not allowed: audit_by_api in this node\'s configuration names no directory'
+            ? "is not allowed: audit_by_api in this node's configuration names no directory"
             : `must be a file directly in ${directory}, with a name of letters, digits, dots, dashes and underscores`,
         );
       await requireAuditFile(path);
@@ -57,7 +60,7 @@ async function requireAuditFile(path: string): Promise<void> {
   if (file === undefined) return;
   try {
     if (!(await file.stat()).isFile()) throw fieldError('file_path', 'must name a regular file');
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(firstBytes), 0, firstBytes, 0);
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(probeBytes), 0, probeBytes, 0);
     if (bytesRead > 0 && !buffer.subarray(0, bytesRead).includes('{"time":"'))
       throw fieldError('file_path', 'must name a new file, or one that an audit device has written');
   } finally {
@@ -66,4 +69,4 @@ async function requireAuditFile(path: string): Promise<void> {
 }
 
 /** Bytes read to recognize an audit file: enough for a prefix and the start of a line. */
-const firstBytes = 128;
+const probeBytes = 128;

@@ -1,41 +1,54 @@
 // The Vault-compatible `sys/audit` routes, covering cluster-wide devices and those in this node's configuration.
-import { type Call, defineEngine, type Engine, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import {
+  type Call,
+  defineEngine,
+  type Engine,
+  type Route,
+  createRouteFactory,
+  expectUnchanged,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, mapField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type AuditFact, auditFacts, type DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
 import { devicesKey, readDevices } from '@lockstep/engine-system/audit/records';
-import { descriptionLengthMax, devicesMax } from '@lockstep/engine-system/limits';
+import { descriptionLengthMax, auditDevicesMax } from '@lockstep/engine-system/limits';
 import type { AuditDeviceConfig } from './audit-config.ts';
-import type { NodeDevices } from './node-devices.ts';
-import { queryRoute } from './query-route.ts';
-import { shownOptions } from './prepare-device.ts';
+import type { NodeAuditDevices } from './node-devices.ts';
+import { createAuditQueryRoute } from './query-route.ts';
+import { getListedDeviceOptions } from './prepare-device.ts';
 
-export interface DeviceRouteParts {
+export interface AuditRouteOptions {
   /** Devices defined in this node's configuration. */
   readonly configured: readonly AuditDeviceConfig[];
-  readonly devices: Pick<NodeDevices, 'try'>;
+  readonly devices: Pick<NodeAuditDevices, 'try'>;
   /** Returns the HMAC that replaces a value in the audit log. It is the same on all devices and nodes. */
-  readonly fingerprintOf: (text: string) => string;
+  readonly fingerprint: (text: string) => string;
   readonly newId: () => string;
 }
 
-const route = routesOf<AuditFact>();
+const route = createRouteFactory<AuditFact>();
 const path = textField({ description: 'Name of the device', required: true, max: 128 });
 
-export function deviceRoutes(of: DeviceRouteParts): Engine {
+export function createAuditDeviceRoutes(options: AuditRouteOptions): Engine {
   return defineEngine<AuditFact>({
     kind: 'audit',
     description: 'audit devices',
     facts: auditFacts,
-    routes: [listRoute(of), enableRoute(of), disableRoute(of), hashRoute(of), queryRoute(of)],
+    routes: [
+      listRoute(options),
+      enableRoute(options),
+      disableRoute(options),
+      hashRoute(options),
+      createAuditQueryRoute(options),
+    ],
     apply: () => {
       throw new Error('invariant broken: audit facts must be applied by the audit mount');
     },
   });
 }
 
-function listRoute({ configured }: DeviceRouteParts): Route<AuditFact> {
+function listRoute({ configured }: AuditRouteOptions): Route<AuditFact> {
   return route({
     operation: 'read',
     path: 'audit',
@@ -45,18 +58,24 @@ function listRoute({ configured }: DeviceRouteParts): Route<AuditFact> {
     handle: ({ state }) => {
       const own = configured.map((device) => {
         const { type, description = '' } = device;
-        return shown({ name: nameOf(device), type, description, options: shownOptions(device), isLocal: false });
+        return toListEntry({
+          name: getDeviceName(device),
+          type,
+          description,
+          options: getListedDeviceOptions(device),
+          isLocal: false,
+        });
       });
       const enabled = readDevices(state).map(({ name, kind, description, options, isLocal }) => {
         const byName = Object.fromEntries(options.map(({ key, value }) => [key, value]));
-        return shown({ name, type: kind, description, options: byName, isLocal });
+        return toListEntry({ name, type: kind, description, options: byName, isLocal });
       });
       return { reply: { data: Object.fromEntries([...own, ...enabled]) } };
     },
   });
 }
 
-function shown(device: {
+function toListEntry(device: {
   readonly name: string;
   readonly type: string;
   readonly description: string;
@@ -67,7 +86,7 @@ function shown(device: {
   return [`${name}/`, { type, description, options, local: isLocal, path: `${name}/` }];
 }
 
-function enableRoute(of: DeviceRouteParts): Route<AuditFact> {
+function enableRoute(params: AuditRouteOptions): Route<AuditFact> {
   return route({
     operation: 'write',
     path: 'audit/:path*',
@@ -76,42 +95,46 @@ function enableRoute(of: DeviceRouteParts): Route<AuditFact> {
     fields: {
       path,
       type: textField({ description: 'file, http, socket or syslog', required: true, max: 32 }),
-      description: textField({ description: 'Human-readable description of the device', default: '', max: descriptionLengthMax }),
+      description: textField({
+        description: 'Human-readable description of the device',
+        default: '',
+        max: descriptionLengthMax,
+      }),
       options: mapField({ description: 'Common and type-specific device options', default: {} }),
       local: booleanField({ description: 'Stored for compatibility; has no effect', default: false }),
     },
     handle: async (call, fields) => {
       const { path: name, type: kind, description, options, local: isLocal } = fields;
-      requireFreeName(call, of, name);
-      if (readDevices(call.state).length >= devicesMax)
-        throw new LockstepError('invalid-input', `at most ${devicesMax} audit devices can be enabled`);
+      requireFreeName(call, params, name);
+      if (readDevices(call.state).length >= auditDevicesMax)
+        throw new LockstepError('invalid-input', `at most ${auditDevicesMax} audit devices can be enabled`);
       const pairs = Object.entries(options).map(([key, value]) => ({ key, value }));
       const record: DeviceRecord = { name, kind, description, options: pairs, isLocal };
-      await of.devices.try(record, testMembers(of.newId()));
+      await params.devices.try(record, buildTestLineFields(params.newId()));
       return {
         facts: [{ type: 'deviceEnabled', ...record }],
-        expects: [unchanged(call.state, devicesKey)],
+        expects: [expectUnchanged(call.state, devicesKey)],
         reply: {},
       };
     },
   });
 }
 
-function requireFreeName({ state }: Call, { configured }: DeviceRouteParts, name: string): void {
+function requireFreeName({ state }: Call, { configured }: AuditRouteOptions, name: string): void {
   if (!/^[\w.-]+(?:\/[\w.-]+)*$/.test(name))
     throw new LockstepError('invalid-input', 'path must be letters, digits, dots, dashes and underscores');
-  const taken = [...configured.map(nameOf), ...readDevices(state).map((device) => device.name)];
+  const taken = [...configured.map(getDeviceName), ...readDevices(state).map((device) => device.name)];
   if (taken.some((other) => `${other}/`.startsWith(`${name}/`) || `${name}/`.startsWith(`${other}/`)))
     throw new LockstepError('invalid-input', 'path already in use');
 }
 
 /** Returns the JSON fields of the test line that OpenBao writes to a new device. */
-function testMembers(id: string): string {
+function buildTestLineFields(id: string): string {
   const request = { id, operation: 'update', namespace: { id: 'root' }, path: 'sys/audit/test' };
   return `"auth":{"token_type":"default"},"request":${JSON.stringify(request)}`;
 }
 
-function disableRoute({ configured }: DeviceRouteParts): Route<AuditFact> {
+function disableRoute({ configured }: AuditRouteOptions): Route<AuditFact> {
   return route({
     operation: 'delete',
     path: 'audit/:path*',
@@ -119,25 +142,25 @@ function disableRoute({ configured }: DeviceRouteParts): Route<AuditFact> {
     needsSudo: true,
     fields: { path },
     handle: ({ state }, { path: name }) => {
-      if (configured.some((device) => nameOf(device) === name))
+      if (configured.some((device) => getDeviceName(device) === name))
         throw new LockstepError('invalid-input', 'cannot disable configuration-managed audit device');
-      const isThere = readDevices(state).some((device) => device.name === name);
-      return { facts: isThere ? [{ type: 'deviceDisabled', name }] : [], reply: {} };
+      const exists = readDevices(state).some((device) => device.name === name);
+      return { facts: exists ? [{ type: 'deviceDisabled', name }] : [], reply: {} };
     },
   });
 }
 
-function hashRoute({ configured, fingerprintOf }: DeviceRouteParts): Route<AuditFact> {
+function hashRoute({ configured, fingerprint }: AuditRouteOptions): Route<AuditFact> {
   return route({
     operation: 'write',
     path: 'audit-hash/:path*',
     summary: 'Hash a token, accessor or value as it appears in the audit log',
     fields: { path, input: textField({ description: 'Value to hash', default: '', max: hashedLengthMax }) },
     handle: ({ state }, { path: name, input }) => {
-      const names = [...configured.map(nameOf), ...readDevices(state).map((device) => device.name)];
+      const names = [...configured.map(getDeviceName), ...readDevices(state).map((device) => device.name)];
       if (!names.includes(name)) throw new LockstepError('invalid-input', `unknown audit backend "${name}/"`);
       if (input === '') throw new LockstepError('invalid-input', 'the "input" parameter is empty');
-      return { reply: { data: { hash: fingerprintOf(input) } } };
+      return { reply: { data: { hash: fingerprint(input) } } };
     },
   });
 }
@@ -145,6 +168,6 @@ function hashRoute({ configured, fingerprintOf }: DeviceRouteParts): Route<Audit
 /** Maximum length of the input to hash, matching the longest value in a request. */
 const hashedLengthMax = 1024 * 1024;
 
-function nameOf({ name = 'file' }: AuditDeviceConfig): string {
+function getDeviceName({ name = 'file' }: AuditDeviceConfig): string {
   return name;
 }

@@ -3,14 +3,14 @@ import { auditFacts } from '@lockstep/engine-system/audit/facts.generated';
 import { expect, test } from 'vitest';
 import { decodeTransaction } from '../../apply/transaction.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
-import type { Recorded } from '../../apply/pending-writes.ts';
-import { HeadTeller } from './head-teller.ts';
+import type { WriteOutcome } from '../../apply/pending-writes.ts';
+import { AuditHeadPublisher } from './head-teller.ts';
 
 test('publishes each new head once, retries after an unknown outcome, and publishes nothing while idle', async () => {
   const head = { device: 'file', run: 'r', hash: 'h', timeMs: 1 };
   let sequence = 3;
-  const outcomes: Recorded['kind'][] = ['unknown', 'applied', 'applied'];
-  const told: number[] = [];
+  const outcomes: WriteOutcome['kind'][] = ['unknown', 'applied', 'applied'];
+  const published: number[] = [];
   let tick: (() => void) | undefined;
   const next = async (): Promise<void> => {
     const run = tick;
@@ -18,7 +18,7 @@ test('publishes each new head once, retries after an unknown outcome, and publis
     run?.();
     while (tick === undefined) await new Promise((resolve) => setImmediate(resolve));
   };
-  const teller = new HeadTeller({
+  const publisher = new AuditHeadPublisher({
     devices: { heads: () => [{ ...head, sequence }], sync: () => Promise.resolve() },
     host: {
       mounts: rootMounts,
@@ -28,8 +28,8 @@ test('publishes each new head once, retries after an unknown outcome, and publis
         const [record] = decodeTransaction(transaction).facts;
         expect(record?.mount).toBe(MountId('audit'));
         const fact = auditFacts.decode(record?.fact ?? new Uint8Array());
-        if (fact.type === 'chainHeadsReported') told.push(fact.heads[0]?.sequence ?? 0);
-        return Promise.resolve({ kind: outcomes.shift(), reason: '', results: [] } as Recorded);
+        if (fact.type === 'chainHeadsReported') published.push(fact.heads[0]?.sequence ?? 0);
+        return Promise.resolve({ kind: outcomes.shift(), reason: '', results: [] } as WriteOutcome);
       },
     },
     node: 1,
@@ -43,8 +43,8 @@ test('publishes each new head once, retries after an unknown outcome, and publis
     },
   });
   for (let n = 0; n < 4; n++) await next();
-  expect(told).toEqual([3, 3]);
+  expect(published).toEqual([3, 3]);
   sequence = 5;
-  await teller.close();
-  expect(told).toEqual([3, 3, 5]);
+  await publisher.close();
+  expect(published).toEqual([3, 3, 5]);
 });

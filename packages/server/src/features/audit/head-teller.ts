@@ -1,11 +1,11 @@
 import { auditFacts, type ChainHead } from '@lockstep/engine-system/audit/facts.generated';
 import { encodeTransaction } from '../../apply/transaction.ts';
-import { auditHeadsMs, requestDeadlineMs } from '../../limits.ts';
+import { auditHeadIntervalMs, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import type { NodeDevices } from './node-devices.ts';
+import type { NodeAuditDevices } from './node-devices.ts';
 
-export interface HeadTellerParts {
-  readonly devices: Pick<NodeDevices, 'heads' | 'sync'>;
+export interface AuditHeadPublisherOptions {
+  readonly devices: Pick<NodeAuditDevices, 'heads' | 'sync'>;
   readonly host: Pick<Host, 'record' | 'mounts' | 'factVersion' | 'restoredIndex'>;
   /** This node's id. */
   readonly node: number;
@@ -19,61 +19,61 @@ export interface HeadTellerParts {
  * Records the hash chain head of each of this node's audit devices in the Raft log, so that `lockstep audit verify`
  * detects truncated or rewritten files. Records nothing while there are no new lines.
  */
-export class HeadTeller {
-  readonly #parts: HeadTellerParts;
+export class AuditHeadPublisher {
+  readonly #options: AuditHeadPublisherOptions;
   /** Last published sequence number, by run id. */
-  #told = new Map<string, number>();
+  #published = new Map<string, number>();
   #stopTimer: () => void = () => undefined;
-  #underWay: Promise<void> | undefined;
+  #inFlight: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(parts: HeadTellerParts) {
-    this.#parts = parts;
-    this.#wait();
+  constructor(options: AuditHeadPublisherOptions) {
+    this.#options = options;
+    this.#schedule();
   }
 
   /** Stops the timer and publishes the final heads, if possible. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopTimer();
-    await this.#underWay;
-    await this.#tellSafely();
+    await this.#inFlight;
+    await this.#tryPublish();
   }
 
-  #wait(): void {
+  #schedule(): void {
     if (this.#isClosed) return;
-    this.#stopTimer = this.#parts.setTimer(auditHeadsMs, () => {
-      this.#underWay = this.#tellSafely().finally(() => this.#wait());
+    this.#stopTimer = this.#options.setTimer(auditHeadIntervalMs, () => {
+      this.#inFlight = this.#tryPublish().finally(() => this.#schedule());
     });
   }
 
-  async #tellSafely(): Promise<void> {
+  async #tryPublish(): Promise<void> {
     try {
-      if (this.#parts.isReady()) await this.#tell();
+      if (this.#options.isReady()) await this.#publish();
     } catch (error) {
       // The next interval retries.
-      this.#parts.onFault(error);
+      this.#options.onFault(error);
     }
   }
 
-  async #tell(): Promise<void> {
-    const { devices, host, node } = this.#parts;
-    const heads = devices.heads().filter(({ run, sequence }) => sequence > (this.#told.get(run) ?? 0));
+  async #publish(): Promise<void> {
+    const { devices, host, node } = this.#options;
+    const heads = devices.heads().filter(({ run, sequence }) => sequence > (this.#published.get(run) ?? 0));
     if (heads.length === 0) return;
     // Sync first, so that a published head never refers to a line lost in a power failure.
     await devices.sync();
-    const told = heads.map(({ device, run, sequence, hash, timeMs }): ChainHead => {
+    const chainHeads = heads.map(({ device, run, sequence, hash, timeMs }): ChainHead => {
       return { device, run, sequence, hash, timeMs };
     });
     const { factVersion, restoredIndex } = host;
-    const fact = auditFacts.encode({ type: 'chainHeadsReported', node, heads: told });
+    const fact = auditFacts.encode({ type: 'chainHeadsReported', node, heads: chainHeads });
     const facts = [{ mount: host.mounts.audit, factVersion, fact }];
     const transaction = encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex });
-    const asked = { allowedWhenDiskFull: false };
-    const { kind } = await host.record(transaction, performance.now() + requestDeadlineMs, asked);
+    const recordOptions = { allowedWhenDiskFull: false };
+    const { kind } = await host.record(transaction, performance.now() + requestDeadlineMs, recordOptions);
     if (kind !== 'applied') return;
     const open = new Set(devices.heads().map(({ run }) => run));
-    this.#told = new Map([...this.#told, ...heads.map(({ run, sequence }) => [run, sequence] as const)]);
-    for (const run of this.#told.keys()) if (!open.has(run)) this.#told.delete(run);
+    this.#published = new Map([...this.#published, ...heads.map(({ run, sequence }) => [run, sequence] as const)]);
+    for (const run of this.#published.keys()) if (!open.has(run)) this.#published.delete(run);
   }
 }

@@ -2,8 +2,8 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { openLog } from '../../telemetry/log.ts';
-import { configOf, openNodeDevices } from './node-devices.ts';
+import { createLogger } from '../../telemetry/log.ts';
+import { toAuditDeviceConfig, openNodeAuditDevices } from './node-devices.ts';
 
 test('does not reuse a probed device when its name is enabled with other options', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'lockstep-audit-'));
@@ -15,12 +15,12 @@ test('does not reuse a probed device when its name is enabled with other options
     options: [{ key: 'file_path', value: join(directory, file) }],
     isLocal: false,
   });
-  const configured = configOf({ ...recordOf('configured.log'), name: 'configured' }, undefined);
+  const configured = toAuditDeviceConfig({ ...recordOf('configured.log'), name: 'configured' }, undefined);
   const enabled = [recordOf('enabled.log')];
-  const devices = await openNodeDevices([configured], {
+  const devices = await openNodeAuditDevices([configured], {
     bounds: { directory, addresses: [], allowsPrefix: false, rotation: undefined },
     enabled: () => enabled,
-    log: openLog({ node: 'test', wallMs: () => 0, write: () => undefined }),
+    log: createLogger({ node: 'test', wallMs: () => 0, write: () => undefined }),
     wallMs: () => 0,
   });
   await devices.try(recordOf('probed.log'), '"id":"probe"');

@@ -1,4 +1,4 @@
-import { type LineForm, readDeviceOptions } from '@lockstep/audit/line-form';
+import { type AuditLineFormat, parseDeviceOptions } from '@lockstep/audit/line-form';
 import type { PreparedSink, SinkKind } from '@lockstep/audit/sink-kind';
 import * as sinks from '@lockstep/audit/sinks';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -9,24 +9,24 @@ const kinds: ReadonlyMap<string, SinkKind> = new Map(Object.values(sinks).map((s
 export const sinkKindNames: readonly string[] = [...kinds.keys()].sort();
 
 /** An audit device with validated options, ready to be opened. */
-export interface PreparedDevice {
+export interface PreparedAuditDevice {
   readonly sink: PreparedSink;
-  readonly form: LineForm;
+  readonly form: AuditLineFormat;
   readonly prefix: string;
   readonly skipsTest: boolean;
 }
 
 /** Validates a device's options. Throws `invalid-input` naming the option and the violated rule. */
-export function prepareDevice(device: AuditDeviceConfig): PreparedDevice {
+export function prepareAuditDevice(device: AuditDeviceConfig): PreparedAuditDevice {
   const kind = kinds.get(device.type);
   // The message matches OpenBao's.
   if (kind === undefined) throw new LockstepError('invalid-input', `unknown backend type: "${device.type}"`);
   const file = device.path === undefined ? {} : { file_path: device.path };
-  const { own, ...common } = readDeviceOptions({ ...device.options, ...device.fromFiles, ...file });
+  const { own, ...common } = parseDeviceOptions({ ...device.options, ...device.fromFiles, ...file });
   return { ...common, sink: kind.prepare(own) };
 }
 
 /** Returns a device's options as `sys/audit` lists them. */
-export function shownOptions({ options = {}, path }: AuditDeviceConfig): { readonly [name: string]: string } {
+export function getListedDeviceOptions({ options = {}, path }: AuditDeviceConfig): { readonly [name: string]: string } {
   return path === undefined ? options : { ...options, file_path: path };
 }

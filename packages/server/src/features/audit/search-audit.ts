@@ -1,24 +1,24 @@
-import { type ActionsPage, newestActions, type PageQuery } from '@lockstep/audit/newest-actions';
+import { type AuditActionsPage, listNewestActions, type AuditPageQuery } from '@lockstep/audit/newest-actions';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { auditSearchMs } from '../../limits.ts';
 
 export interface AuditSearch {
   readonly path: string;
-  readonly query: Omit<PageQuery, 'signal'>;
+  readonly query: Omit<AuditPageQuery, 'signal'>;
 }
 
 /**
  * Result of an audit search. Errors are returned as data, because only the message of a thrown error crosses threads.
  */
-export type SearchAnswer =
-  | { readonly kind: 'page'; readonly page: ActionsPage }
+export type AuditSearchResult =
+  | { readonly kind: 'page'; readonly page: AuditActionsPage }
   | { readonly kind: 'refused'; readonly code: ErrorCode; readonly message: string };
 
 /** Returns one page of matching requests. Runs in a worker thread because it reads many lines. */
-export async function searchAudit({ path, query }: AuditSearch): Promise<SearchAnswer> {
+export async function searchAudit({ path, query }: AuditSearch): Promise<AuditSearchResult> {
   const signal = AbortSignal.timeout(auditSearchMs);
   try {
-    return { kind: 'page', page: await newestActions(path, { ...query, signal }) };
+    return { kind: 'page', page: await listNewestActions(path, { ...query, signal }) };
   } catch (error) {
     if (error instanceof LockstepError) return { kind: 'refused', code: error.code, message: error.message };
     if (!signal.aborted) throw error;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { auditSearchesMax } from '../../limits.ts';
-import { SearchTurns } from './search-turns.ts';
+import { AuditSearchQueue } from './search-turns.ts';
 
 test('runs searches in order, continues after a failure, and rejects when the queue is full', async () => {
-  const turns = new SearchTurns();
+  const queue = new AuditSearchQueue();
   const log: string[] = [];
   const search = async (name: number): Promise<number> => {
     log.push(`${name} begins`);
@@ -12,10 +12,10 @@ test('runs searches in order, continues after a failure, and rejects when the qu
     if (name === 0) throw new Error('unreadable');
     return name;
   };
-  const asked = Array.from({ length: auditSearchesMax }, (_, name) => turns.take(() => search(name)));
-  await expect(turns.take(() => search(99))).rejects.toMatchObject({ code: 'rate-limited' });
-  const settled = await Promise.allSettled(asked);
+  const searches = Array.from({ length: auditSearchesMax }, (_, name) => queue.run(() => search(name)));
+  await expect(queue.run(() => search(99))).rejects.toMatchObject({ code: 'rate-limited' });
+  const settled = await Promise.allSettled(searches);
   expect(settled.map(({ status }) => status)).toEqual(['rejected', ...settled.slice(1).map(() => 'fulfilled')]);
   expect(log).toEqual(settled.flatMap((_, name) => [`${name} begins`, `${name} ends`]));
-  await expect(turns.take(() => search(5))).resolves.toBe(5);
+  await expect(queue.run(() => search(5))).resolves.toBe(5);
 });

@@ -2,22 +2,19 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { auditSearchesMax } from '../../limits.ts';
 
 /** Runs one audit search at a time, because password hashing shares the same few worker threads. */
-export class SearchTurns {
+export class AuditSearchQueue {
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
 
   /** Runs `work` after all earlier searches. Throws `rate-limited` if the queue is full. */
-  async take<T>(work: () => Promise<T>): Promise<T> {
+  async run<T>(work: () => Promise<T>): Promise<T> {
     if (this.#waiting >= auditSearchesMax)
-      throw new LockstepError(
-        'rate-limited',
-        `${auditSearchesMax} audit searches are in progress: try again shortly`,
-      );
+      throw new LockstepError('rate-limited', `${auditSearchesMax} audit searches are in progress: try again shortly`);
     this.#waiting++;
-    const mine = this.#last.then(work);
-    this.#last = mine.catch(() => undefined);
+    const result = this.#last.then(work);
+    this.#last = result.catch(() => undefined);
     try {
-      return await mine;
+      return await result;
     } finally {
       this.#waiting--;
     }

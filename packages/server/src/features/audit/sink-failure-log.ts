@@ -1,29 +1,29 @@
 import { sinkFailureLogMs } from '../../limits.ts';
-import { faultFields, type Log } from '../../telemetry/log.ts';
+import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 
 /** Logs audit device failures: the first one immediately, and later ones as a periodic count. */
 export class SinkFailureLog {
-  readonly #log: Log;
+  readonly #log: Logger;
   readonly #nowMs: () => number;
-  readonly #told = new Map<string, { readonly atMs: number; failuresSince: number }>();
+  readonly #lastLogged = new Map<string, { readonly atMs: number; failuresSince: number }>();
 
-  constructor(log: Log, nowMs: () => number) {
+  constructor(log: Logger, nowMs: () => number) {
     this.#log = log;
     this.#nowMs = nowMs;
   }
 
-  note(device: string, error: unknown): void {
-    const told = this.#told.get(device);
+  report(device: string, error: unknown): void {
+    const last = this.#lastLogged.get(device);
     const nowMs = this.#nowMs();
-    if (told !== undefined && nowMs - told.atMs < sinkFailureLogMs) {
-      told.failuresSince += 1;
+    if (last !== undefined && nowMs - last.atMs < sinkFailureLogMs) {
+      last.failuresSince += 1;
       return;
     }
-    this.#told.set(device, { atMs: nowMs, failuresSince: 0 });
+    this.#lastLogged.set(device, { atMs: nowMs, failuresSince: 0 });
     this.#log.error('audit-sink-failed', {
       sink: device,
-      lines: (told?.failuresSince ?? 0) + 1,
-      ...faultFields(error),
+      lines: (last?.failuresSince ?? 0) + 1,
+      ...toErrorLogFields(error),
     });
   }
 }

@@ -1,57 +1,57 @@
 import type { Engine } from '@lockstep/contract/engine';
 import { MountId } from '@lockstep/contract/ids';
-import { childPrefix, endedPrefix, loginPrefix } from '@lockstep/auth/token/keys';
+import { childPrefix, pendingCleanupPrefix, loginPrefix } from '@lockstep/auth/token/keys';
 import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
-import { leftPrefix } from '@lockstep/engine-system/keys';
+import { detachedMountPrefix } from '@lockstep/engine-system/keys';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { type MountRecord, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
-import { countLeases, leaseIds, leasesOfToken, readLease } from '@lockstep/engine-system/leases/read-leases';
-import { type FoundMount, leftMountOf, mountOf, readMountTable } from '@lockstep/engine-system/mount-table';
+import { countLeases, listLeaseIds, listTokenLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
+import { type MountEntry, findDetachedMount, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import * as engines from '../../engines.ts';
-import { endedTokensMax, leftMountStaysMs, sweepKeysMax } from '../../limits.ts';
+import { endedTokensMax, unmountGraceMs, sweepKeysMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
 import type { FactRecord } from '../../apply/transaction.ts';
 
-export interface Swept {
+export interface SweepBatch {
   readonly facts: readonly FactRecord[];
   readonly keys: number;
 }
 
 /** Builds the facts that revoke the children and leases of expired or revoked tokens, and delete their cubbyholes. */
-export async function dependentsOfEnded(host: Host): Promise<Swept> {
+export async function sweepTokenDependents(host: Host): Promise<SweepBatch> {
   const state = host.state(host.mounts.token);
-  const ended = await state.keys({ prefix: endedPrefix, limit: endedTokensMax });
+  const ended = await state.keys({ prefix: pendingCleanupPrefix, limit: endedTokensMax });
   const revoked: string[] = [];
   const leases: string[] = [];
-  const kept: string[] = [];
-  const gone: string[] = [];
+  const cubbyholeKeys: string[] = [];
+  const finished: string[] = [];
   for (const key of ended) {
-    const room = sweepKeysMax - revoked.length - leases.length - kept.length;
-    if (room <= 0) break;
-    const id = key.slice(endedPrefix.length);
-    const livesOn = (state.get(key)?.length ?? 0) > 0;
-    const children = livesOn ? [] : await state.keys({ prefix: childPrefix(id), limit: room });
-    const held = await leasesOfToken(host.state(host.mounts.lease), id, room);
+    const remaining = sweepKeysMax - revoked.length - leases.length - cubbyholeKeys.length;
+    if (remaining <= 0) break;
+    const id = key.slice(pendingCleanupPrefix.length);
+    const keepsChildren = (state.get(key)?.length ?? 0) > 0;
+    const children = keepsChildren ? [] : await state.keys({ prefix: childPrefix(id), limit: remaining });
+    const held = await listTokenLeaseIds(host.state(host.mounts.lease), id, remaining);
     revoked.push(...children.map((child) => child.slice(childPrefix(id).length)));
     leases.push(...held);
-    const values = await host.state(host.mounts.cubbyhole).keys({ prefix: cubbyholePrefix(id), limit: room });
-    kept.push(...values);
-    if (children.length + held.length + values.length === 0) gone.push(id);
+    const values = await host.state(host.mounts.cubbyhole).keys({ prefix: cubbyholePrefix(id), limit: remaining });
+    cubbyholeKeys.push(...values);
+    if (children.length + held.length + values.length === 0) finished.push(id);
   }
   const tokens = [
     ...revoked.map((id) => tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false })),
-    ...(gone.length === 0 ? [] : [tokenFacts.encode({ type: 'dependentsCleanedUp', ids: gone })]),
+    ...(finished.length === 0 ? [] : [tokenFacts.encode({ type: 'dependentsCleanedUp', ids: finished })]),
   ];
   return {
     facts: [
       ...tokens.map((fact) => ({ mount: host.mounts.token, factVersion: host.factVersion, fact })),
-      ...ending(host, leases),
-      ...cleared(host, kept),
+      ...buildLeaseEndFacts(host, leases),
+      ...buildCubbyholeClearFacts(host, cubbyholeKeys),
     ],
-    keys: revoked.length + leases.length + kept.length + gone.length,
+    keys: revoked.length + leases.length + cubbyholeKeys.length + finished.length,
   };
 }
 
@@ -61,42 +61,42 @@ export async function dependentsOfEnded(host: Host): Promise<Swept> {
  *
  * @param cursors - Lease scan position by mount id. Updated in place.
  */
-export async function closingMounts(host: Host, walked: Map<string, string>): Promise<Swept> {
+export async function sweepClosingMounts(host: Host, cursors: Map<string, string>): Promise<SweepBatch> {
   const closing = readMountTable(host.state(host.mounts.system)).all.filter((mount) => mount.isClosing);
   const facts: FactRecord[] = [];
   let keys = 0;
   // A mount whose leases cannot be revoked must not block the others.
   for (const mount of closing) {
-    const step = await closingMount(host, mount, walked.get(mount.id) ?? '');
+    const step = await sweepClosingMount(host, mount, cursors.get(mount.id) ?? '');
     facts.push(...step.facts);
     keys += step.keys;
-    if (step.next === '') walked.delete(mount.id);
-    else walked.set(mount.id, step.next);
+    if (step.next === '') cursors.delete(mount.id);
+    else cursors.set(mount.id, step.next);
     if (keys >= sweepKeysMax) break;
   }
   return { facts, keys };
 }
 
 /** Builds the next cleanup batch for a mount that is being disabled. Pass the previous batch's `next` as `after`. */
-export async function closingMount(
+export async function sweepClosingMount(
   host: Host,
   closing: Pick<MountRecord, 'id' | 'path'>,
   after: string,
-): Promise<Swept & { readonly next: string }> {
+): Promise<SweepBatch & { readonly next: string }> {
   const prefix = loginPrefix(closing.id);
   const logins = await host.state(host.mounts.token).keys({ prefix, limit: sweepKeysMax });
   const leases = host.state(host.mounts.lease);
   const count = countLeases(leases, closing.id);
   const { factVersion } = host;
   if (logins.length === 0 && count === 0) {
-    const mount = mountOf(host.state(host.mounts.system), closing.id);
+    const mount = findMountById(host.state(host.mounts.system), closing.id);
     // Another node has already removed the mount.
     if (mount === undefined) return { facts: [], keys: 0, next: '' };
-    const fact: SystemFact = { type: changesOthers(mount) ? 'mountDetached' : 'mountDisabled', id: closing.id };
+    const fact: SystemFact = { type: hasExternalEffects(mount) ? 'mountDetached' : 'mountDisabled', id: closing.id };
     return { facts: [{ mount: host.mounts.system, factVersion, fact: systemFacts.encode(fact) }], keys: 1, next: '' };
   }
-  const ids = count === 0 ? [] : await leaseIds(leases, { prefix: closing.path, after, limit: sweepKeysMax });
-  const own = ids.filter((id) => {
+  const ids = count === 0 ? [] : await listLeaseIds(leases, { prefix: closing.path, after, limit: sweepKeysMax });
+  const activeIds = ids.filter((id) => {
     const lease = readLease(leases, id);
     return lease?.mount === closing.id && !lease.isRevoking;
   });
@@ -104,13 +104,16 @@ export async function closingMount(
     tokenFacts.encode({ type: 'tokenRevoked', id: key.slice(prefix.length), orphansChildren: false }),
   );
   return {
-    facts: [...revoked.map((fact) => ({ mount: host.mounts.token, factVersion, fact })), ...ending(host, own)],
-    keys: logins.length + own.length,
+    facts: [
+      ...revoked.map((fact) => ({ mount: host.mounts.token, factVersion, fact })),
+      ...buildLeaseEndFacts(host, activeIds),
+    ],
+    keys: logins.length + activeIds.length,
     next: ids.length === sweepKeysMax ? (ids.at(-1) ?? '') : '',
   };
 }
 
-function changesOthers(mount: FoundMount): boolean {
+function hasExternalEffects(mount: MountEntry): boolean {
   const registered: readonly Engine[] = Object.values(engines);
   return registered.some(
     (engine) => engine.class === mount.class && engine.kind === mount.kind && engine.isSelfContained !== true,
@@ -118,30 +121,30 @@ function changesOthers(mount: FoundMount): boolean {
 }
 
 /** Builds the facts that remove unmounted mounts whose grace period has passed and that have no leases. */
-export async function leftMounts(host: Host, now: number): Promise<Swept> {
+export async function sweepRetiredMounts(host: Host, now: number): Promise<SweepBatch> {
   const system = host.state(host.mounts.system);
-  const keys = await system.keys({ prefix: leftPrefix, limit: sweepKeysMax });
-  const over = keys
-    .map((key) => key.slice(leftPrefix.length))
-    .filter((id) => now >= (leftMountOf(system, id)?.leftMs ?? 0) + leftMountStaysMs)
+  const keys = await system.keys({ prefix: detachedMountPrefix, limit: sweepKeysMax });
+  const expired = keys
+    .map((key) => key.slice(detachedMountPrefix.length))
+    .filter((id) => now >= (findDetachedMount(system, id)?.leftMs ?? 0) + unmountGraceMs)
     .filter((id) => countLeases(host.state(host.mounts.lease), MountId(id)) === 0);
   const { factVersion } = host;
   return {
-    facts: over.map((id) => {
+    facts: expired.map((id) => {
       const fact = systemFacts.encode({ type: 'mountDisabled', id });
       return { mount: host.mounts.system, factVersion, fact };
     }),
-    keys: over.length,
+    keys: expired.length,
   };
 }
 
-function cleared(host: Host, keys: readonly string[]): readonly FactRecord[] {
+function buildCubbyholeClearFacts(host: Host, keys: readonly string[]): readonly FactRecord[] {
   if (keys.length === 0) return [];
   const fact = cubbyholeFacts.encode({ type: 'cubbyholesCleared', keys });
   return [{ mount: host.mounts.cubbyhole, factVersion: host.factVersion, fact }];
 }
 
-export function ending(host: Host, ids: readonly string[]): readonly FactRecord[] {
+export function buildLeaseEndFacts(host: Host, ids: readonly string[]): readonly FactRecord[] {
   if (ids.length === 0) return [];
   const fact = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids });
   return [{ mount: host.mounts.lease, factVersion: host.factVersion, fact }];

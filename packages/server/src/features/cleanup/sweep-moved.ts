@@ -1,15 +1,15 @@
 import { loginPrefix } from '@lockstep/auth/token/keys';
-import { tokenAt } from '@lockstep/auth/token/lookup';
+import { readTokenRecord } from '@lockstep/auth/token/lookup';
 import { type MountRecord, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
-import { leaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
+import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { sweepKeysMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { ending, type Swept } from './sweep-dependents.ts';
+import { buildLeaseEndFacts, type SweepBatch } from './sweep-dependents.ts';
 
-type Step = Swept & { readonly next: string };
+type Step = SweepBatch & { readonly next: string };
 
 /**
  * Builds the next batch of revocations for tokens, then leases, issued under a moved mount's old path. The last batch
@@ -17,22 +17,22 @@ type Step = Swept & { readonly next: string };
  *
  * @param after - Scan position: a key of the login index or of the lease index.
  */
-export async function movedMount(host: Host, after: string): Promise<Step> {
+export async function sweepMovedMount(host: Host, after: string): Promise<Step> {
   const moved = readMountTable(host.state(host.mounts.system)).all.find((mount) => mount.isMoving);
   if (moved === undefined) return { facts: [], keys: 0, next: '' };
   return after.startsWith(leasePrefix)
-    ? await formerLeases(host, moved, after)
-    : await formerLogins(host, moved, after);
+    ? await sweepOldPathLeases(host, moved, after)
+    : await sweepOldPathTokens(host, moved, after);
 }
 
-async function formerLogins(host: Host, moved: MountRecord, after: string): Promise<Step> {
+async function sweepOldPathTokens(host: Host, moved: MountRecord, after: string): Promise<Step> {
   const tokens = host.state(host.mounts.token);
   const prefix = loginPrefix(moved.id);
   const from = after.startsWith(prefix) ? `${after}\0` : prefix;
   const keys = await tokens.keys({ prefix, from, limit: sweepKeysMax });
   const ids = keys
     .map((key) => key.slice(prefix.length))
-    .filter((id) => tokenAt(tokens, id)?.path.startsWith(moved.movedFrom) === true);
+    .filter((id) => readTokenRecord(tokens, id)?.path.startsWith(moved.movedFrom) === true);
   const { factVersion } = host;
   return {
     facts: ids.map((id) => ({
@@ -45,11 +45,11 @@ async function formerLogins(host: Host, moved: MountRecord, after: string): Prom
   };
 }
 
-async function formerLeases(host: Host, moved: MountRecord, after: string): Promise<Step> {
+async function sweepOldPathLeases(host: Host, moved: MountRecord, after: string): Promise<Step> {
   const leases = host.state(host.mounts.lease);
-  const walked = after.slice(leasePrefix.length);
-  const ids = await leaseIds(leases, { prefix: moved.movedFrom, after: walked, limit: sweepKeysMax });
-  const own = ids.filter((id) => {
+  const cursor = after.slice(leasePrefix.length);
+  const ids = await listLeaseIds(leases, { prefix: moved.movedFrom, after: cursor, limit: sweepKeysMax });
+  const activeIds = ids.filter((id) => {
     const lease = readLease(leases, id);
     return lease?.mount === moved.id && !lease.isRevoking;
   });
@@ -57,7 +57,7 @@ async function formerLeases(host: Host, moved: MountRecord, after: string): Prom
   const settled: SystemFact = { type: 'remountCompleted', id: moved.id };
   const done = { mount: host.mounts.system, factVersion: host.factVersion, fact: systemFacts.encode(settled) };
   return {
-    facts: [...ending(host, own), ...(isLast ? [done] : [])],
+    facts: [...buildLeaseEndFacts(host, activeIds), ...(isLast ? [done] : [])],
     keys: ids.length + 1,
     next: isLast ? '' : leasePrefix + (ids.at(-1) ?? ''),
   };

@@ -1,20 +1,20 @@
-import { deadTokens, type EndedTokens, expiredTokens } from '@lockstep/auth/token/ended-tokens';
+import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '@lockstep/auth/token/ended-tokens';
 import { MountId } from '@lockstep/contract/ids';
-import { disabledPrefix } from '@lockstep/engine-system/keys';
+import { disabledMountPrefix } from '@lockstep/engine-system/keys';
 import type { Host } from '../../request/host.ts';
 import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
-import { overdueOutcomes } from '../../apply/idempotency.ts';
-import { disabledMountsMax, sweepKeysMax, sweepWalkMax } from '../../limits.ts';
+import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
+import { disabledMountsMax, sweepKeysMax, sweepTokenScanMax } from '../../limits.ts';
 import { hostMount } from '@lockstep/storage/mounts';
-import { movedMount } from './sweep-moved.ts';
-import { closingMounts, dependentsOfEnded, leftMounts } from './sweep-dependents.ts';
-import { versionLed } from '../../apply/version-led.ts';
-import { encodeTransaction, type FactRecord, type HostExpect } from '../../apply/transaction.ts';
+import { sweepMovedMount } from './sweep-moved.ts';
+import { sweepClosingMounts, sweepTokenDependents, sweepRetiredMounts } from './sweep-dependents.ts';
+import { buildLeaderVersionFacts } from '../../apply/version-led.ts';
+import { encodeTransaction, type FactRecord, type HostExpectation } from '../../apply/transaction.ts';
 
 /** Deletions that fit in one transaction. */
-interface Sweeping {
+interface ConditionalBatch {
   readonly facts: readonly FactRecord[];
-  readonly expects: readonly HostExpect[];
+  readonly expects: readonly HostExpectation[];
   readonly keys: number;
 }
 
@@ -24,7 +24,7 @@ export interface SweepCursor {
   /** Position in the token expiry index. Avoids a slow scan over keys that are already deleted. */
   expired: string;
   /** Position in the scan of all tokens. */
-  walked: string;
+  allTokens: string;
   /** Lease scan position of each mount being disabled, by mount id. */
   closing: Map<string, string>;
   /** Position in the scan of a moved mount's old tokens and leases. */
@@ -32,7 +32,7 @@ export interface SweepCursor {
 }
 
 export function newSweepCursor(): SweepCursor {
-  return { restoredIndex: 0, expired: '', walked: '', closing: new Map(), moved: '' };
+  return { restoredIndex: 0, expired: '', allTokens: '', closing: new Map(), moved: '' };
 }
 
 /**
@@ -43,7 +43,7 @@ export function newSweepCursor(): SweepCursor {
  * @returns The number of keys swept, and whether more remain.
  * @throws {LockstepError} If no leader is available.
  */
-export async function sweep(
+export async function sweepExpiredRecords(
   host: Host,
   deadline: number,
   cursor: SweepCursor = newSweepCursor(),
@@ -53,30 +53,35 @@ export async function sweep(
   const rollbackMs = host.rollback.timeMs;
   if (cursor.restoredIndex !== restoredIndex) Object.assign(cursor, newSweepCursor(), { restoredIndex });
   const state = host.state(host.mounts.token);
-  const expired = await expiredTokens(state, { nowMs: now, from: cursor.expired, limit: sweepKeysMax });
-  const dead = await deadTokens(state, { nowMs: now, from: cursor.walked, limit: sweepWalkMax, rollbackMs });
-  const closing = await closingMounts(host, cursor.closing);
-  const moved = await movedMount(host, cursor.moved);
-  const found = [
-    { ...(await outcomes(host, now)), passed: () => undefined },
-    { ...tokens(host, expired), passed: () => (cursor.expired = expired.next) },
-    { ...tokens(host, dead), passed: () => undefined },
-    { ...(await dependentsOfEnded(host)), expects: [], passed: () => undefined },
+  const expired = await findExpiredTokens(state, { nowMs: now, from: cursor.expired, limit: sweepKeysMax });
+  const dead = await findInvalidatedTokens(state, {
+    nowMs: now,
+    from: cursor.allTokens,
+    limit: sweepTokenScanMax,
+    rollbackMs,
+  });
+  const closing = await sweepClosingMounts(host, cursor.closing);
+  const moved = await sweepMovedMount(host, cursor.moved);
+  const batches = [
+    { ...(await sweepIdempotencyRecords(host, now)), passed: () => undefined },
+    { ...toTokenBatch(host, expired), passed: () => (cursor.expired = expired.next) },
+    { ...toTokenBatch(host, dead), passed: () => undefined },
+    { ...(await sweepTokenDependents(host)), expects: [], passed: () => undefined },
     { ...closing, expects: [], passed: () => undefined },
     { ...moved, expects: [], passed: () => (cursor.moved = moved.next) },
-    { ...(await leftMounts(host, now)), expects: [], passed: () => undefined },
-    { ...(await disabledMount(host)), passed: () => undefined },
+    { ...(await sweepRetiredMounts(host, now)), expects: [], passed: () => undefined },
+    { ...(await sweepDisabledMount(host)), passed: () => undefined },
     {
-      facts: versionLed(host.state(host.mounts.system), host.factVersion),
+      facts: buildLeaderVersionFacts(host.state(host.mounts.system), host.factVersion),
       expects: [],
       keys: 0,
       passed: () => undefined,
     },
   ];
   // Tokens missed in this scan are found by the next one.
-  cursor.walked = dead.next;
+  cursor.allTokens = dead.next;
   let keys = 0;
-  for (const { facts, expects, keys: swept, passed } of found) {
+  for (const { facts, expects, keys: swept, passed } of batches) {
     if (facts.length === 0) {
       passed();
       continue;
@@ -89,11 +94,14 @@ export async function sweep(
     passed();
   }
   // A closed mount is disabled in one round, and emptied in the next.
-  return { keys, isMore: closing.keys > 0 || moved.keys > 0 || found.some(({ keys: swept }) => swept >= sweepKeysMax) };
+  return {
+    keys,
+    isMore: closing.keys > 0 || moved.keys > 0 || batches.some(({ keys: swept }) => swept >= sweepKeysMax),
+  };
 }
 
-async function outcomes(host: Host, now: number): Promise<Sweeping> {
-  const dueKeys = await overdueOutcomes(host.state(hostMount), now, sweepKeysMax);
+async function sweepIdempotencyRecords(host: Host, now: number): Promise<ConditionalBatch> {
+  const dueKeys = await listExpiredIdempotencyKeys(host.state(hostMount), now, sweepKeysMax);
   return {
     facts: dueKeys.length === 0 ? [] : [hostFact(host, { type: 'idempotencyRecordsExpired', dueKeys })],
     expects: [],
@@ -101,7 +109,7 @@ async function outcomes(host: Host, now: number): Promise<Sweeping> {
   };
 }
 
-function tokens(host: Host, { facts, expects }: EndedTokens): Sweeping {
+function toTokenBatch(host: Host, { facts, expects }: TokenSweepBatch): ConditionalBatch {
   return {
     facts: facts.map((fact) => ({ mount: host.mounts.token, factVersion: host.factVersion, fact })),
     expects: expects.map((expect) => ({ ...expect, mount: host.mounts.token })),
@@ -110,15 +118,15 @@ function tokens(host: Host, { facts, expects }: EndedTokens): Sweeping {
 }
 
 /** Builds the facts that delete the next batch of keys of the first disabled mount. */
-async function disabledMount(host: Host): Promise<Sweeping> {
-  const [first] = await host.state(host.mounts.system).keys({ prefix: disabledPrefix, limit: disabledMountsMax });
+async function sweepDisabledMount(host: Host): Promise<ConditionalBatch> {
+  const [first] = await host.state(host.mounts.system).keys({ prefix: disabledMountPrefix, limit: disabledMountsMax });
   if (first === undefined) return { facts: [], expects: [], keys: 0 };
-  const mount = first.slice(disabledPrefix.length);
+  const mount = first.slice(disabledMountPrefix.length);
   const keys = await host.state(MountId(mount)).keys({ prefix: '', limit: sweepKeysMax });
   const dropped: readonly HostFact[] = keys.length === 0 ? [] : [{ type: 'keysDropped', mount, keys }];
   const isLast = keys.length < sweepKeysMax;
-  const forgotten: readonly HostFact[] = isLast ? [{ type: 'mountPurged', mount }] : [];
-  return { facts: [...dropped, ...forgotten].map((fact) => hostFact(host, fact)), expects: [], keys: keys.length };
+  const purged: readonly HostFact[] = isLast ? [{ type: 'mountPurged', mount }] : [];
+  return { facts: [...dropped, ...purged].map((fact) => hostFact(host, fact)), expects: [], keys: keys.length };
 }
 
 function hostFact(host: Host, fact: HostFact): FactRecord {

@@ -1,26 +1,26 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { sweepDeadlineMs, sweepEveryMs } from '../../limits.ts';
+import { sweepDeadlineMs, sweepIntervalMs } from '../../limits.ts';
 
 /** Deletes expired records on the leader every `sweepIntervalMs`, or continuously while there is a backlog. */
-export class Sweeper {
-  readonly #isDue: () => boolean;
+export class ExpirySweeper {
+  readonly #shouldRun: () => boolean;
   readonly #sweep: (deadline: number) => Promise<{ readonly keys: number; readonly isMore: boolean }>;
   readonly #onFault: (error: unknown) => void;
   #timer: NodeJS.Timeout | undefined;
-  #underWay: Promise<void> | undefined;
+  #inFlight: Promise<void> | undefined;
   #isClosed = false;
   #keysSwept = 0;
 
-  constructor(of: {
+  constructor(options: {
     /** Returns true if this node is the leader and is unsealed. */
-    readonly isDue: () => boolean;
+    readonly shouldRun: () => boolean;
     readonly sweep: (deadline: number) => Promise<{ readonly keys: number; readonly isMore: boolean }>;
     readonly onFault: (error: unknown) => void;
   }) {
-    this.#isDue = of.isDue;
-    this.#sweep = of.sweep;
-    this.#onFault = of.onFault;
-    this.#wait(sweepEveryMs);
+    this.#shouldRun = options.shouldRun;
+    this.#sweep = options.sweep;
+    this.#onFault = options.onFault;
+    this.#schedule(sweepIntervalMs);
   }
 
   /** Number of keys swept since process start. */
@@ -32,20 +32,20 @@ export class Sweeper {
   async close(): Promise<void> {
     this.#isClosed = true;
     clearTimeout(this.#timer);
-    await this.#underWay;
+    await this.#inFlight;
   }
 
-  #wait(ms: number): void {
+  #schedule(ms: number): void {
     if (this.#isClosed) return;
     this.#timer = setTimeout(() => {
-      this.#underWay = this.#round();
+      this.#inFlight = this.#runRound();
     }, ms);
   }
 
-  async #round(): Promise<void> {
+  async #runRound(): Promise<void> {
     let isMore = false;
     try {
-      if (this.#isDue()) {
+      if (this.#shouldRun()) {
         const swept = await this.#sweep(performance.now() + sweepDeadlineMs);
         this.#keysSwept += swept.keys;
         isMore = swept.isMore && swept.keys > 0;
@@ -54,6 +54,6 @@ export class Sweeper {
       // Errors such as a lost leader or quorum are expected. The next round retries.
       if (!(error instanceof LockstepError)) this.#onFault(error);
     }
-    this.#wait(isMore ? 0 : sweepEveryMs);
+    this.#schedule(isMore ? 0 : sweepIntervalMs);
   }
 }

@@ -1,38 +1,38 @@
 import { timingSafeEqual } from 'node:crypto';
-import type { Call, Decision, Expect } from '@lockstep/contract/engine';
+import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { predatesRollback } from '@lockstep/contract/rollback';
-import { pinOf } from '@lockstep/core/peers/peer-pin';
+import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import type { Consensus } from '@lockstep/core/port';
-import { membersOf } from '@lockstep/core/raft/membership';
-import { memberOf } from '@lockstep/core/raft/roster';
+import { listMemberIds } from '@lockstep/core/raft/membership';
+import { findRosterMember } from '@lockstep/core/raft/roster';
 import type { Member } from '@lockstep/core/raft/types';
-import { readAuthority, readInvite } from '@lockstep/engine-system/cluster-state';
+import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
 import { inviteKey } from '@lockstep/engine-system/keys';
 import type { StoredInvite, SystemFact } from '@lockstep/engine-system/facts.generated';
 import { pem } from '@lockstep/x509/pem';
 import { verifyCsrDer } from '@lockstep/x509/verify-csr';
-import { askMembers, changeMembers } from './ask-leader.ts';
+import { fetchMembers, changeMembers } from './ask-leader.ts';
 import { issueNodeCertificate } from './authority.ts';
-import type { FailedJoins } from './failed-joins.ts';
-import { hostsOf } from './hosts.ts';
-import { type JoinClaim, joinProof } from './join-token.ts';
+import type { JoinRateLimiter } from './failed-joins.ts';
+import { listAdvertisedHosts } from './hosts.ts';
+import { type JoinClaim, computeJoinProof } from './join-token.ts';
 import { nodeNameLengthMax } from './limits.ts';
 
-export interface AdmitParts {
-  readonly failedJoins: FailedJoins;
+export interface AdmitNodeDependencies {
+  readonly failedJoins: JoinRateLimiter;
   readonly clusterId: string;
   readonly consensus: Consensus;
   /**
    * Records facts immediately and resolves once they are applied locally. Rejects without changes if an expectation
    * fails.
    */
-  readonly record: (facts: readonly SystemFact[], expects: readonly Expect[]) => Promise<void>;
+  readonly record: (facts: readonly SystemFact[], expects: readonly Expectation[]) => Promise<void>;
 }
 
-export interface AdmitFields {
+export interface AdmitNodeFields {
   readonly invite: string;
   /** Base64-encoded DER certificate signing request. */
   readonly csr: string;
@@ -52,13 +52,17 @@ export interface AdmitFields {
  *
  * The invitation is bound to the node's id and key before the membership changes. Only that node can retry with it.
  */
-export async function admitNewcomer(call: Call, parts: AdmitParts, fields: AdmitFields): Promise<Decision<never>> {
-  const claim = claimOf(fields);
+export async function admitNode(
+  call: Call,
+  deps: AdmitNodeDependencies,
+  fields: AdmitNodeFields,
+): Promise<Decision<never>> {
+  const claim = parseJoinClaim(fields);
   const found = readInvite(call.state, claim.inviteId);
-  const isProven = provesInvitation(parts.clusterId, { claim, found, proof: Buffer.from(fields.proof, 'base64') });
+  const isProven = isValidJoinProof(deps.clusterId, { claim, found, proof: Buffer.from(fields.proof, 'base64') });
   if (!isProven || found === undefined) {
-    parts.failedJoins.note(call.from?.address ?? '', call.now);
-    throw notInvited();
+    deps.failedJoins.recordFailure(call.from?.address ?? '', call.now);
+    throw invalidInvitationError();
   }
   if (fields.fact_version < call.factVersion)
     throw new LockstepError(
@@ -66,25 +70,25 @@ export async function admitNewcomer(call: Call, parts: AdmitParts, fields: Admit
       `the node's build supports fact version ${fields.fact_version}, but this cluster uses version ${call.factVersion}: install the build that its members run`,
     );
   const csr = verifyCsrDer(claim.csr);
-  const authority = readAuthority(call.state);
-  if (authority === undefined) throw notInvited();
+  const authority = readClusterCa(call.state);
+  if (authority === undefined) throw invalidInvitationError();
   const certificate = issueNodeCertificate(authority, {
     publicKey: csr.publicKey,
     name: claim.name,
-    hosts: hostsOf({ peer: claim.peerAddress, api: claim.apiAddress, grpc: claim.grpcAddress }),
+    hosts: listAdvertisedHosts({ peer: claim.peerAddress, api: claim.apiAddress, grpc: claim.grpcAddress }),
     nowMs: call.now,
     random: call.random,
   });
-  const pin = pinOf(certificate);
-  await spend(call, parts, { invite: found, node: claim.node, pin });
-  await addLearner(parts.consensus, memberFrom(claim, pin));
+  const pin = computeKeyPin(certificate);
+  await consumeInvitation(call, deps, { invite: found, node: claim.node, pin });
+  await addLearner(deps.consensus, buildMember(claim, pin));
   return {
     reply: {
       data: {
-        cluster_id: parts.clusterId,
+        cluster_id: deps.clusterId,
         certificate: pem('CERTIFICATE', certificate),
         ca: pem('CERTIFICATE', authority.certificate),
-        members: await contacts(parts.consensus, claim.node),
+        members: await listPeers(deps.consensus, claim.node),
       },
     },
   };
@@ -94,21 +98,21 @@ export async function admitNewcomer(call: Call, parts: AdmitParts, fields: Admit
  * Verifies the join proof. An unknown invitation takes the same time and yields the same error as a bad proof, so
  * clients cannot probe for invitations.
  */
-function provesInvitation(
+function isValidJoinProof(
   clusterId: string,
-  of: { readonly claim: JoinClaim; readonly found: StoredInvite | undefined; readonly proof: Buffer },
+  options: { readonly claim: JoinClaim; readonly found: StoredInvite | undefined; readonly proof: Buffer },
 ): boolean {
-  const expected = joinProof(of.found?.key ?? Buffer.alloc(32), clusterId, of.claim);
-  return of.proof.length === expected.length && timingSafeEqual(of.proof, expected);
+  const expected = computeJoinProof(options.found?.key ?? Buffer.alloc(32), clusterId, options.claim);
+  return options.proof.length === expected.length && timingSafeEqual(options.proof, expected);
 }
 
-function notInvited(): LockstepError {
+function invalidInvitationError(): LockstepError {
   return new LockstepError('denied', 'the invitation is not known, or the proof does not belong to it');
 }
 
-async function spend(
+async function consumeInvitation(
   call: Call,
-  parts: AdmitParts,
+  deps: AdmitNodeDependencies,
   { invite, node, pin }: { readonly invite: StoredInvite; readonly node: number; readonly pin: string },
 ): Promise<void> {
   if (invite.use !== undefined) {
@@ -120,28 +124,28 @@ async function spend(
   const key = inviteKey(invite.id);
   if (predatesRollback(call, key))
     throw new LockstepError('denied', 'the invitation predates a restore or recovery: create a new one');
-  await parts.record(
+  await deps.record(
     [{ type: 'inviteUsed', id: invite.id, node, pin }],
     [{ kind: 'unchanged', key, version: call.state.version(key) }],
   );
 }
 
 async function addLearner(consensus: Consensus, member: Member): Promise<void> {
-  const { membership } = await askMembers(consensus);
-  const known = memberOf(membership, member.node);
-  if (known !== undefined && membersOf(membership).includes(member.node)) {
+  const { membership } = await fetchMembers(consensus);
+  const existing = findRosterMember(membership, member.node);
+  if (existing !== undefined && listMemberIds(membership).includes(member.node)) {
     // The node is retrying because the first response was lost.
-    if (known.pin === member.pin && known.incarnation === member.incarnation) return;
+    if (existing.pin === member.pin && existing.incarnation === member.incarnation) return;
     throw new LockstepError('failed-precondition', `node ${member.node} is a member already, with another key or disk`);
   }
   await changeMembers(consensus, { steps: [{ kind: 'add-learner', node: member.node }], members: [member] });
 }
 
 /** Lists the peers that the joining node uses until it receives the membership in a snapshot. */
-async function contacts(consensus: Consensus, newcomer: number): Promise<JsonObject[]> {
-  const { membership } = await askMembers(consensus);
+async function listPeers(consensus: Consensus, joiningNode: number): Promise<JsonObject[]> {
+  const { membership } = await fetchMembers(consensus);
   return (membership.roster?.members ?? [])
-    .filter(({ node }) => node !== newcomer)
+    .filter(({ node }) => node !== joiningNode)
     .map(({ node, name, peerAddress, apiAddress, grpcAddress, pin }) => ({
       id: node,
       name,
@@ -152,12 +156,12 @@ async function contacts(consensus: Consensus, newcomer: number): Promise<JsonObj
     }));
 }
 
-function memberFrom(claim: JoinClaim, pin: string): Member {
+function buildMember(claim: JoinClaim, pin: string): Member {
   const { node, incarnation, name, peerAddress, apiAddress, grpcAddress } = claim;
   return { node: NodeId(node), incarnation, name, peerAddress, apiAddress, grpcAddress, pin };
 }
 
-function claimOf(fields: AdmitFields): JoinClaim {
+function parseJoinClaim(fields: AdmitNodeFields): JoinClaim {
   const { peer_address: peerAddress, api_address: apiAddress, grpc_address: grpcAddress, name } = fields;
   const hostAndPort = /^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9._-]+):\d{1,5}$/;
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name) || name.length > nodeNameLengthMax)

@@ -3,15 +3,15 @@ import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { MembersView } from '@lockstep/core/members/members-view';
 import type { Consensus, MembershipOutcome, MembershipRequest } from '@lockstep/core/port';
 import { pause } from './pause.ts';
-import { pendingChangeAskMs, pendingChangeWaitMs } from './limits.ts';
-import { refusedByLeader } from './member-errors.ts';
+import { pendingChangePollMs, pendingChangeWaitMs } from './limits.ts';
+import { leaderRejectionError } from './member-errors.ts';
 
 /** Fetches the leader's view of all members. Throws `no-leader` if no leader responds. */
-export async function askMembers(consensus: Consensus): Promise<MembersView> {
+export async function fetchMembers(consensus: Consensus): Promise<MembersView> {
   return await new Promise((resolve, reject) => {
     consensus.members((outcome) => {
       if (outcome.kind === 'members') resolve(outcome.view);
-      else reject(refusedByLeader(outcome));
+      else reject(leaderRejectionError(outcome));
     });
   });
 }
@@ -24,15 +24,15 @@ export async function askMembers(consensus: Consensus): Promise<MembersView> {
  * @throws {LockstepError} The leader's rejection, with nothing changed, or `outcome-unknown` if its response is lost.
  */
 export async function changeMembers(consensus: Consensus, request: MembershipRequest): Promise<LogIndex> {
-  for (const untilMs = performance.now() + pendingChangeWaitMs; ; await pause(pendingChangeAskMs)) {
+  for (const deadlineMs = performance.now() + pendingChangeWaitMs; ; await pause(pendingChangePollMs)) {
     const outcome = await changeOnce(consensus, request);
     switch (outcome.kind) {
       case 'changed':
         return outcome.index;
       case 'refused': {
-        const isPassing = outcome.reason === 'change-pending' || outcome.reason === 'joint';
-        if (isPassing && performance.now() < untilMs) continue;
-        throw refusedByLeader(outcome);
+        const isTransient = outcome.reason === 'change-pending' || outcome.reason === 'joint';
+        if (isTransient && performance.now() < deadlineMs) continue;
+        throw leaderRejectionError(outcome);
       }
       case 'unknown':
         throw new LockstepError(
@@ -46,11 +46,11 @@ export async function changeMembers(consensus: Consensus, request: MembershipReq
 }
 
 /** Transfers leadership to `to`, or to a voter of the leader's choice, and returns the new leader's id. */
-export async function handOver(consensus: Consensus, to: NodeId | undefined): Promise<NodeId> {
+export async function requestLeadershipTransfer(consensus: Consensus, to: NodeId | undefined): Promise<NodeId> {
   return await new Promise((resolve, reject) => {
-    consensus.handOver(to, (outcome) => {
+    consensus.requestLeaderTransfer(to, (outcome) => {
       if (outcome.kind === 'handed-over') resolve(outcome.to);
-      else if (outcome.kind === 'refused') reject(refusedByLeader(outcome));
+      else if (outcome.kind === 'refused') reject(leaderRejectionError(outcome));
       else
         reject(
           new LockstepError(

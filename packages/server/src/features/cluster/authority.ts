@@ -1,25 +1,25 @@
 import type { Call } from '@lockstep/contract/engine';
 import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
-import { type Der, encode, explicit, integer, integerOfBytes, sequence, time } from '@lockstep/x509/der';
+import { type Der, encode, explicit, integer, integerFromBytes, sequence, time } from '@lockstep/x509/der';
 import {
-  authorityConstraints,
+  caBasicConstraints,
   authorityKeyIdentifier,
-  authorityUsage,
+  defaultCaKeyUsage,
   extendedKeyUsage,
   keyUsage,
-  leafConstraints,
+  leafBasicConstraints,
   subjectAltName,
   subjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
-import { ipBytes, nameCount, noNames } from '@lockstep/x509/general-names';
+import { parseIpAddress, countNames, emptyAlternativeNames } from '@lockstep/x509/general-names';
 import { generateKey, type KeyPair } from '@lockstep/x509/generate-key';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { keyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
-import { drawSerial } from '@lockstep/x509/serials';
-import { signatureAlgorithm, signed, type SigningKey } from '@lockstep/x509/sign-der';
+import { computeKeyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
+import { generateSerial } from '@lockstep/x509/serials';
+import { selectSignatureAlgorithm, signDer, type SigningKey } from '@lockstep/x509/sign-der';
 import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
-import { subjectName } from '@lockstep/x509/subject';
-import { authorityYears, backdatingMs, nodeCertificateYears } from './limits.ts';
+import { buildSubjectName } from '@lockstep/x509/subject';
+import { clusterCaValidityYears, certificateBackdateMs, nodeCertificateYears } from './limits.ts';
 
 type Random = Call['random'];
 
@@ -29,7 +29,7 @@ const yearMs = 365 * 86_400_000;
 const versionThree = explicit(0, integer(2));
 
 /** Generates a P-256 key pair for a node or the cluster CA. */
-export async function newNodeKey(random: Random): Promise<KeyPair> {
+export async function generateNodeKey(random: Random): Promise<KeyPair> {
   return await generateKey({ random, offload: neverOffloaded }, keySpec);
 }
 
@@ -38,28 +38,28 @@ function neverOffloaded(): never {
 }
 
 /** Generates the cluster CA, which joining nodes trust and which signs node certificates. */
-export async function makeAuthority(of: {
+export async function generateClusterCa(options: {
   readonly clusterId: string;
   readonly random: Random;
   readonly nowMs: number;
 }): Promise<ClusterCa> {
-  const { clusterId, random, nowMs } = of;
-  const key = await newNodeKey(random);
-  const subject = nameOf(`Lockstep cluster ${clusterId.slice(0, 8)}`);
-  const id = keyIdentifier(key.publicKey);
-  const certificate = certificateOf({
+  const { clusterId, random, nowMs } = options;
+  const key = await generateNodeKey(random);
+  const subject = buildSubject(`Lockstep cluster ${clusterId.slice(0, 8)}`);
+  const id = computeKeyIdentifier(key.publicKey);
+  const certificate = buildCertificate({
     issuer: subject,
     subject,
     publicKey: key.publicKey,
-    validity: { fromMs: nowMs - backdatingMs, untilMs: nowMs + authorityYears * yearMs },
-    extensions: [authorityUsage, authorityConstraints(0), subjectKeyIdentifier(id), authorityKeyIdentifier(id)],
-    key: signingKeyOf(key.pkcs8),
+    validity: { fromMs: nowMs - certificateBackdateMs, untilMs: nowMs + clusterCaValidityYears * yearMs },
+    extensions: [defaultCaKeyUsage, caBasicConstraints(0), subjectKeyIdentifier(id), authorityKeyIdentifier(id)],
+    key: loadSigningKey(key.pkcs8),
     random,
   });
   return { certificate, pkcs8: key.pkcs8 };
 }
 
-export interface NodeCertificateAsked {
+export interface NodeCertificateOptions {
   readonly publicKey: PublicKey;
   readonly name: string;
   /** Host names and IP addresses of the node's listeners. */
@@ -69,69 +69,69 @@ export interface NodeCertificateAsked {
 }
 
 /** Issues a DER node certificate. It is long-lived, because access ends by removal from the cluster, not by expiry. */
-export function issueNodeCertificate(authority: ClusterCa, asked: NodeCertificateAsked): Buffer {
-  const { publicKey, nowMs, random } = asked;
-  const issuer = parseCertificate(authority.certificate, 'the cluster CA');
-  return certificateOf({
+export function issueNodeCertificate(ca: ClusterCa, options: NodeCertificateOptions): Buffer {
+  const { publicKey, nowMs, random } = options;
+  const issuer = parseCertificate(ca.certificate, 'the cluster CA');
+  return buildCertificate({
     issuer: issuer.subject,
-    subject: nameOf(asked.name),
+    subject: buildSubject(options.name),
     publicKey,
     validity: {
-      fromMs: nowMs - backdatingMs,
+      fromMs: nowMs - certificateBackdateMs,
       untilMs: Math.min(nowMs + nodeCertificateYears * yearMs, issuer.notAfterMs),
     },
     extensions: [
-      ...leafExtensions(asked),
-      subjectKeyIdentifier(keyIdentifier(publicKey)),
+      ...leafExtensions(options),
+      subjectKeyIdentifier(computeKeyIdentifier(publicKey)),
       authorityKeyIdentifier(issuer.subjectKeyId),
     ],
-    key: signingKeyOf(authority.pkcs8),
+    key: loadSigningKey(ca.pkcs8),
     random,
   });
 }
 
 /** Creates a self-signed DER certificate for a node that has not joined yet. */
-export function selfSignedCertificate(key: KeyPair, asked: Omit<NodeCertificateAsked, 'publicKey'>): Buffer {
-  const subject = nameOf(asked.name);
-  return certificateOf({
+export function createSelfSignedCertificate(key: KeyPair, options: Omit<NodeCertificateOptions, 'publicKey'>): Buffer {
+  const subject = buildSubject(options.name);
+  return buildCertificate({
     issuer: subject,
     subject,
     publicKey: key.publicKey,
-    validity: { fromMs: asked.nowMs - backdatingMs, untilMs: asked.nowMs + nodeCertificateYears * yearMs },
+    validity: { fromMs: options.nowMs - certificateBackdateMs, untilMs: options.nowMs + nodeCertificateYears * yearMs },
     extensions: [
-      ...leafExtensions({ ...asked, publicKey: key.publicKey }),
-      subjectKeyIdentifier(keyIdentifier(key.publicKey)),
+      ...leafExtensions({ ...options, publicKey: key.publicKey }),
+      subjectKeyIdentifier(computeKeyIdentifier(key.publicKey)),
     ],
-    key: signingKeyOf(key.pkcs8),
-    random: asked.random,
+    key: loadSigningKey(key.pkcs8),
+    random: options.random,
   });
 }
 
 /** Creates a DER certificate signing request (PKCS #10, RFC 2986) for a node's key. */
-export function nodeRequest(key: { readonly spki: Uint8Array; readonly pkcs8: Uint8Array }, name: string): Buffer {
-  const signing = signingKeyOf(key.pkcs8);
-  const toBeSigned = sequence(integer(0), nameOf(name), key.spki, explicit(0));
-  return signed(toBeSigned, signing, signatureAlgorithm(signing.record));
+export function createNodeCsr(key: { readonly spki: Uint8Array; readonly pkcs8: Uint8Array }, name: string): Buffer {
+  const signing = loadSigningKey(key.pkcs8);
+  const toBeSigned = sequence(integer(0), buildSubject(name), key.spki, explicit(0));
+  return signDer(toBeSigned, signing, selectSignatureAlgorithm(signing.record));
 }
 
-function leafExtensions({ publicKey, hosts }: NodeCertificateAsked): readonly Der[] {
+function leafExtensions({ publicKey, hosts }: NodeCertificateOptions): readonly Der[] {
   const purposes = { server_flag: true, client_flag: true, code_signing_flag: false, email_protection_flag: false };
   const names = alternativeNames(hosts);
   return [
-    leafConstraints,
+    leafBasicConstraints,
     keyUsage([0], publicKey.type),
     extendedKeyUsage({ ...purposes, ext_key_usage: [], ext_key_usage_oids: [] }),
-    nameCount(names) === 0 ? undefined : subjectAltName(names, { isSubjectEmpty: false }),
+    countNames(names) === 0 ? undefined : subjectAltName(names, { isSubjectEmpty: false }),
   ].filter((extension) => extension !== undefined);
 }
 
-function alternativeNames(hosts: readonly string[]): typeof noNames {
+function alternativeNames(hosts: readonly string[]): typeof emptyAlternativeNames {
   const distinct = [...new Set(hosts)];
-  const ips = distinct.map(ipBytes).filter((bytes) => bytes !== undefined);
-  return { ...noNames, dns: distinct.filter((host) => ipBytes(host) === undefined), ips };
+  const ips = distinct.map(parseIpAddress).filter((bytes) => bytes !== undefined);
+  return { ...emptyAlternativeNames, dns: distinct.filter((host) => parseIpAddress(host) === undefined), ips };
 }
 
-interface CertificateParts {
+interface CertificateTemplate {
   readonly issuer: Der;
   readonly subject: Der;
   readonly publicKey: PublicKey;
@@ -141,12 +141,12 @@ interface CertificateParts {
   readonly random: Random;
 }
 
-function certificateOf(parts: CertificateParts): Buffer {
-  const { issuer, subject, publicKey, validity, extensions, key, random } = parts;
-  const algorithm = signatureAlgorithm(key.record);
+function buildCertificate(template: CertificateTemplate): Buffer {
+  const { issuer, subject, publicKey, validity, extensions, key, random } = template;
+  const algorithm = selectSignatureAlgorithm(key.record);
   const toBeSigned = sequence(
     versionThree,
-    integerOfBytes(drawSerial(random)),
+    integerFromBytes(generateSerial(random)),
     algorithm.der,
     issuer,
     sequence(time(validity.fromMs), time(validity.untilMs)),
@@ -154,14 +154,14 @@ function certificateOf(parts: CertificateParts): Buffer {
     publicKey.spki,
     explicit(3, sequence(...extensions)),
   );
-  return signed(encode(toBeSigned), key, algorithm);
+  return signDer(encode(toBeSigned), key, algorithm);
 }
 
-function nameOf(commonName: string): Der {
-  return subjectName([], { commonName, serialNumber: undefined, userIds: [] });
+function buildSubject(commonName: string): Der {
+  return buildSubjectName([], { commonName, serialNumber: undefined, userIds: [] });
 }
 
-function signingKeyOf(pkcs8: Uint8Array): SigningKey {
+function loadSigningKey(pkcs8: Uint8Array): SigningKey {
   const key = loadStoredPrivateKey(pkcs8);
   return { record: { ...keySpec, pkcs8 }, key };
 }

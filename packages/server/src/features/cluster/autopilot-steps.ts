@@ -1,18 +1,18 @@
-import type { AutopilotHost, StepOutcome } from '@lockstep/core/autopilot/autopilot';
+import type { AutopilotHost, AutopilotStepOutcome } from '@lockstep/core/autopilot/autopilot';
 import type { AutopilotStep } from '@lockstep/core/autopilot/next-step';
 import type { AutopilotRules } from '@lockstep/core/autopilot/rules';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ReadableState } from '@lockstep/contract/state';
-import { readAutopilot, readIntent } from '@lockstep/engine-system/cluster-state';
+import { readAutopilotSettings, readMemberIntent } from '@lockstep/engine-system/cluster-state';
 import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated';
-import type { AuditedRequestLines } from '../../request/audited-requests.ts';
+import type { RequestAuditWriter } from '../../request/audited-requests.ts';
 import type { Host } from '../../request/host.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import { faultFields, type Log } from '../../telemetry/log.ts';
+import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
 import type { AutopilotCounts } from '../../telemetry/metrics/metric-rows.ts';
 
-export interface AutopilotStepsOptions {
+export interface AuditedAutopilotHostOptions {
   /** Returns the system mount's state, or undefined while the node is sealed or its state is corrupt. */
   readonly state: () => ReadableState | undefined;
   /** Returns true while a snapshot restore is in the log but not yet installed. */
@@ -21,22 +21,22 @@ export interface AutopilotStepsOptions {
   readonly newId: () => string;
   /** Returns monotonic time in milliseconds. */
   readonly nowMs: () => number;
-  readonly log: Log;
+  readonly log: Logger;
 }
 
 /**
  * Connects the leader's autopilot to its stored settings and to the audit log. A promotion or removal starts only after
  * a quorum read confirms that the settings are current and the step is audited like an operator's request.
  */
-export class AutopilotSteps implements AutopilotHost {
-  readonly #options: AutopilotStepsOptions;
-  readonly #lines = new WeakMap<AutopilotStep, Promise<AuditedRequestLines | undefined>>();
+export class AuditedAutopilotHost implements AutopilotHost {
+  readonly #options: AuditedAutopilotHostOptions;
+  readonly #lines = new WeakMap<AutopilotStep, Promise<RequestAuditWriter | undefined>>();
   #host: Pick<Host, 'confirmRead' | 'audit'> | undefined;
   #promoted = 0;
   #removed = 0;
   #failed = 0;
 
-  constructor(options: AutopilotStepsOptions) {
+  constructor(options: AuditedAutopilotHostOptions) {
     this.#options = options;
   }
 
@@ -52,12 +52,12 @@ export class AutopilotSteps implements AutopilotHost {
 
   rules(): AutopilotRules | undefined {
     const state = this.#options.state();
-    return state === undefined ? undefined : rulesOf(readAutopilot(state));
+    return state === undefined ? undefined : toAutopilotRules(readAutopilotSettings(state));
   }
 
   mayVote(node: NodeId): boolean {
     const state = this.#options.state();
-    return state !== undefined && readIntent(state, node)?.isVoter === true;
+    return state !== undefined && readMemberIntent(state, node)?.isVoter === true;
   }
 
   heldBy(): string | undefined {
@@ -65,26 +65,26 @@ export class AutopilotSteps implements AutopilotHost {
     return this.#options.isRestoring() ? 'a restore is in progress' : undefined;
   }
 
-  begin(step: AutopilotStep, goOn: (mayBe: boolean) => void): void {
+  begin(step: AutopilotStep, proceed: (isAllowed: boolean) => void): void {
     const lines = this.#begin(step).catch((error: unknown) => {
-      this.#options.log.error('autopilot-not-begun', faultFields(error));
+      this.#options.log.error('autopilot-not-begun', toErrorLogFields(error));
       return undefined;
     });
     this.#lines.set(step, lines);
-    void lines.then((begun) => goOn(begun !== undefined));
+    void lines.then((begun) => proceed(begun !== undefined));
   }
 
-  ended(step: AutopilotStep, outcome: StepOutcome): void {
+  ended(step: AutopilotStep, outcome: AutopilotStepOutcome): void {
     if (outcome.kind !== 'changed') this.#failed++;
     else if (step.kind === 'promote') this.#promoted++;
     else this.#removed++;
     void this.#lines
       .get(step)
-      ?.then((lines) => (lines === undefined ? undefined : audited(lines, outcome)))
-      .catch((error: unknown) => this.#options.log.error('autopilot-not-audited', faultFields(error)));
+      ?.then((lines) => (lines === undefined ? undefined : auditOutcome(lines, outcome)))
+      .catch((error: unknown) => this.#options.log.error('autopilot-not-audited', toErrorLogFields(error)));
   }
 
-  async #begin(step: AutopilotStep): Promise<AuditedRequestLines | undefined> {
+  async #begin(step: AutopilotStep): Promise<RequestAuditWriter | undefined> {
     if (this.#host === undefined) return undefined;
     await this.#host.confirmRead(this.#options.nowMs() + requestDeadlineMs);
     const { kind, node, membershipIndex, reason } = step;
@@ -94,7 +94,7 @@ export class AutopilotSteps implements AutopilotHost {
       data: { node: String(node), if_membership_index: membershipIndex, reason },
       token: undefined,
       remoteAddress: '',
-      door: 'autopilot',
+      transport: 'autopilot',
       requestId: this.#options.newId(),
     });
     const caller = { accessor: '', displayName: 'autopilot', policies: [] };
@@ -103,7 +103,7 @@ export class AutopilotSteps implements AutopilotHost {
   }
 }
 
-function rulesOf(settings: AutopilotSettings): AutopilotRules {
+function toAutopilotRules(settings: AutopilotSettings): AutopilotRules {
   return {
     lastContactMs: settings.lastContactSeconds * 1_000,
     lagEntriesMax: settings.maxTrailingLogs,
@@ -114,7 +114,7 @@ function rulesOf(settings: AutopilotSettings): AutopilotRules {
   };
 }
 
-async function audited(lines: AuditedRequestLines, outcome: StepOutcome): Promise<void> {
+async function auditOutcome(lines: RequestAuditWriter, outcome: AutopilotStepOutcome): Promise<void> {
   if (outcome.kind === 'changed') return await lines.response({ data: { membership_index: outcome.index } });
   const isUnknown = outcome.kind === 'unknown';
   await lines.refusal({
@@ -125,9 +125,9 @@ async function audited(lines: AuditedRequestLines, outcome: StepOutcome): Promis
 }
 
 /** Returns a getter for the system mount's state, which yields undefined while the state is unreadable. */
-export function systemStateOf(of: {
+export function createSystemStateGetter(options: {
   readonly isReadable: () => boolean;
   readonly state: (mount: typeof rootMounts.system) => ReadableState;
 }): () => ReadableState | undefined {
-  return () => (of.isReadable() ? of.state(rootMounts.system) : undefined);
+  return () => (options.isReadable() ? options.state(rootMounts.system) : undefined);
 }

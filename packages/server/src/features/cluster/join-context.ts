@@ -2,14 +2,14 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
 import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
 import { pem } from '@lockstep/x509/pem';
-import { issueNodeCertificate, newNodeKey } from './authority.ts';
+import { issueNodeCertificate, generateNodeKey } from './authority.ts';
 
 /**
  * TLS server name (SNI) that a joining node sends to get a certificate signed by the cluster CA from the HTTP listener.
  */
 export const joinServerName = 'lockstep-join';
 
-export interface JoinContextParts {
+export interface JoinTlsContextOptions {
   /** Returns the cluster CA, or undefined before the first invitation or while this node is sealed. */
   readonly authority: () => ClusterCa | undefined;
   readonly name: string;
@@ -21,30 +21,30 @@ export interface JoinContextParts {
  * Provides the certificate chain presented to joining nodes in place of the listener's usual certificate. The chain
  * includes the cluster CA, which the join token pins. The leaf key exists only in this process.
  */
-export class JoinContext {
-  readonly #parts: JoinContextParts;
-  #made: { readonly authority: Uint8Array; readonly context: SecureContext } | undefined;
+export class JoinTlsContext {
+  readonly #options: JoinTlsContextOptions;
+  #cached: { readonly authority: Uint8Array; readonly context: SecureContext } | undefined;
 
-  constructor(parts: JoinContextParts) {
-    this.#parts = parts;
+  constructor(options: JoinTlsContextOptions) {
+    this.#options = options;
   }
 
   /** Returns the TLS context, or undefined if the cluster CA is unavailable. */
   async context(): Promise<SecureContext | undefined> {
-    const authority = this.#parts.authority();
+    const authority = this.#options.authority();
     if (authority === undefined) return undefined;
-    const made = this.#made;
-    if (made !== undefined && Buffer.compare(made.authority, authority.certificate) === 0) return made.context;
-    const context = await this.#make(authority);
-    this.#made = { authority: authority.certificate, context };
+    const cached = this.#cached;
+    if (cached !== undefined && Buffer.compare(cached.authority, authority.certificate) === 0) return cached.context;
+    const context = await this.#create(authority);
+    this.#cached = { authority: authority.certificate, context };
     return context;
   }
 
-  async #make(authority: ClusterCa): Promise<SecureContext> {
-    const { name, random, wallMs } = this.#parts;
-    const key = await newNodeKey(random);
-    const asked = { publicKey: key.publicKey, name, hosts: [joinServerName], nowMs: wallMs(), random };
-    const chain = [issueNodeCertificate(authority, asked), authority.certificate];
+  async #create(authority: ClusterCa): Promise<SecureContext> {
+    const { name, random, wallMs } = this.#options;
+    const key = await generateNodeKey(random);
+    const request = { publicKey: key.publicKey, name, hosts: [joinServerName], nowMs: wallMs(), random };
+    const chain = [issueNodeCertificate(authority, request), authority.certificate];
     // The listener sets the TLS version, not this context. The joining node requires 1.3.
     return createSecureContext({
       cert: chain.map((certificate) => pem('CERTIFICATE', certificate)).join('\n'),

@@ -1,43 +1,43 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { type Route, routesOf } from '@lockstep/contract/engine';
+import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import { readInvite } from '@lockstep/engine-system/cluster-state';
 import type { ClusterCa, SystemFact } from '@lockstep/engine-system/facts.generated';
-import { admitNewcomer, type AdmitParts } from './admit-newcomer.ts';
-import { askMembers } from './ask-leader.ts';
-import { makeAuthority } from './authority.ts';
-import type { ChangeParts } from './change-members.ts';
-import { FailedJoins } from './failed-joins.ts';
-import { answerGatherer, questionField } from './auto-join/answer-gatherer.ts';
-import type { Gathering } from './auto-join/gathering.ts';
-import { invite, type InviteParts, inviteReply, readInvites } from './invite.ts';
+import { admitNode, type AdmitNodeDependencies } from './admit-newcomer.ts';
+import { fetchMembers } from './ask-leader.ts';
+import { generateClusterCa } from './authority.ts';
+import type { MembershipChangeDependencies } from './change-members.ts';
+import { JoinRateLimiter } from './failed-joins.ts';
+import { handleAutoJoinRequest, autoJoinRequestField } from './auto-join/answer-gatherer.ts';
+import type { AutoJoinConfig } from './auto-join/gathering.ts';
+import { createInvitation, type InviteDependencies, buildInviteReply, readInvites } from './invite.ts';
 import { inviteTtlSeconds, inviteTtlSecondsMax } from './limits.ts';
 
-export interface JoinRouteParts extends Omit<AdmitParts, 'failedJoins'> {
-  readonly rules: () => ChangeParts['rules'];
+export interface JoinRouteDependencies extends Omit<AdmitNodeDependencies, 'failedJoins'> {
+  readonly rules: () => MembershipChangeDependencies['rules'];
   /** Returns the CA that this node created at bootstrap, while its key is still on the local disk. */
-  readonly founderAuthority: () => ClusterCa | undefined;
-  readonly gathering?: Gathering | undefined;
+  readonly readBootstrapCa: () => ClusterCa | undefined;
+  readonly autoJoin?: AutoJoinConfig | undefined;
 }
 
-const route = routesOf<SystemFact>();
+const route = createRouteFactory<SystemFact>();
 
 /** Returns the routes for inviting and admitting nodes. */
-export function joinRoutes(of: JoinRouteParts): readonly Route<SystemFact>[] {
-  return [...inviteRoutes(of), admitRoute(of), gatherRoute(of), ...takenRoutes()];
+export function joinRoutes(options: JoinRouteDependencies): readonly Route<SystemFact>[] {
+  return [...inviteRoutes(options), admitRoute(options), autoJoinRoute(options), ...alreadyJoinedRoutes()];
 }
 
-async function inviteParts(of: JoinRouteParts): Promise<InviteParts> {
+async function loadInviteDependencies(options: JoinRouteDependencies): Promise<InviteDependencies> {
   return {
-    clusterId: of.clusterId,
-    view: await askMembers(of.consensus),
-    rules: of.rules(),
-    newAuthority: async ({ random, now: nowMs }) =>
-      of.founderAuthority() ?? (await makeAuthority({ clusterId: of.clusterId, random, nowMs })),
+    clusterId: options.clusterId,
+    view: await fetchMembers(options.consensus),
+    rules: options.rules(),
+    loadOrGenerateCa: async ({ random, now: nowMs }) =>
+      options.readBootstrapCa() ?? (await generateClusterCa({ clusterId: options.clusterId, random, nowMs })),
   };
 }
 
-function inviteRoutes(of: JoinRouteParts): readonly Route<SystemFact>[] {
+function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact>[] {
   return [
     route({
       operation: 'write',
@@ -48,12 +48,15 @@ function inviteRoutes(of: JoinRouteParts): readonly Route<SystemFact>[] {
         ttl: durationField({ description: 'Lifetime of the invitation (at most one week)', default: inviteTtlSeconds }),
         note: textField({ description: 'Free-form note for operators', default: '', max: 256 }),
         non_voter: booleanField({ description: 'Keep the node as a non-voting learner', default: false }),
-        dry_run: booleanField({ description: 'Report the effect on the quorum without making changes', default: false }),
+        dry_run: booleanField({
+          description: 'Report the effect on the quorum without making changes',
+          default: false,
+        }),
       },
       handle: async (call, fields) => {
         if (fields.ttl < 1 || fields.ttl > inviteTtlSecondsMax)
           throw fieldError('ttl', `must be from 1 to ${inviteTtlSecondsMax} seconds`);
-        return await invite(call, await inviteParts(of), fields);
+        return await createInvitation(call, await loadInviteDependencies(options), fields);
       },
     }),
     route({
@@ -64,7 +67,7 @@ function inviteRoutes(of: JoinRouteParts): readonly Route<SystemFact>[] {
       fields: {},
       handle: async (call) => {
         const invites = await readInvites(call);
-        const info = Object.fromEntries(invites.map((made) => [made.id, inviteReply(made)]));
+        const info = Object.fromEntries(invites.map((invitation) => [invitation.id, buildInviteReply(invitation)]));
         return { reply: { data: { keys: invites.map(({ id }) => id), key_info: info } } };
       },
     }),
@@ -83,8 +86,8 @@ function inviteRoutes(of: JoinRouteParts): readonly Route<SystemFact>[] {
   ];
 }
 
-function admitRoute(of: JoinRouteParts): Route<SystemFact> {
-  const parts = { ...of, failedJoins: new FailedJoins() };
+function admitRoute(options: JoinRouteDependencies): Route<SystemFact> {
+  const deps = { ...options, failedJoins: new JoinRateLimiter() };
   const address = (description: string): FieldSpec<string> => textField({ description, required: true, max: 300 });
   return route({
     operation: 'write',
@@ -94,34 +97,46 @@ function admitRoute(of: JoinRouteParts): Route<SystemFact> {
     fields: {
       invite: textField({ description: 'Id of the invitation', required: true, max: 64 }),
       csr: textField({ description: 'Certificate request (PKCS #10), DER in base64', required: true, max: 16_384 }),
-      proof: textField({ description: 'Base64-encoded HMAC of the request, keyed by the join token', required: true, max: 64 }),
+      proof: textField({
+        description: 'Base64-encoded HMAC of the request, keyed by the join token',
+        required: true,
+        max: 64,
+      }),
       node: integerField({ description: 'Id generated by the joining node', required: true, min: 1 }),
-      incarnation: integerField({ description: 'Random number that identifies the node\'s data directory', required: true, min: 1 }),
+      incarnation: integerField({
+        description: "Random number that identifies the node's data directory",
+        required: true,
+        min: 1,
+      }),
       name: textField({ description: 'Name of the node', required: true, max: 64 }),
-      peer_address: address('Address of the node\'s peer listener (host:port)'),
-      api_address: address('URL of the node\'s HTTP listener'),
-      grpc_address: address('Address of the node\'s gRPC listener (host:port)'),
+      peer_address: address("Address of the node's peer listener (host:port)"),
+      api_address: address("URL of the node's HTTP listener"),
+      grpc_address: address("Address of the node's gRPC listener (host:port)"),
       fact_version: integerField({ description: 'Newest fact version that the node supports', default: 1 }),
     },
-    handle: async (call, fields) => await admitNewcomer(call, parts, fields),
+    handle: async (call, fields) => await admitNode(call, deps, fields),
   });
 }
 
-function gatherRoute(of: JoinRouteParts): Route<SystemFact> {
-  const failedJoins = new FailedJoins();
+function autoJoinRoute(options: JoinRouteDependencies): Route<SystemFact> {
+  const failedJoins = new JoinRateLimiter();
   return route({
     operation: 'write',
     path: 'cluster/gather',
     summary: 'Request an invitation with the shared auto-join secret',
     isPublic: true,
-    fields: { question: questionField },
+    fields: { question: autoJoinRequestField },
     handle: async (call, { question }) =>
-      await answerGatherer(call, { ...(await inviteParts(of)), gathering: of.gathering, failedJoins }, question),
+      await handleAutoJoinRequest(
+        call,
+        { ...(await loadInviteDependencies(options)), autoJoin: options.autoJoin, failedJoins },
+        question,
+      ),
   });
 }
 
 /** Returns routes that reject join requests. Only a node without a cluster serves these paths. */
-function takenRoutes(): readonly Route<SystemFact>[] {
+function alreadyJoinedRoutes(): readonly Route<SystemFact>[] {
   return (['cluster/join', 'storage/raft/join'] as const).map((path) =>
     route({
       operation: 'write',

@@ -26,22 +26,22 @@ export function encodeJoinToken(token: JoinToken): string {
 
 /** Parses a join token. Throws `invalid-input` if it is malformed. The error never includes the token. */
 export function decodeJoinToken(text: string): JoinToken {
-  const refuse = (rule: string): never => {
+  const fail = (rule: string): never => {
     throw new LockstepError('invalid-input', `join token ${rule}`);
   };
-  const given = text.trim();
-  if (given.length > joinTokenLengthMax) refuse(`must be at most ${joinTokenLengthMax} characters long`);
-  if (!given.startsWith(prefix)) refuse(`must begin with ${prefix}`);
-  const fields = parsed(given.slice(prefix.length)) ?? refuse('is malformed: it was truncated or modified');
+  const input = text.trim();
+  if (input.length > joinTokenLengthMax) fail(`must be at most ${joinTokenLengthMax} characters long`);
+  if (!input.startsWith(prefix)) fail(`must begin with ${prefix}`);
+  const fields = parsePayload(input.slice(prefix.length)) ?? fail('is malformed: it was truncated or modified');
   const { c, p, i, s, a, e } = fields;
   const isText = (value: unknown, pattern: RegExp): value is string => typeof value === 'string' && pattern.test(value);
   if (!isText(c, /^[0-9a-f]{32}$/) || !isText(p, /^[0-9a-f]{64}$/) || !isText(i, /^[0-9a-f]{16}$/))
-    return refuse('is missing the cluster, CA or invitation');
-  if (!isText(s, /^[\w-]{43}$/)) return refuse(`must hold a secret of ${joinSecretBytes} bytes`);
-  if (typeof e !== 'number' || !Number.isSafeInteger(e) || e < 0) return refuse('has no expiry time');
-  if (!Array.isArray(a) || a.length === 0 || a.length > joinAddressesMax) return refuse('has no valid list of members');
+    return fail('is missing the cluster, CA or invitation');
+  if (!isText(s, /^[\w-]{43}$/)) return fail(`must hold a secret of ${joinSecretBytes} bytes`);
+  if (typeof e !== 'number' || !Number.isSafeInteger(e) || e < 0) return fail('has no expiry time');
+  if (!Array.isArray(a) || a.length === 0 || a.length > joinAddressesMax) return fail('has no valid list of members');
   const addresses = a.map((address: unknown) =>
-    isText(address, /^https:\/\/[^\s/]+$/) ? address : refuse('names a member without an https address'),
+    isText(address, /^https:\/\/[^\s/]+$/) ? address : fail('names a member without an https address'),
   );
   return {
     clusterId: c,
@@ -53,7 +53,7 @@ export function decodeJoinToken(text: string): JoinToken {
   };
 }
 
-function parsed(text: string): { readonly [name: string]: unknown } | undefined {
+function parsePayload(text: string): { readonly [name: string]: unknown } | undefined {
   try {
     const fields: unknown = JSON.parse(Buffer.from(text, 'base64url').toString());
     return isObject(fields) ? fields : undefined;
@@ -64,7 +64,7 @@ function parsed(text: string): { readonly [name: string]: unknown } | undefined 
 }
 
 /** Derives the key that members store to verify join proofs. The token's secret cannot be recovered from it. */
-export function joinKey(secret: Secret): Buffer {
+export function deriveJoinKey(secret: Secret): Buffer {
   return createHmac('sha256', secret.reveal()).update('lockstep join key 1').digest();
 }
 
@@ -82,10 +82,10 @@ export interface JoinClaim {
 }
 
 /** Computes the HMAC that binds a joining node's claim to its invitation and cluster. */
-export function joinProof(key: Uint8Array, clusterId: string, claim: JoinClaim): Buffer {
+export function computeJoinProof(key: Uint8Array, clusterId: string, claim: JoinClaim): Buffer {
   const { inviteId, csr, node, incarnation, name, peerAddress, apiAddress, grpcAddress } = claim;
   // A JSON array of strings is an unambiguous encoding of the HMAC input.
-  const said = [
+  const fields = [
     'lockstep join proof 1',
     clusterId,
     inviteId,
@@ -97,5 +97,5 @@ export function joinProof(key: Uint8Array, clusterId: string, claim: JoinClaim):
     apiAddress,
     grpcAddress,
   ];
-  return createHmac('sha256', key).update(JSON.stringify(said)).digest();
+  return createHmac('sha256', key).update(JSON.stringify(fields)).digest();
 }

@@ -1,12 +1,12 @@
 /** Timeout and poll interval when waiting for a concurrent membership change, which takes a few round trips. */
 export const pendingChangeWaitMs = 2_000;
-export const pendingChangeAskMs = 50;
+export const pendingChangePollMs = 50;
 
 /** Maximum number of unused, unexpired invitations. Enough for every node of a large cluster. */
 export const invitesMax = 64;
 
 /** Maximum number of stored invitations, including used and expired ones retained for inspection. */
-export const invitesKept: number = 2 * invitesMax;
+export const storedInvitesMax: number = 2 * invitesMax;
 
 /**
  * Default and maximum invitation lifetime: long enough to set up a machine, but short enough that stray tokens expire.
@@ -24,46 +24,46 @@ export const joinAddressesMax = 9;
 export const joinTokenLengthMax = 8_192;
 
 /** Validity of the cluster CA and node certificates. Long enough to outlast the hardware and any extended shutdown. */
-export const authorityYears = 30;
+export const clusterCaValidityYears = 30;
 export const nodeCertificateYears = 20;
 
 /** Amount by which certificates are backdated to tolerate clock skew. */
-export const backdatingMs: number = 3_600_000;
+export const certificateBackdateMs: number = 3_600_000;
 
 /** Maximum length of a member's name, the same as a DNS label. */
 export const nodeNameLengthMax = 63;
 
 /** Timeout for one request from a joining node to a member. */
-export const joinAnswerMs = 15_000;
+export const joinRequestTimeoutMs = 15_000;
 
 /** Initial and maximum delay of the exponential backoff between join attempts. */
-export const joinAgainMsMin = 200;
-export const joinAgainMsMax = 5_000;
+export const joinRetryMsMin = 200;
+export const joinRetryMsMax = 5_000;
 
 /** Interval at which an auto-joining node polls the other configured nodes. */
-export const gatherAgainMs = 500;
+export const autoJoinPollIntervalMs = 500;
 
 /** Maximum number of nodes in the auto-join list. Covers all voters and a few learners. */
-export const gatheringNodesMax = 15;
+export const autoJoinNodesMax = 15;
 
 /** Minimum length of the auto-join secret: 192 bits in base64. */
-export const gatheringSecretMin = 32;
+export const autoJoinSecretLengthMin = 32;
 
 /** Maximum length of an encrypted, base64-encoded auto-join request, which holds a nonce, a node id and an address. */
-export const gatheringLetterMax = 2_048;
+export const autoJoinRequestLengthMax = 2_048;
 
 /** Lifetime of an invitation created by auto-join. Long enough for the node to join or retry. */
-export const gatheringInviteMs: number = 10 * 60_000;
+export const autoJoinInviteTtlMs: number = 10 * 60_000;
 
 /** Maximum size of a join response. Far more than nine member records and two certificates need. */
-export const joinAnswerBytesMax: number = 1024 * 1024;
+export const joinResponseBytesMax: number = 1024 * 1024;
 
 /**
  * Maximum failed join attempts per address, and the window for counting them. Allows a few manual retries with a bad
  * token.
  */
 export const failedJoinsMax = 10;
-export const failedJoinsMs = 60_000;
+export const failedJoinsWindowMs = 60_000;
 
 /** Maximum number of addresses tracked by the join rate limiter. Tracking would not slow an attacker who has more. */
-export const joinAddressesCounted = 1_024;
+export const trackedJoinAddressesMax = 1_024;

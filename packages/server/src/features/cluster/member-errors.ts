@@ -1,17 +1,17 @@
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { AskRefusal } from '@lockstep/core/peers/leader-asks';
+import type { LeaderRefusalReason } from '@lockstep/core/peers/leader-asks';
 
 /** Converts the leader's rejection to a client error. Nothing was changed, and `reason` names the violated rule. */
-export function refusedByLeader(
-  refusal: { readonly reason: AskRefusal; readonly text: string },
-  more: JsonObject = {},
+export function leaderRejectionError(
+  refusal: { readonly reason: LeaderRefusalReason; readonly text: string },
+  details: JsonObject = {},
 ): LockstepError {
   const { reason, text } = refusal;
-  return new LockstepError(codeOf(reason), text, { replyBody: { reason, ...more } });
+  return new LockstepError(toErrorCode(reason), text, { replyBody: { reason, ...details } });
 }
 
-function codeOf(reason: AskRefusal): ErrorCode {
+function toErrorCode(reason: LeaderRefusalReason): ErrorCode {
   switch (reason) {
     case 'no-leader':
     case 'not-ready':

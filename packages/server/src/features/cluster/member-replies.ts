@@ -1,48 +1,52 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import { healthOf, type MembersView } from '@lockstep/core/members/members-view';
+import { findMemberHealth, type MembersView } from '@lockstep/core/members/members-view';
 import {
-  type ChangePlan,
-  indexOf,
-  quorumNow,
+  type MembershipChangePlan,
+  getMembershipIndex,
+  getCurrentQuorum,
   type QuorumState,
-  type ChangeRules,
+  type MembershipChangeRules,
 } from '@lockstep/core/members/plan-change';
-import { membersOf } from '@lockstep/core/raft/membership';
-import { memberOf } from '@lockstep/core/raft/roster';
+import { listMemberIds } from '@lockstep/core/raft/membership';
+import { findRosterMember } from '@lockstep/core/raft/roster';
 import type { NodeId } from '@lockstep/contract/ids';
 
-export interface ToldBy {
-  readonly rules: ChangeRules;
+export interface MemberReplyContext {
+  readonly rules: MembershipChangeRules;
   /** Returns whether a member is intended to be a voter, or undefined if no intent is recorded. */
-  readonly isMeantToVote: (node: NodeId) => boolean | undefined;
+  readonly isIntendedVoter: (node: NodeId) => boolean | undefined;
 }
 
 /** Builds the response of `sys/cluster/members`: the members, their health and the quorum. */
-export function membersReply(view: MembersView, told: ToldBy): JsonObject {
+export function buildMembersReply(view: MembersView, context: MemberReplyContext): JsonObject {
   const { membership, leader, lastIndex } = view;
   return {
-    membership_index: indexOf(membership),
+    membership_index: getMembershipIndex(membership),
     epoch: membership.roster?.epoch ?? 0,
     leader_id: String(leader),
     last_index: lastIndex,
     commit_index: view.commit,
     is_joint: membership.votersOutgoing.length > 0,
     is_change_pending: view.isChangePending,
-    quorum: quorumReply(quorumNow(view, told.rules)),
-    members: membersOf(membership).map((node) => memberReply(view, node, told)),
+    quorum: buildQuorumReply(getCurrentQuorum(view, context.rules)),
+    members: listMemberIds(membership).map((node) => buildMemberReply(view, node, context)),
     removed: (membership.roster?.removed ?? []).map(({ node }) => String(node)),
   };
 }
 
-function memberReply(view: MembersView, node: NodeId, { rules, isMeantToVote }: ToldBy): JsonObject {
-  const record = memberOf(view.membership, node);
-  const health = healthOf(view, node);
+function buildMemberReply(
+  view: MembersView,
+  node: NodeId,
+  { rules, isIntendedVoter: isMeantToVote }: MemberReplyContext,
+): JsonObject {
+  const record = findRosterMember(view.membership, node);
+  const health = findMemberHealth(view, node);
   const silentMs = health?.silentMs;
   const lag = view.lastIndex - (health?.match ?? 0);
   return {
     id: String(node),
     name: record?.name ?? '',
-    role: roleOf(view, node),
+    role: getMemberRole(view, node),
     is_meant_to_vote: view.membership.voters.includes(node) || isMeantToVote(node) === true,
     is_leader: node === view.leader,
     peer_address: record?.peerAddress ?? '',
@@ -56,7 +60,7 @@ function memberReply(view: MembersView, node: NodeId, { rules, isMeantToVote }: 
   };
 }
 
-export function roleOf({ membership }: Pick<MembersView, 'membership'>, node: NodeId): string {
+export function getMemberRole({ membership }: Pick<MembersView, 'membership'>, node: NodeId): string {
   const { voters, votersOutgoing, learnersNext } = membership;
   if (voters.includes(node)) return votersOutgoing.length > 0 && !votersOutgoing.includes(node) ? 'incoming' : 'voter';
   if (!votersOutgoing.includes(node)) return 'learner';
@@ -64,19 +68,19 @@ export function roleOf({ membership }: Pick<MembersView, 'membership'>, node: No
 }
 
 /** Builds the response that describes a planned or completed membership change. */
-export function planReply(plan: ChangePlan): JsonObject {
+export function buildChangePlanReply(plan: MembershipChangePlan): JsonObject {
   return {
     membership_index: plan.membershipIndex,
     allowed: plan.refusals.length === 0,
     refusals: plan.refusals.map(({ reason, text }) => ({ reason, text })),
     joint: plan.isJoint,
     leader_hands_over: plan.isLeaderLeaving,
-    before: quorumReply(plan.before),
-    after: quorumReply(plan.after),
+    before: buildQuorumReply(plan.before),
+    after: buildQuorumReply(plan.after),
   };
 }
 
-function quorumReply(state: QuorumState): JsonObject {
+function buildQuorumReply(state: QuorumState): JsonObject {
   return {
     voters: state.voters.map(String),
     learners: state.learners.map(String),

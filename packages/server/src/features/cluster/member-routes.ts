@@ -1,26 +1,26 @@
 // START HERE: the routes under sys/cluster and their Vault-compatible equivalents.
-import { defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, textField } from '@lockstep/contract/fields';
 import type { NodeId } from '@lockstep/contract/ids';
-import { defaultRules } from '@lockstep/core/members/plan-change';
+import { getDefaultChangeRules } from '@lockstep/core/members/plan-change';
 import type { Consensus } from '@lockstep/core/port';
 import type { MembershipStep } from '@lockstep/core/raft/types';
 import { defaultTimings } from '@lockstep/core/clocks/timings';
 import type { ReadableState } from '@lockstep/contract/state';
-import { readAutopilot, readIntent } from '@lockstep/engine-system/cluster-state';
+import { readAutopilotSettings, readMemberIntent } from '@lockstep/engine-system/cluster-state';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
-import { askMembers } from './ask-leader.ts';
-import { askAutopilot, autopilotReply } from './autopilot-state.ts';
-import { type ChangeParts, changeMember, transferLeadership } from './change-members.ts';
-import { joinRoutes, type JoinRouteParts } from './join-routes.ts';
-import { membersReply } from './member-replies.ts';
-import { recoveriesReply } from '../../apply/recoveries.ts';
-import { finishUpgrade, upgradeOf, upgradeReply } from './upgrade.ts';
-import { haStatus, raftConfiguration } from './vault-raft.ts';
+import { fetchMembers } from './ask-leader.ts';
+import { fetchAutopilotState, buildAutopilotReply } from './autopilot-state.ts';
+import { type MembershipChangeDependencies, changeMember, transferLeadership } from './change-members.ts';
+import { joinRoutes, type JoinRouteDependencies } from './join-routes.ts';
+import { buildMembersReply } from './member-replies.ts';
+import { buildRecoveryHistoryReply } from '../../apply/recoveries.ts';
+import { finishUpgrade, getUpgradeStatus, buildUpgradeReply } from './upgrade.ts';
+import { buildHaStatusReply, buildRaftConfigurationReply } from './vault-raft.ts';
 
-export interface MemberRouteParts extends Omit<JoinRouteParts, 'rules'> {
+export interface MemberRouteDependencies extends Omit<JoinRouteDependencies, 'rules'> {
   readonly consensus: Consensus;
   /** Id of the local node. */
   readonly id: NodeId;
@@ -40,16 +40,16 @@ const node = textField({ description: 'Id or name of the member', required: true
 const serverId = textField({ description: 'Id or name of the member', required: true, max: 64 });
 
 /** Returns the engine that reads and changes cluster membership. The system mount applies its facts. */
-export function memberRoutes(of: MemberRouteParts): Engine {
+export function memberRoutes(options: MemberRouteDependencies): Engine {
   return defineEngine<SystemFact>({
     kind: 'members',
     description: 'cluster membership',
     facts: systemFacts,
     routes: [
-      ...ownRoutes(of),
-      ...upgradeRoutes(of),
-      ...joinRoutes({ ...of, rules: () => partsOf(of).rules }),
-      ...vaultRoutes(of),
+      ...clusterRoutes(options),
+      ...upgradeRoutes(options),
+      ...joinRoutes({ ...options, rules: () => buildChangeDependencies(options).rules }),
+      ...vaultRoutes(options),
     ],
     apply: () => {
       throw new Error('invariant broken: facts of members are applied by the system’s mount');
@@ -57,21 +57,21 @@ export function memberRoutes(of: MemberRouteParts): Engine {
   });
 }
 
-const route = routesOf<SystemFact>();
+const route = createRouteFactory<SystemFact>();
 
 /** Builds the dependencies of a membership change. Autopilot's `min_quorum` also applies to manual changes. */
-function partsOf({ consensus, state, record }: MemberRouteParts): ChangeParts {
-  const votersMin = Math.max(1, readAutopilot(state()).minQuorum);
-  const rules = { ...defaultRules(defaultTimings), votersMin };
-  return { consensus, rules, intend: async (steps) => await record(steps.flatMap(intentOf), []) };
+function buildChangeDependencies({ consensus, state, record }: MemberRouteDependencies): MembershipChangeDependencies {
+  const votersMin = Math.max(1, readAutopilotSettings(state()).minQuorum);
+  const rules = { ...getDefaultChangeRules(defaultTimings), votersMin };
+  return { consensus, rules, recordIntent: async (steps) => await record(steps.flatMap(buildIntentFacts), []) };
 }
 
-function intentOf({ kind, node: member }: MembershipStep): readonly SystemFact[] {
+function buildIntentFacts({ kind, node: member }: MembershipStep): readonly SystemFact[] {
   if (kind === 'update') return [];
   return [{ type: 'memberIntentSet', node: member, isVoter: kind === 'add-voter', isRemoved: kind === 'remove' }];
 }
 
-function ownRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {
+function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemFact>[] {
   const changeRoute = (
     path: string,
     kind: 'add-voter' | 'add-learner' | 'remove',
@@ -83,7 +83,7 @@ function ownRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {
       summary,
       needsSudo: true,
       fields: { node, ...changeFields },
-      handle: async (_call, fields) => await changeMember(partsOf(of), { kind, ...fields }),
+      handle: async (_call, fields) => await changeMember(buildChangeDependencies(options), { kind, ...fields }),
     });
   return [
     route({
@@ -92,10 +92,10 @@ function ownRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {
       summary: 'List the members, their health and the quorum',
       fields: {},
       handle: async ({ state }) => {
-        const isMeantToVote = (member: NodeId): boolean | undefined => readIntent(state, member)?.isVoter;
-        const { rules } = partsOf(of);
-        const data = membersReply(await askMembers(of.consensus), { rules, isMeantToVote });
-        return { reply: { data: { ...data, recoveries: recoveriesReply(state) } } };
+        const isIntendedVoter = (member: NodeId): boolean | undefined => readMemberIntent(state, member)?.isVoter;
+        const { rules } = buildChangeDependencies(options);
+        const data = buildMembersReply(await fetchMembers(options.consensus), { rules, isIntendedVoter });
+        return { reply: { data: { ...data, recoveries: buildRecoveryHistoryReply(state) } } };
       },
     }),
     changeRoute('cluster/promote', 'add-voter', 'Promote a caught-up learner to voter'),
@@ -107,7 +107,7 @@ function ownRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {
       summary: 'Transfer leadership to the given voter, or to the most up-to-date one',
       needsSudo: true,
       fields: { node: textField({ description: 'Id or name of the voter', max: 64 }), dry_run: dryRun },
-      handle: async (_call, fields) => await transferLeadership(partsOf(of), fields),
+      handle: async (_call, fields) => await transferLeadership(buildChangeDependencies(options), fields),
     }),
     route({
       operation: 'write',
@@ -116,12 +116,12 @@ function ownRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {
       needsSudo: true,
       fields: changeFields,
       handle: async (_call, fields) =>
-        await changeMember(partsOf(of), { kind: 'remove', node: String(of.id), ...fields }),
+        await changeMember(buildChangeDependencies(options), { kind: 'remove', node: String(options.id), ...fields }),
     }),
   ];
 }
 
-function upgradeRoutes({ consensus }: MemberRouteParts): readonly Route<SystemFact>[] {
+function upgradeRoutes({ consensus }: MemberRouteDependencies): readonly Route<SystemFact>[] {
   return [
     route({
       operation: 'read',
@@ -129,22 +129,23 @@ function upgradeRoutes({ consensus }: MemberRouteParts): readonly Route<SystemFa
       summary: 'Read the active fact version and the version that each member supports',
       fields: {},
       handle: ({ state }) => ({
-        reply: { data: upgradeReply(upgradeOf(readFactVersion(state), consensus.status())) },
+        reply: { data: buildUpgradeReply(getUpgradeStatus(readFactVersion(state), consensus.status())) },
       }),
     }),
     route({
       operation: 'write',
       path: 'cluster/upgrade',
-      summary:
-        'Finish an upgrade, which enables new features and prevents a downgrade',
+      summary: 'Finish an upgrade, which enables new features and prevents a downgrade',
       needsSudo: true,
-      fields: { dry_run: booleanField({ description: 'Report the upgrade status without making changes', default: false }) },
+      fields: {
+        dry_run: booleanField({ description: 'Report the upgrade status without making changes', default: false }),
+      },
       handle: (call, fields) => finishUpgrade(call, consensus.status(), fields.dry_run),
     }),
   ];
 }
 
-function vaultRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {
+function vaultRoutes(options: MemberRouteDependencies): readonly Route<SystemFact>[] {
   const changeRoute = (
     path: string,
     kind: 'add-voter' | 'add-learner' | 'remove',
@@ -157,30 +158,35 @@ function vaultRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {
       needsSudo: true,
       fields: { server_id: serverId, ...changeFields },
       handle: async (_call, { server_id, ...fields }) =>
-        await changeMember(partsOf(of), { kind, node: server_id, ...fields }),
+        await changeMember(buildChangeDependencies(options), { kind, node: server_id, ...fields }),
     });
   return [
     route({
       operation: 'read',
       path: 'storage/raft/configuration',
-      summary: 'Read the Raft configuration in Vault\'s format',
+      summary: "Read the Raft configuration in Vault's format",
       fields: {},
-      handle: async () => ({ reply: { data: raftConfiguration(await askMembers(of.consensus)) } }),
+      handle: async () => ({ reply: { data: buildRaftConfigurationReply(await fetchMembers(options.consensus)) } }),
     }),
     route({
       operation: 'read',
       path: 'ha-status',
-      summary: 'List the members with their addresses and versions in Vault\'s format',
+      summary: "List the members with their addresses and versions in Vault's format",
       fields: {},
-      handle: () => ({ reply: { data: haStatus(of.consensus.status()) } }),
+      handle: () => ({ reply: { data: buildHaStatusReply(options.consensus.status()) } }),
     }),
     route({
       operation: 'read',
       path: 'storage/raft/autopilot/state',
-      summary: 'Read the health of the members from the leader\'s autopilot',
+      summary: "Read the health of the members from the leader's autopilot",
       fields: {},
       handle: async ({ state, now }) => ({
-        reply: { data: autopilotReply(await askAutopilot(of.consensus), { settings: readAutopilot(state), now }) },
+        reply: {
+          data: buildAutopilotReply(await fetchAutopilotState(options.consensus), {
+            settings: readAutopilotSettings(state),
+            now,
+          }),
+        },
       }),
     }),
     changeRoute('remove-peer', 'remove', 'Remove a member (alias of cluster/remove)'),

@@ -1,12 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Standing } from '@lockstep/core/members/standing';
+import type { MembershipStatus } from '@lockstep/core/members/standing';
 
 /** Returns true if the node no longer belongs to its cluster. */
-export function isOutside(standing: Standing): boolean {
-  return standing === 'removed' || standing === 'left-behind' || standing === 'other-disk';
+export function isExcludedFromCluster(membershipStatus: MembershipStatus): boolean {
+  return membershipStatus === 'removed' || membershipStatus === 'left-behind' || membershipStatus === 'other-disk';
 }
 
-const why: { readonly [standing in Standing]: string } = {
+const statusMessages: { readonly [standing in MembershipStatus]: string } = {
   joining: 'this node has not joined its cluster yet',
   member: 'this node is a member of its cluster',
   removed: 'this node was removed from its cluster: stop it, and join again as a new node, with an empty directory',
@@ -20,6 +20,6 @@ const why: { readonly [standing in Standing]: string } = {
  * Builds the error returned by a node that is not a member. Its code is `unavailable`, so that clients try another
  * node.
  */
-export function outsideError(standing: Standing): LockstepError {
-  return new LockstepError('unavailable', why[standing]);
+export function excludedNodeError(membershipStatus: MembershipStatus): LockstepError {
+  return new LockstepError('unavailable', statusMessages[membershipStatus]);
 }

@@ -1,31 +1,33 @@
 import { once } from 'node:events';
 import { createServer } from 'node:tls';
-import { textExtension, TrialAuthority } from '@lockstep/auth/cert/trial-authority.fixture';
-import { pinOf, presentedPin } from '@lockstep/core/peers/peer-pin';
+import { buildTextExtension, TestCertificate } from '@lockstep/auth/cert/trial-authority.fixture';
+import { computeKeyPin, getPresentedKeyPin } from '@lockstep/core/peers/peer-pin';
 import { bitString, encode, sequence } from '@lockstep/x509/der';
 import * as oids from '@lockstep/x509/oids';
 import { pem } from '@lockstep/x509/pem';
-import { signatureAlgorithm } from '@lockstep/x509/sign-der';
+import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { expect, it, onTestFinished } from 'vitest';
-import { whyNoPost } from './pinned-request.ts';
+import { probePinnedConnection } from './pinned-request.ts';
 
-const embedding = (victim: TrialAuthority) => [textExtension('1.2.3', `\n${victim.pem}\n`)];
-const ca = await TrialAuthority.root('cluster', Date.now());
+const embedding = (victim: TestCertificate) => [buildTextExtension('1.2.3', `\n${victim.pem}\n`)];
+const ca = await TestCertificate.root('cluster', Date.now());
 const member = await ca.issue({ commonName: 'member' });
-const attacker = await TrialAuthority.root('attacker', Date.now());
-const forgedCa = await attacker.issue({ commonName: 'cluster', isAuthority: true, extensions: embedding(ca) });
+const attacker = await TestCertificate.root('attacker', Date.now());
+const forgedCa = await attacker.issue({ commonName: 'cluster', isCa: true, extensions: embedding(ca) });
 const forgedMember = await forgedCa.issue({ commonName: 'member', extensions: embedding(member) });
 
 it("a certificate that embeds a member's as PEM text does not get the member's pin", () => {
-  expect(pinOf(forgedMember.der)).not.toBe(pinOf(member.der));
-  expect(presentedPin(forgedMember.der)).toBe(pinOf(forgedMember.pem));
+  expect(computeKeyPin(forgedMember.der)).not.toBe(computeKeyPin(member.der));
+  expect(getPresentedKeyPin(forgedMember.der)).toBe(computeKeyPin(forgedMember.pem));
 });
 
 it('a certificate whose key is the point at infinity has no pin', () => {
   const spki = encode(sequence(sequence(oids.ecPublicKey, oids.p256), bitString(Buffer.of(0))));
   const content = { ...member.parsed, serial: Buffer.of(1), spki, extensions: [] };
-  expect(presentedPin(writeCertificate(content, ca.signer, signatureAlgorithm(ca.signer.record)))).toBeUndefined();
+  expect(
+    getPresentedKeyPin(writeCertificate(content, ca.signer, selectSignatureAlgorithm(ca.signer.record))),
+  ).toBeUndefined();
 });
 
 it("a joining node rejects a server whose chain embeds the cluster's as PEM text", async () => {
@@ -33,12 +35,12 @@ it("a joining node rejects a server whose chain embeds the cluster's as PEM text
   expect(await checkServer(forgedMember, forgedCa)).toEqual(expect.stringContaining('is not a member of the cluster'));
 });
 
-async function checkServer(leaf: TrialAuthority, issuer: TrialAuthority): Promise<string | undefined> {
+async function checkServer(leaf: TestCertificate, issuer: TestCertificate): Promise<string | undefined> {
   const key = pem('PRIVATE KEY', leaf.signer.record.pkcs8);
   const server = createServer({ key, cert: `${leaf.pem}\n${issuer.pem}` }).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const bound = server.address();
   const port = typeof bound === 'object' ? bound?.port : 0;
-  return await whyNoPost({ address: `https://127.0.0.1:${port}`, pin: pinOf(ca.der) });
+  return await probePinnedConnection({ address: `https://127.0.0.1:${port}`, pin: computeKeyPin(ca.der) });
 }

@@ -1,14 +1,14 @@
 import { connect, type TLSSocket } from 'node:tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { presentedPin } from '@lockstep/core/peers/peer-pin';
+import { getPresentedKeyPin } from '@lockstep/core/peers/peer-pin';
 import { sendRequest } from '@lockstep/net/http-client';
 import { isIssuedBy, parseCertificate } from '@lockstep/x509/parse-certificate';
-import { hostOf } from './hosts.ts';
+import { parseHost } from './hosts.ts';
 import { joinServerName } from './join-context.ts';
-import { joinAnswerBytesMax, joinAnswerMs } from './limits.ts';
+import { joinResponseBytesMax, joinRequestTimeoutMs } from './limits.ts';
 
-export interface PinnedAnswer {
+export interface JoinHttpResponse {
   readonly status: number;
   readonly body: { readonly [name: string]: unknown };
 }
@@ -19,13 +19,13 @@ export interface PinnedAnswer {
  * @throws {LockstepError} `unavailable` if the request fails or times out, or `denied` if the certificate is not
  * trusted.
  */
-export async function pinnedPost(
-  to: { readonly address: string; readonly pin: string | undefined; readonly path: string },
+export async function postWithPinnedCa(
+  target: { readonly address: string; readonly pin: string | undefined; readonly path: string },
   body: object,
-): Promise<PinnedAnswer> {
-  const socket = await pinnedSocket(to);
+): Promise<JoinHttpResponse> {
+  const socket = await connectPinned(target);
   try {
-    return await post(socket, to, JSON.stringify(body));
+    return await post(socket, target, JSON.stringify(body));
   } finally {
     socket.destroy();
   }
@@ -35,17 +35,20 @@ export async function pinnedPost(
  * Posts JSON without verifying the server's certificate. The request and response must carry their own authenticated
  * encryption.
  */
-export async function sealedPost(
-  to: { readonly address: string; readonly path: string },
+export async function postWithoutTlsVerification(
+  target: { readonly address: string; readonly path: string },
   body: object,
-): Promise<PinnedAnswer> {
-  return await pinnedPost({ ...to, pin: undefined }, body);
+): Promise<JoinHttpResponse> {
+  return await postWithPinnedCa({ ...target, pin: undefined }, body);
 }
 
 /** Tests a pinned TLS connection to a member. Returns the error message, or undefined on success. */
-export async function whyNoPost(to: { readonly address: string; readonly pin: string }): Promise<string | undefined> {
+export async function probePinnedConnection(target: {
+  readonly address: string;
+  readonly pin: string;
+}): Promise<string | undefined> {
   try {
-    (await pinnedSocket(to)).destroy();
+    (await connectPinned(target)).destroy();
     return undefined;
   } catch (error) {
     if (error instanceof LockstepError) return error.message;
@@ -53,7 +56,7 @@ export async function whyNoPost(to: { readonly address: string; readonly pin: st
   }
 }
 
-async function pinnedSocket({
+async function connectPinned({
   address,
   pin,
 }: {
@@ -63,34 +66,34 @@ async function pinnedSocket({
   const url = new URL(address);
   return await new Promise((resolve, reject) => {
     const socket = connect({
-      host: hostOf(url.host),
+      host: parseHost(url.host),
       port: url.port === '' ? 443 : Number(url.port),
       servername: joinServerName,
       ALPNProtocols: ['http/1.1'],
       minVersion: 'TLSv1.3',
       // The certificate is verified below, against the pinned CA only.
       rejectUnauthorized: false,
-      timeout: joinAnswerMs,
+      timeout: joinRequestTimeoutMs,
     });
     const fail = (error: Error): void => {
       socket.destroy();
       reject(error);
     };
-    socket.once('timeout', () => fail(unavailable(address, 'the connection timed out')));
-    socket.once('error', (error) => fail(unavailable(address, error.message)));
+    socket.once('timeout', () => fail(unavailableError(address, 'the connection timed out')));
+    socket.once('error', (error) => fail(unavailableError(address, error.message)));
     socket.once('secureConnect', () => {
-      const why = pin === undefined ? undefined : whyNotTrusted(socket, pin);
-      if (why === undefined) resolve(socket);
-      else fail(new LockstepError('denied', `the server at ${address} is not a member of the cluster: ${why}`));
+      const reason = pin === undefined ? undefined : findTrustError(socket, pin);
+      if (reason === undefined) resolve(socket);
+      else fail(new LockstepError('denied', `the server at ${address} is not a member of the cluster: ${reason}`));
     });
   });
 }
 
-function whyNotTrusted(socket: TLSSocket, pin: string): string | undefined {
+function findTrustError(socket: TLSSocket, pin: string): string | undefined {
   const leaf = socket.getPeerCertificate(true);
   const issuer = leaf.issuerCertificate;
   if (leaf.raw === undefined || issuer?.raw === undefined) return 'it did not present a cluster certificate';
-  if (presentedPin(issuer.raw) !== pin) return 'its certificate was not issued by the CA in the join token';
+  if (getPresentedKeyPin(issuer.raw) !== pin) return 'its certificate was not issued by the CA in the join token';
   try {
     const isSigned = isIssuedBy(parseCertificate(leaf.raw, 'its certificate'), parseCertificate(issuer.raw, 'its CA'));
     return isSigned ? undefined : 'its certificate is not signed by the CA that it presented';
@@ -104,8 +107,8 @@ async function post(
   socket: TLSSocket,
   { address, path }: { readonly address: string; readonly path: string },
   text: string,
-): Promise<PinnedAnswer> {
-  // Runs before the listener in pinnedSocket, which closes the socket without a reason.
+): Promise<JoinHttpResponse> {
+  // Runs before the listener in connectPinned, which closes the socket without a reason.
   socket.prependOnceListener('timeout', () => socket.destroy(new Error('the response timed out')));
   const response = await sendRequest(new URL(`/v1/${path}`, address), {
     method: 'POST',
@@ -113,19 +116,19 @@ async function post(
     body: text,
     socket,
     // Bounds the whole response, because a server that sends it byte by byte never trips the idle timeout.
-    signal: AbortSignal.timeout(2 * joinAnswerMs),
-    responseBytesMax: joinAnswerBytesMax,
+    signal: AbortSignal.timeout(2 * joinRequestTimeoutMs),
+    responseBytesMax: joinResponseBytesMax,
   }).catch((error: unknown) => {
-    throw unavailable(address, error instanceof Error ? error.message : String(error));
+    throw unavailableError(address, error instanceof Error ? error.message : String(error));
   });
   try {
     const body: unknown = JSON.parse(response.body.toString());
     return { status: response.status, body: isObject(body) ? body : {} };
   } catch {
-    throw unavailable(address, `it returned status ${response.status} with a body that is not JSON`);
+    throw unavailableError(address, `it returned status ${response.status} with a body that is not JSON`);
   }
 }
 
-function unavailable(address: string, why: string): LockstepError {
-  return new LockstepError('unavailable', `the request to the member at ${address} failed: ${why}`);
+function unavailableError(address: string, reason: string): LockstepError {
+  return new LockstepError('unavailable', `the request to the member at ${address} failed: ${reason}`);
 }

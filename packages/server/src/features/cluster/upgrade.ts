@@ -1,59 +1,60 @@
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { Build } from '@lockstep/core/peers/node-report';
+import type { BuildInfo } from '@lockstep/core/peers/node-report';
 import type { NodeStatus } from '@lockstep/core/port';
-import { membersOf } from '@lockstep/core/raft/membership';
-import { memberOf } from '@lockstep/core/raft/roster';
+import { listMemberIds } from '@lockstep/core/raft/membership';
+import { findRosterMember } from '@lockstep/core/raft/roster';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';
 import { factVersionKey } from '@lockstep/engine-system/keys';
 
 /** Progress of a rolling upgrade: the active fact version and each member's build. */
-export interface Upgrade {
-  readonly inForce: number;
+export interface UpgradeStatus {
+  readonly activeVersion: number;
   /** Fact version to activate once all members support it. Equals the active version if there is no newer one. */
   readonly next: number;
   readonly members: readonly {
     readonly id: string;
     readonly name: string;
     /** The member's build, or undefined if the member is unreachable. */
-    readonly build: Build | undefined;
+    readonly build: BuildInfo | undefined;
   }[];
   /** Reason that the upgrade cannot be finished yet. Undefined if it can, or if no upgrade is pending. */
-  readonly hindrance: string | undefined;
+  readonly blocker: string | undefined;
 }
 
 /** Computes the upgrade status from the members' recent status reports. */
-export function upgradeOf(
-  inForce: number,
+export function getUpgradeStatus(
+  activeVersion: number,
   { membership, reports }: Pick<NodeStatus, 'membership' | 'reports'>,
-): Upgrade {
-  const members = membersOf(membership).map((node) => ({
+): UpgradeStatus {
+  const members = listMemberIds(membership).map((node) => ({
     id: String(node),
-    name: memberOf(membership, node)?.name ?? '',
+    name: findRosterMember(membership, node)?.name ?? '',
     build: reports.get(node)?.build,
   }));
-  const next = Math.max(inForce, newestFactVersion, ...members.map(({ build }) => build?.speaks ?? 0));
-  const lacking = members.filter(({ build }) => build === undefined || build.speaks < next);
-  const hindrance = next === inForce || lacking.length === 0 ? undefined : lacking.map(whyNotYet).join('; ');
-  return { inForce, next, members, hindrance };
+  const next = Math.max(activeVersion, newestFactVersion, ...members.map(({ build }) => build?.speaks ?? 0));
+  const notReady = members.filter(({ build }) => build === undefined || build.speaks < next);
+  const blocker =
+    next === activeVersion || notReady.length === 0 ? undefined : notReady.map(describeBlocker).join('; ');
+  return { activeVersion, next, members, blocker };
 }
 
-function whyNotYet({ id, name, build }: Upgrade['members'][number]): string {
-  const who = `node ${name === '' ? id : name}`;
+function describeBlocker({ id, name, build }: UpgradeStatus['members'][number]): string {
+  const label = `node ${name === '' ? id : name}`;
   return build === undefined
-    ? `${who} is unreachable: start it, or remove it`
-    : `${who} runs ${build.program}, which supports fact version ${build.speaks}: update it`;
+    ? `${label} is unreachable: start it, or remove it`
+    : `${label} runs ${build.program}, which supports fact version ${build.speaks}: update it`;
 }
 
-export function upgradeReply({ inForce, next, members, hindrance }: Upgrade): JsonObject {
+export function buildUpgradeReply({ activeVersion, next, members, blocker }: UpgradeStatus): JsonObject {
   return {
-    fact_version: inForce,
+    fact_version: activeVersion,
     next_fact_version: next,
-    can_finish: next > inForce && hindrance === undefined,
-    hindrance: hindrance ?? '',
+    can_finish: next > activeVersion && blocker === undefined,
+    hindrance: blocker ?? '',
     members: members.map(({ id, name, build }) => ({
       id,
       name,
@@ -68,19 +69,16 @@ export function upgradeReply({ inForce, next, members, hindrance }: Upgrade): Js
  * members support the new version.
  */
 export function finishUpgrade(call: Call, status: NodeStatus, isDryRun: boolean): Decision<SystemFact> {
-  const upgrade = upgradeOf(readFactVersion(call.state), status);
-  if (isDryRun) return { reply: { data: upgradeReply(upgrade) } };
-  const { inForce, next, hindrance } = upgrade;
-  if (hindrance !== undefined)
-    throw new LockstepError(
-      'failed-precondition',
-      `the upgrade to version ${next} can't be finished yet: ${hindrance}`,
-    );
-  const reply = { data: upgradeReply({ ...upgrade, inForce: next }) };
-  if (next === inForce) return { reply };
+  const upgrade = getUpgradeStatus(readFactVersion(call.state), status);
+  if (isDryRun) return { reply: { data: buildUpgradeReply(upgrade) } };
+  const { activeVersion, next, blocker } = upgrade;
+  if (blocker !== undefined)
+    throw new LockstepError('failed-precondition', `the upgrade to version ${next} can't be finished yet: ${blocker}`);
+  const reply = { data: buildUpgradeReply({ ...upgrade, activeVersion: next }) };
+  if (next === activeVersion) return { reply };
   return {
     facts: [{ type: 'factVersionRaised', version: next }],
-    expects: [unchanged(call.state, factVersionKey)],
+    expects: [expectUnchanged(call.state, factVersionKey)],
     reply,
   };
 }

@@ -1,17 +1,17 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { MembersView } from '@lockstep/core/members/members-view';
 import type { NodeStatus } from '@lockstep/core/port';
-import { membersOf } from '@lockstep/core/raft/membership';
-import { memberOf } from '@lockstep/core/raft/roster';
+import { listMemberIds } from '@lockstep/core/raft/membership';
+import { findRosterMember } from '@lockstep/core/raft/roster';
 
 /** Builds the response of `sys/storage/raft/configuration`, used by `vault operator raft list-peers`. */
-export function raftConfiguration({ membership, leader }: MembersView): JsonObject {
+export function buildRaftConfigurationReply({ membership, leader }: MembersView): JsonObject {
   return {
     config: {
       index: membership.roster?.index ?? 0,
-      servers: membersOf(membership).map((node) => ({
+      servers: listMemberIds(membership).map((node) => ({
         node_id: String(node),
-        address: memberOf(membership, node)?.peerAddress ?? '',
+        address: findRosterMember(membership, node)?.peerAddress ?? '',
         leader: node === leader,
         voter: membership.voters.includes(node) || membership.votersOutgoing.includes(node),
         protocol_version: '3',
@@ -21,14 +21,14 @@ export function raftConfiguration({ membership, leader }: MembersView): JsonObje
 }
 
 /** Builds the response of `sys/ha-status`, used by `bao operator members`. */
-export function haStatus({
+export function buildHaStatusReply({
   membership,
   raft,
   reports,
 }: Pick<NodeStatus, 'membership' | 'raft' | 'reports'>): JsonObject {
   return {
-    nodes: membersOf(membership).map((node) => {
-      const member = memberOf(membership, node);
+    nodes: listMemberIds(membership).map((node) => {
+      const member = findRosterMember(membership, node);
       return {
         hostname: member?.name ?? '',
         api_address: member?.apiAddress ?? '',

@@ -13,7 +13,7 @@ export const subscriberCheckMs = 1_000;
 export const subscriberConfirmMs = 10_000;
 
 /** Maximum length of an event type filter, which is matched against every event. */
-export const typesLengthMax = 256;
+export const eventTypesLengthMax = 256;
 export const pathLengthMax = 1024;
 /** Failed revocations before a lease is reported. One dropped connection should not alert anyone. */
 export const stuckAfterAttempts = 3;

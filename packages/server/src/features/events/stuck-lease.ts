@@ -1,18 +1,18 @@
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { Host } from '../../request/host.ts';
-import { mountedEngine } from '../../request/resolve-mount.ts';
-import { happenedFacts } from '../../apply/happened-facts.ts';
+import { findMountedEngine } from '../../request/resolve-mount.ts';
+import { buildEventFacts } from '../../apply/happened-facts.ts';
 import { stuckAfterAttempts } from './limits.ts';
 
 /**
  * Builds the `lease/stuck` event, once per lease. It omits the revocation error, because reading that requires sudo.
  */
-export function stuckLeaseFacts(host: Host, id: string, attempts: number): readonly FactRecord[] {
+export function buildStuckLeaseFacts(host: Host, id: string, attempts: number): readonly FactRecord[] {
   const lease = attempts === stuckAfterAttempts ? readLease(host.state(host.mounts.lease), id) : undefined;
   if (lease === undefined) return [];
   // Leases of a removed mount are revoked repeatedly on purpose, so they are not stuck.
-  if (mountedEngine(host.state(host.mounts.system), lease.mount)?.leftMs !== undefined) return [];
+  if (findMountedEngine(host.state(host.mounts.system), lease.mount)?.leftMs !== undefined) return [];
   const event = { type: 'lease/stuck', path: `leases/lookup/${id}`, metadata: { lease_id: id, modified: 'false' } };
-  return happenedFacts({ path: 'sys/', accessor: '' }, [event], host.factVersion);
+  return buildEventFacts({ path: 'sys/', accessor: '' }, [event], host.factVersion);
 }

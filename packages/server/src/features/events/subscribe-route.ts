@@ -1,10 +1,10 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, listField, parseFields, textField } from '@lockstep/contract/fields';
-import type { DoorReply, DoorRequest } from '../../request/door.ts';
+import type { ApiResponse, ApiRequest } from '../../request/door.ts';
 import type { EventPosition } from '../../apply/kept-events.ts';
-import { pathLengthMax, typesLengthMax } from './limits.ts';
-import { parsePosition } from './told-event.ts';
+import { pathLengthMax, eventTypesLengthMax } from './limits.ts';
+import { parseEventPosition } from './told-event.ts';
 import { requireCapability, type AuthContext } from '../../request/require-capability.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 import type { Subscriptions } from './subscriptions.ts';
@@ -28,29 +28,30 @@ const fields = {
 } as const;
 
 /** Returns the handler for `sys/events/subscribe/<types>`, or undefined for other requests. */
-export function subscribeRoute({
+export function matchSubscribeRoute({
   operation,
   path,
-}: Pick<DoorRequest, 'operation' | 'path'>):
-  | ((node: SubscribeContext, request: DoorRequest) => Promise<DoorReply>)
+}: Pick<ApiRequest, 'operation' | 'path'>):
+  | ((node: SubscribeContext, request: ApiRequest) => Promise<ApiResponse>)
   | undefined {
   return operation === 'read' && path.startsWith(prefix) ? subscribe : undefined;
 }
 
-async function subscribe(node: SubscribeContext, request: DoorRequest): Promise<DoorReply> {
+async function subscribe(node: SubscribeContext, request: ApiRequest): Promise<ApiResponse> {
   // This also waits until the local state includes every acknowledged write.
   const now = await requireCapability(node, request, ['read']);
   requireFactVersion(node.host, 3, 'a subscription to events');
   const { values, unknown } = parseFields(fields, request.data);
   if (unknown.length > 0) throw fieldError(unknown[0] ?? '', 'is not a subscription option');
   const types = request.path.slice(prefix.length);
-  if (types.length > typesLengthMax) throw fieldError('type', `must be at most ${typesLengthMax} characters long`);
+  if (types.length > eventTypesLengthMax)
+    throw fieldError('type', `must be at most ${eventTypesLengthMax} characters long`);
   if (values.namespaces.some((name) => !['', '/', 'root', '*'].includes(name)))
     throw fieldError('namespaces', 'must contain only the root namespace');
-  if (request.takesEvents !== true) return streamRequired(request);
-  if (request.door === 'http' && !values.json)
+  if (request.takesEvents !== true) return rejectNonStreamingRequest(request);
+  if (request.transport === 'http' && !values.json)
     throw fieldError('json', 'must be true: events are served as JSON, or over gRPC');
-  const after = values.after === '' ? newest(node) : positionIn(node, values.after);
+  const after = values.after === '' ? getLatestPosition(node) : parseResumePosition(node, values.after);
   const subscription = node.subscriptions.open(
     request,
     { types, pathPrefix: values.path.replace(/^\/+|\/+$/g, '') },
@@ -60,14 +61,14 @@ async function subscribe(node: SubscribeContext, request: DoorRequest): Promise<
 }
 
 /** Returns the position after all events that this node has applied. */
-function newest({ pendingWrites }: SubscribeContext): EventPosition {
+function getLatestPosition({ pendingWrites }: SubscribeContext): EventPosition {
   return { index: pendingWrites.appliedIndex + 1, count: 0 };
 }
 
-function positionIn(node: SubscribeContext, text: string): EventPosition {
-  const after = parsePosition(text);
+function parseResumePosition(node: SubscribeContext, text: string): EventPosition {
+  const after = parseEventPosition(text);
   if (after === undefined) throw fieldError('after', 'must be the id of an event, such as 1204-1');
-  const { index } = newest(node);
+  const { index } = getLatestPosition(node);
   if (after.index > index)
     throw new LockstepError(
       'failed-precondition',
@@ -77,12 +78,9 @@ function positionIn(node: SubscribeContext, text: string): EventPosition {
 }
 
 /** Rejects a subscription that cannot stream. Over HTTP it returns 426, as Vault does. */
-function streamRequired({ requestId, door }: DoorRequest): DoorReply {
-  if (door === 'grpc')
-    throw new LockstepError(
-      'unsupported-operation',
-      'events require a stream: use EventService.Subscribe',
-    );
+function rejectNonStreamingRequest({ requestId, transport }: ApiRequest): ApiResponse {
+  if (transport === 'grpc')
+    throw new LockstepError('unsupported-operation', 'events require a stream: use EventService.Subscribe');
   const errors = ['events are sent over a WebSocket, or over gRPC: lockstep events subscribe'];
   const raw = { contentType: 'application/json', body: Buffer.from(JSON.stringify({ errors })) };
   const http = { status: 426, headers: { Upgrade: 'websocket', Connection: 'Upgrade' } };

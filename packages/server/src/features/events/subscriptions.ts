@@ -1,14 +1,14 @@
 import { setImmediate } from 'node:timers/promises';
-import { lineageOf, type Token } from '@lockstep/auth/token/lookup';
+import { getTokenLineage, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { yieldIfDue } from '@lockstep/contract/work-budget';
 import type { EventRecord } from '../../apply/facts.generated.ts';
-import type { DoorRequest } from '../../request/door.ts';
+import type { ApiRequest } from '../../request/door.ts';
 import type { Host } from '../../request/host.ts';
-import type { EventNews } from '../../apply/event-news.ts';
-import { blockAfter, type EventPosition } from '../../apply/kept-events.ts';
-import { LastingRights } from './lasting-rights.ts';
+import type { EventNotifier } from '../../apply/event-news.ts';
+import { findEventBlockAfter, type EventPosition } from '../../apply/kept-events.ts';
+import { SubscriptionAuthorizer } from './lasting-rights.ts';
 import {
   subscriberCheckMs,
   subscriberConfirmMs,
@@ -16,20 +16,20 @@ import {
   subscriptionsPerClientMax,
   subscriptionsPerTokenMax,
 } from './limits.ts';
-import { dataPathOf, spelledPosition, toldEvent } from './told-event.ts';
-import type { ToldEvent, Subscription } from '../../request/subscription.ts';
+import { getEventDataPath, formatEventPosition, toPublishedEvent } from './told-event.ts';
+import type { PublishedEvent, Subscription } from '../../request/subscription.ts';
 
 /** Selects the events that a subscriber receives. */
-export interface Wanted {
+export interface EventFilter {
   /** Event type pattern, in which `*` matches any text. */
   readonly types: string;
   /** Matches events at or below this path. An empty string matches all. */
   readonly pathPrefix: string;
 }
 
-export interface SubscriptionParts {
+export interface SubscriptionDependencies {
   readonly host: Host;
-  readonly news: EventNews;
+  readonly notifier: EventNotifier;
   readonly source: string;
   /** Throws if this node cannot currently read its state. */
   readonly requireState: () => void;
@@ -37,11 +37,11 @@ export interface SubscriptionParts {
 
 /** The subscriptions of one node. */
 export class Subscriptions {
-  readonly #parts: SubscriptionParts;
+  readonly #dependencies: SubscriptionDependencies;
   readonly #open = new Set<Subscriber>();
 
-  constructor(parts: SubscriptionParts) {
-    this.#parts = parts;
+  constructor(dependencies: SubscriptionDependencies) {
+    this.#dependencies = dependencies;
   }
 
   get count(): number {
@@ -52,17 +52,21 @@ export class Subscriptions {
    * Opens a subscription for an authorized request. Throws `rate-limited` at a subscription limit, and
    * `failed-precondition` if the position is no longer stored.
    */
-  open(request: DoorRequest, wanted: Wanted, { after, nowMs }: { after: EventPosition; nowMs: number }): Subscription {
-    const { host } = this.#parts;
-    const rights = new LastingRights(host, request);
-    const subscriber = subscriberOf(host, rights.at(nowMs).token);
-    blockAfter(host.state(host.mounts.event), after, host);
-    this.#enter(subscriber);
+  open(
+    request: ApiRequest,
+    filter: EventFilter,
+    { after, nowMs }: { after: EventPosition; nowMs: number },
+  ): Subscription {
+    const { host } = this.#dependencies;
+    const authorizer = new SubscriptionAuthorizer(host, request);
+    const subscriber = identifySubscriber(host, authorizer.authorize(nowMs).token);
+    findEventBlockAfter(host.state(host.mounts.event), after, host);
+    this.#register(subscriber);
     const closing = new AbortController();
-    const place = { position: after };
+    const cursor = { position: after };
     return {
-      events: this.#events({ rights, wanted, nowMs, place, signal: closing.signal }),
-      position: () => spelledPosition(place.position),
+      events: this.#events({ authorizer, filter, nowMs, cursor, signal: closing.signal }),
+      position: () => formatEventPosition(cursor.position),
       close: async () => {
         closing.abort();
         this.#open.delete(subscriber);
@@ -70,14 +74,14 @@ export class Subscriptions {
     };
   }
 
-  #enter(subscriber: Subscriber): void {
-    const sharing = (key: keyof Subscriber): number =>
+  #register(subscriber: Subscriber): void {
+    const countSharing = (key: keyof Subscriber): number =>
       [...this.#open].filter((one) => one[key] === subscriber[key]).length;
     if (this.count >= subscriptionsMax)
       throw new LockstepError('rate-limited', `this node has reached its limit of ${subscriptionsMax} subscriptions`);
-    if (sharing('tokenId') >= subscriptionsPerTokenMax)
+    if (countSharing('tokenId') >= subscriptionsPerTokenMax)
       throw new LockstepError('rate-limited', `a token may have at most ${subscriptionsPerTokenMax} subscriptions`);
-    if (sharing('clientId') >= subscriptionsPerClientMax)
+    if (countSharing('clientId') >= subscriptionsPerClientMax)
       throw new LockstepError(
         'rate-limited',
         `one entity or token tree may have at most ${subscriptionsPerClientMax} subscriptions`,
@@ -85,32 +89,32 @@ export class Subscriptions {
     this.#open.add(subscriber);
   }
 
-  async *#events(of: Listening): AsyncGenerator<ToldEvent> {
-    const { host, news, source } = this.#parts;
-    const { rights, wanted, place, signal } = of;
-    const clock = this.#clock(of.nowMs);
+  async *#events(options: SubscriptionState): AsyncGenerator<PublishedEvent> {
+    const { host, notifier, source } = this.#dependencies;
+    const { authorizer, filter, cursor, signal } = options;
+    const clock = this.#clock(options.nowMs);
     while (!signal.aborted) {
       // Checked without events too, so that an idle client that lost access is disconnected.
-      rights.at(await clock.now());
-      const block = blockAfter(host.state(host.mounts.event), place.position, host);
+      authorizer.authorize(await clock.now());
+      const block = findEventBlockAfter(host.state(host.mounts.event), cursor.position, host);
       if (block === undefined) {
-        await news.next(signal, subscriberCheckMs);
+        await notifier.next(signal, subscriberCheckMs);
         continue;
       }
       const { index, events } = block;
-      const from = index === place.position.index ? place.position.count : 0;
+      const from = index === cursor.position.index ? cursor.position.count : 0;
       const pacer = { yieldedAtMs: performance.now() };
-      for (const [at, happened] of events.entries()) {
-        if (at < from || !isWanted(wanted, happened)) continue;
+      for (const [at, event] of events.entries()) {
+        if (at < from || !matchesEventFilter(filter, event)) continue;
         await yieldIfDue(pacer);
         // Sending takes time, so each event is checked against the current policies.
-        const { acl } = rights.at(Math.max(await clock.now(), block.timeMs));
-        if (!acl.allowsEvent(dataPathOf(happened), happened.type)) continue;
-        yield toldEvent(happened, block, at + 1, source);
-        place.position = { index, count: at + 1 };
+        const { acl } = authorizer.authorize(Math.max(await clock.now(), block.timeMs));
+        if (!acl.allowsEvent(getEventDataPath(event), event.type)) continue;
+        yield toPublishedEvent(event, block, at + 1, source);
+        cursor.position = { index, count: at + 1 };
         if (signal.aborted) return;
       }
-      place.position = { index, count: events.length };
+      cursor.position = { index, count: events.length };
       // Lets requests run during a long replay.
       await setImmediate();
     }
@@ -121,16 +125,16 @@ export class Subscriptions {
    * acknowledged by then.
    */
   #clock(nowMs: number): { readonly now: () => Promise<number> } {
-    const { host, requireState } = this.#parts;
-    let known = nowMs;
-    let askedAt = performance.now();
+    const { host, requireState } = this.#dependencies;
+    let clusterTimeMs = nowMs;
+    let confirmedAtMs = performance.now();
     return {
       now: async () => {
         requireState();
-        if (performance.now() - askedAt < subscriberCheckMs) return known;
-        known = await host.confirmRead(performance.now() + subscriberConfirmMs);
-        askedAt = performance.now();
-        return known;
+        if (performance.now() - confirmedAtMs < subscriberCheckMs) return clusterTimeMs;
+        clusterTimeMs = await host.confirmRead(performance.now() + subscriberConfirmMs);
+        confirmedAtMs = performance.now();
+        return clusterTimeMs;
       },
     };
   }
@@ -142,23 +146,23 @@ interface Subscriber {
   readonly clientId: string;
 }
 
-function subscriberOf(host: Host, token: Token): Subscriber {
-  const top = lineageOf(host.state(host.mounts.token), token).at(-1) ?? token;
+function identifySubscriber(host: Host, token: Token): Subscriber {
+  const top = getTokenLineage(host.state(host.mounts.token), token).at(-1) ?? token;
   return { tokenId: token.id, clientId: top.entityId === '' ? top.id : top.entityId };
 }
 
-interface Listening {
-  readonly rights: LastingRights;
-  readonly wanted: Wanted;
+interface SubscriptionState {
+  readonly authorizer: SubscriptionAuthorizer;
+  readonly filter: EventFilter;
   readonly nowMs: number;
-  readonly place: { position: EventPosition };
+  readonly cursor: { position: EventPosition };
   readonly signal: AbortSignal;
 }
 
-export function isWanted({ types, pathPrefix: below }: Wanted, happened: EventRecord): boolean {
-  if (!matchesGlob(types, happened.type)) return false;
+export function matchesEventFilter({ types, pathPrefix: below }: EventFilter, event: EventRecord): boolean {
+  if (!matchesGlob(types, event.type)) return false;
   if (below === '') return true;
-  return [`${happened.mountPath}${happened.path}`, dataPathOf(happened)].some(
+  return [`${event.mountPath}${event.path}`, getEventDataPath(event)].some(
     (path) => path === below || path.startsWith(`${below}/`),
   );
 }

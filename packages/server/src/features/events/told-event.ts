@@ -1,42 +1,42 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { EventPosition } from '../../apply/kept-events.ts';
 import type { EventBlock, EventRecord } from '../../apply/facts.generated.ts';
-import type { ToldEvent } from '../../request/subscription.ts';
+import type { PublishedEvent } from '../../request/subscription.ts';
 
-export const spelledPosition = ({ index, count }: EventPosition): string => `${index}-${count}`;
+export const formatEventPosition = ({ index, count }: EventPosition): string => `${index}-${count}`;
 
 /** Parses an event id such as `1204-1`. Returns undefined if it is malformed. */
-export function parsePosition(text: string): EventPosition | undefined {
+export function parseEventPosition(text: string): EventPosition | undefined {
   const found = /^(\d{1,15})-(\d{1,7})$/.exec(text);
   return found === null ? undefined : { index: Number(found[1]), count: Number(found[2]) };
 }
 
-export const dataPathOf = ({ mountPath, path, dataPath }: EventRecord): string =>
+export const getEventDataPath = ({ mountPath, path, dataPath }: EventRecord): string =>
   `${mountPath}${dataPath === '' ? path : dataPath}`;
 
 /** Converts the `count`th stored event of a block (starting at 1) to the form that subscribers receive. */
-export function toldEvent(
-  happened: EventRecord,
+export function toPublishedEvent(
+  event: EventRecord,
   { index, timeMs }: EventBlock,
   count: number,
   source: string,
-): ToldEvent {
-  const { type, mountPath, accessor, path, metadata } = happened;
+): PublishedEvent {
+  const { type, mountPath, accessor, path, metadata } = event;
   return {
-    id: spelledPosition({ index, count }),
+    id: formatEventPosition({ index, count }),
     source,
     timeMs,
     type,
     mountPath,
     mountAccessor: accessor,
     path: `${mountPath}${path}`,
-    dataPath: dataPathOf(happened),
+    dataPath: getEventDataPath(event),
     metadata: Object.fromEntries(metadata.map(({ name, text }) => [name, text])),
   };
 }
 
 /** Converts an event to a CloudEvent (version 1.0) in Vault's format. */
-export function cloudEvent(event: ToldEvent): JsonObject {
+export function toCloudEvent(event: PublishedEvent): JsonObject {
   const { id, source, timeMs, type, mountPath, mountAccessor, path, dataPath, metadata } = event;
   return {
     id,

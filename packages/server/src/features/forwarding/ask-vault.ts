@@ -1,7 +1,7 @@
-import type { OutsideRequest } from '@lockstep/contract/outside-request';
+import type { OutboundRequest } from '@lockstep/contract/outside-request';
 import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
-import { outsideFetch } from '../../outside-fetch.ts';
-import { forwardedAnswerBytesMax } from './limits.ts';
+import { outboundFetch } from '../../outside-fetch.ts';
+import { forwardedResponseBytesMax } from './limits.ts';
 
 /** Header that marks forwarded requests, to detect forwarding loops. */
 export const forwardedHeader = 'x-lockstep-forwarded';
@@ -12,19 +12,19 @@ export const forwardedHeader = 'x-lockstep-forwarded';
  * @param target - Path and query, relative to `/v1/`.
  * @throws {LockstepError} `unavailable` if there is no response.
  */
-export async function askVault(
+export async function fetchOldVault(
   vault: Pick<OldVault, 'address' | 'ca' | 'timeoutSeconds'>,
   target: string,
-  request: OutsideRequest,
+  request: OutboundRequest,
   signal: AbortSignal,
 ): Promise<Response> {
-  return await outsideFetch(
+  return await outboundFetch(
     `${vault.address}/v1/${target}`,
     {
       ...request,
       headers: { 'x-vault-request': 'true', [forwardedHeader]: '1', ...request.headers },
       timeoutMs: vault.timeoutSeconds * 1000,
-      answerBytesMax: forwardedAnswerBytesMax,
+      responseBytesMax: forwardedResponseBytesMax,
       ...(vault.ca === '' ? {} : { ca: vault.ca }),
     },
     signal,

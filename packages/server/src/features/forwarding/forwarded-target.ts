@@ -1,7 +1,7 @@
-import { oldTermFields } from '@lockstep/auth/roles/old-terms';
+import { legacyTokenFields } from '@lockstep/auth/roles/old-terms';
 import { RouteTable } from '@lockstep/contract/route-table';
 import { tokenTermFields } from '@lockstep/contract/token-terms';
-import type { DoorRequest } from '../../request/door.ts';
+import type { ApiRequest } from '../../request/door.ts';
 import * as engines from '../../engines.ts';
 import { canonicalize, type CanonicalTarget, literalTarget } from '../../request/canonicalize.ts';
 import type { Host } from '../../request/host.ts';
@@ -17,7 +17,7 @@ const tables = Object.values(engines).map((engine) => ({
  * Canonicalizes a forwarded request for the ACL. The path is sent as it arrived, so it is also checked that way.
  * Without a local copy the mount's type is unknown, and the fields of every engine with such a route are used.
  */
-export function forwardedTarget(host: Host, request: DoorRequest, mountPath: string): CanonicalTarget {
+export function canonicalizeForwarded(host: Host, request: ApiRequest, mountPath: string): CanonicalTarget {
   const literal = literalTarget(request);
   const isAuth = request.path.startsWith('auth/');
   const local = resolveMount(host, request.operation, request.path);
@@ -31,5 +31,5 @@ export function forwardedTarget(host: Host, request: DoorRequest, mountPath: str
   if (!isAuth) return { ...(targets[0] ?? literal), path: literal.path, fields };
   // Most of Vault's auth methods fold names, and Go lowers U+0130 to a plain "i".
   const canonicalPath = literal.path.replaceAll('\u0130', 'i').toLowerCase();
-  return { ...literal, canonicalPath, fields: { ...tokenTermFields, ...oldTermFields, ...fields } };
+  return { ...literal, canonicalPath, fields: { ...tokenTermFields, ...legacyTokenFields, ...fields } };
 }

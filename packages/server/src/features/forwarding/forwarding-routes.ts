@@ -4,8 +4,8 @@ import {
   defineEngine,
   type Engine,
   type Route,
-  routesOf,
-  unchanged,
+  createRouteFactory,
+  expectUnchanged,
 } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
@@ -19,37 +19,37 @@ import {
 } from '@lockstep/engine-system/forwarding/facts.generated';
 import { journalKey } from '@lockstep/engine-system/forwarding/journal';
 import {
-  forwardedKey,
-  heldPathOf,
+  forwardedMountsKey,
+  parseWriteHoldExpiryKey,
   oldVaultKey,
-  readForwarded,
+  readForwardedMounts,
   readOldVault,
 } from '@lockstep/engine-system/forwarding/records';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import { outsideCallsRefused } from '../../apply/outside-calls.ts';
+import { externalCallsPausedError } from '../../apply/outside-calls.ts';
 import type { Host } from '../../request/host.ts';
-import { askVault } from './ask-vault.ts';
+import { fetchOldVault } from './ask-vault.ts';
 import { journalRoutes, requireCaughtUp } from './journal.ts';
 import {
   forwardedMountsMax,
   forwardTimeoutSeconds,
   forwardTimeoutSecondsMax,
-  holdSeconds,
+  holdSecondsDefault,
   holdSecondsMax,
 } from './limits.ts';
 
-const route = routesOf<ForwardingFact>();
+const route = createRouteFactory<ForwardingFact>();
 const caLengthMax = 64 * 1024;
 const tokenLengthMax = 512;
 
 /** Returns the `sys/forwarding` routes, which configure the Vault to migrate from and its forwarded mounts. */
-export function forwardingRoutes(host: Pick<Host, 'mayCallOutside'>): Engine {
+export function forwardingRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): Engine {
   return defineEngine<ForwardingFact>({
     kind: 'forwarding',
     description: 'request forwarding to the old Vault',
     facts: forwardingFacts,
     routes: [...vaultRoutes(host), ...mountRoutes(), ...journalRoutes()],
-    due: endHold,
+    due: expireHold,
     // The scheduled jobs change no external system, so they may also run after a restore.
     isSelfContained: true,
     apply: () => {
@@ -58,7 +58,7 @@ export function forwardingRoutes(host: Pick<Host, 'mayCallOutside'>): Engine {
   });
 }
 
-function vaultRoutes(host: Pick<Host, 'mayCallOutside'>): readonly Route<ForwardingFact>[] {
+function vaultRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): readonly Route<ForwardingFact>[] {
   return [
     route({
       operation: 'read',
@@ -68,7 +68,7 @@ function vaultRoutes(host: Pick<Host, 'mayCallOutside'>): readonly Route<Forward
       fields: {},
       handle: ({ state }) => {
         const vault = readOldVault(state);
-        return { reply: vault === undefined ? {} : { data: replyOf(vault, readForwarded(state)) } };
+        return { reply: vault === undefined ? {} : { data: formatConfig(vault, readForwardedMounts(state)) } };
       },
     }),
     route({
@@ -77,28 +77,38 @@ function vaultRoutes(host: Pick<Host, 'mayCallOutside'>): readonly Route<Forward
       summary: 'Configure and verify the Vault to migrate from',
       needsSudo: true,
       fields: {
-        address: textField({ description: 'Address of the old Vault, such as https://vault.example.com:8200', required: true }),
-        ca_cert: textField({ description: 'PEM CA certificates for verifying the old Vault', default: '', max: caLengthMax }),
+        address: textField({
+          description: 'Address of the old Vault, such as https://vault.example.com:8200',
+          required: true,
+        }),
+        ca_cert: textField({
+          description: 'PEM CA certificates for verifying the old Vault',
+          default: '',
+          max: caLengthMax,
+        }),
         token: textField({
           description: 'Token used at the old Vault for locally authenticated clients; unchanged if omitted',
           max: tokenLengthMax,
         }),
-        timeout: durationField({ description: 'Timeout for requests to the old Vault', default: forwardTimeoutSeconds }),
+        timeout: durationField({
+          description: 'Timeout for requests to the old Vault',
+          default: forwardTimeoutSeconds,
+        }),
         honour_tokens: booleanField({ description: 'Accept tokens issued by the old Vault', default: true }),
       },
       handle: async (call, fields) => {
-        if (!host.mayCallOutside()) throw outsideCallsRefused();
+        if (!host.areExternalCallsAllowed()) throw externalCallsPausedError();
         const vault = {
-          address: addressOf(fields.address),
+          address: parseAddress(fields.address),
           ca: checkTlsCertificates(fields.ca_cert, 'ca_cert'),
-          token: fields.token ?? storedToken(call.state, addressOf(fields.address)),
-          timeoutSeconds: timeoutOf(fields.timeout),
+          token: fields.token ?? readStoredToken(call.state, parseAddress(fields.address)),
+          timeoutSeconds: validateTimeout(fields.timeout),
           isTrusted: fields.honour_tokens,
         };
         await requireVault(vault, call.signal);
         return {
           facts: [{ type: 'oldVaultConfigured', ...vault }],
-          expects: [unchanged(call.state, oldVaultKey)],
+          expects: [expectUnchanged(call.state, oldVaultKey)],
           reply: {},
         };
       },
@@ -127,21 +137,21 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
         hold: booleanField({ description: 'Hold writes while the mount is migrated', default: false }),
         hold_for: durationField({
           description: 'Maximum duration of the hold, after which writes are forwarded again',
-          default: holdSeconds,
+          default: holdSecondsDefault,
         }),
       },
       handle: (call, fields) => {
-        requireNamed(call);
-        const mount = mountPath(fields.path);
+        requireConfigured(call);
+        const mount = parseMountPath(fields.path);
         if (fields.hold_for < 1 || fields.hold_for > holdSecondsMax)
           throw fieldError('hold_for', `must be from 1s to ${holdSecondsMax}s`);
         if (fields.hold) requireFactVersion(call, 3, 'holding the writes to a mount');
         const heldUntilMs = fields.hold ? call.now + fields.hold_for * 1000 : 0;
-        if (readForwarded(call.state).filter((other) => other.path !== mount).length >= forwardedMountsMax)
+        if (readForwardedMounts(call.state).filter((other) => other.path !== mount).length >= forwardedMountsMax)
           throw new LockstepError('invalid-input', `at most ${forwardedMountsMax} mounts are forwarded`);
         return {
           facts: [{ type: 'mountForwarded', path: mount, isHeld: fields.hold, heldUntilMs }],
-          expects: [unchanged(call.state, forwardedKey), unchanged(call.state, oldVaultKey)],
+          expects: [expectUnchanged(call.state, forwardedMountsKey), expectUnchanged(call.state, oldVaultKey)],
           reply: fields.hold ? { data: { held_until: new Date(heldUntilMs).toISOString() } } : {},
         };
       },
@@ -159,14 +169,14 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
         cursor: textField({ description: 'Journal cursor; the request fails if a write was forwarded after it' }),
       },
       handle: ({ state }, fields) => {
-        const mount = mountPath(fields.path);
+        const mount = parseMountPath(fields.path);
         if (fields.held_until !== undefined) requireHeld(state, mount, fields.held_until);
         if (fields.cursor !== undefined) requireCaughtUp(state, mount, fields.cursor);
         return {
           facts: [{ type: 'mountMoved', path: mount }],
           expects: [
-            unchanged(state, forwardedKey),
-            ...(fields.cursor === undefined ? [] : [unchanged(state, journalKey(mount))]),
+            expectUnchanged(state, forwardedMountsKey),
+            ...(fields.cursor === undefined ? [] : [expectUnchanged(state, journalKey(mount))]),
           ],
           reply: {},
         };
@@ -176,7 +186,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
 }
 
 /** The token can't be read back, so it must not follow the address to another server. */
-function storedToken(state: ReadableState, address: string): string {
+function readStoredToken(state: ReadableState, address: string): string {
   const stored = readOldVault(state);
   if (stored === undefined || stored.token === '') return '';
   if (stored.address !== address) throw fieldError('token', 'must be given again when the address changes');
@@ -184,25 +194,28 @@ function storedToken(state: ReadableState, address: string): string {
 }
 
 function requireHeld(state: ReadableState, path: string, until: string): void {
-  const mount = readForwarded(state).find((one) => one.path === path);
+  const mount = readForwardedMounts(state).find((item) => item.path === path);
   if (mount?.isHeld === true && mount.heldUntilMs === Date.parse(until)) return;
-  throw new LockstepError('failed-precondition', `the write hold on ${path} has ended; the old Vault may have newer writes`);
+  throw new LockstepError(
+    'failed-precondition',
+    `the write hold on ${path} has ended; the old Vault may have newer writes`,
+  );
 }
 
 /** Ends an expired write hold, so that a slow or crashed importer cannot block writes indefinitely. */
-async function endHold({ state, now }: Call, dueKey: string): Promise<Decision<ForwardingFact>> {
-  const path = heldPathOf(dueKey);
-  const mount = readForwarded(state).find((one) => one.path === path);
-  const isOver = mount?.isHeld === true && mount.heldUntilMs !== 0 && mount.heldUntilMs <= now;
-  if (!isOver) return { reply: {} };
+async function expireHold({ state, now }: Call, dueKey: string): Promise<Decision<ForwardingFact>> {
+  const path = parseWriteHoldExpiryKey(dueKey);
+  const mount = readForwardedMounts(state).find((item) => item.path === path);
+  const isExpired = mount?.isHeld === true && mount.heldUntilMs !== 0 && mount.heldUntilMs <= now;
+  if (!isExpired) return { reply: {} };
   return {
     facts: [{ type: 'mountForwarded', path: mount.path, isHeld: false, heldUntilMs: 0 }],
-    expects: [unchanged(state, forwardedKey)],
+    expects: [expectUnchanged(state, forwardedMountsKey)],
     reply: {},
   };
 }
 
-function replyOf(vault: OldVault, mounts: ReturnType<typeof readForwarded>): JsonObject {
+function formatConfig(vault: OldVault, mounts: ReturnType<typeof readForwardedMounts>): JsonObject {
   return {
     address: vault.address,
     ca_cert: vault.ca,
@@ -213,27 +226,30 @@ function replyOf(vault: OldVault, mounts: ReturnType<typeof readForwarded>): Jso
   };
 }
 
-function requireNamed(call: Call): void {
+function requireConfigured(call: Call): void {
   if (readOldVault(call.state) === undefined)
-    throw new LockstepError('failed-precondition', 'no old Vault is configured; write its address to sys/forwarding first');
+    throw new LockstepError(
+      'failed-precondition',
+      'no old Vault is configured; write its address to sys/forwarding first',
+    );
 }
 
 /** Accepts only a bare origin, so the address contains no secret and API paths can be appended to it. */
-function addressOf(given: string): string {
-  const url = URL.parse(given);
+function parseAddress(input: string): string {
+  const url = URL.parse(input);
   const isPlain = url !== null && /^https?:$/.test(url.protocol) && `${url.origin}/` === url.href;
   if (!isPlain) throw fieldError('address', 'must be like https://vault.example.com:8200');
   return url.origin;
 }
 
-function timeoutOf(seconds: number): number {
+function validateTimeout(seconds: number): number {
   if (seconds >= 1 && seconds <= forwardTimeoutSecondsMax) return seconds;
   throw fieldError('timeout', `must be from 1s to ${forwardTimeoutSecondsMax}s`);
 }
 
 /** Normalizes a mount path. Rejects built-in mounts, which cannot be forwarded. */
-function mountPath(given: string): string {
-  const path = `${given.replace(/^\/+|\/+$/g, '')}/`;
+function parseMountPath(input: string): string {
+  const path = `${input.replace(/^\/+|\/+$/g, '')}/`;
   if (path === '/' || /^(?:sys|cubbyhole|identity|auth\/token)\/|^auth\/$/.test(path))
     throw fieldError('path', 'must be a secrets engine or auth method that is not a built-in mount');
   return path;
@@ -241,12 +257,12 @@ function mountPath(given: string): string {
 
 /** Verifies the address with the unauthenticated `sys/seal-status`, and then the token if one is set. */
 async function requireVault(vault: OldVault, signal: AbortSignal): Promise<void> {
-  const status = await askVault(vault, 'sys/seal-status', {}, signal);
+  const status = await fetchOldVault(vault, 'sys/seal-status', {}, signal);
   const body: unknown = await status.json().catch(() => undefined);
   if (status.status !== 200 || typeof body !== 'object' || body === null || !('sealed' in body))
     throw fieldError('address', 'does not respond like a Vault server');
   if (vault.token === '') return;
   const headers = { 'x-vault-token': vault.token };
-  const { status: known } = await askVault(vault, 'auth/token/lookup-self', { headers }, signal);
-  if (known !== 200) throw fieldError('token', 'is not valid at the old Vault');
+  const { status: lookupStatus } = await fetchOldVault(vault, 'auth/token/lookup-self', { headers }, signal);
+  if (lookupStatus !== 200) throw fieldError('token', 'is not valid at the old Vault');
 }

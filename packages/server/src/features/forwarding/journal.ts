@@ -1,10 +1,10 @@
-import { type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
-import { readJournal, writtenAfter } from '@lockstep/engine-system/forwarding/journal';
-import { forwardedKey, isForwarded } from '@lockstep/engine-system/forwarding/records';
+import { readJournal, listPathsWrittenAfter } from '@lockstep/engine-system/forwarding/journal';
+import { forwardedMountsKey, isForwarded } from '@lockstep/engine-system/forwarding/records';
 import {
   type ForwardingFact,
   forwardingFacts,
@@ -21,15 +21,15 @@ import type { Host } from '../../request/host.ts';
  *
  * @throws {LockstepError} `outcome-unknown` if a concurrent switch of the mount may miss the write.
  */
-export async function noteWrite(host: Host, mount: string, path: string): Promise<void> {
-  const why = 'the old Vault took this write, but its mount may have moved without it: read before writing again';
-  const isSafe = await note(host, mount, path).catch((cause: unknown) => {
-    throw cause instanceof LockstepError ? new LockstepError('outcome-unknown', why, { cause }) : cause;
+export async function journalWrite(host: Host, mount: string, path: string): Promise<void> {
+  const reason = 'the old Vault took this write, but its mount may have moved without it: read before writing again';
+  const isSafe = await appendToJournal(host, mount, path).catch((cause: unknown) => {
+    throw cause instanceof LockstepError ? new LockstepError('outcome-unknown', reason, { cause }) : cause;
   });
-  if (!isSafe) throw new LockstepError('outcome-unknown', why);
+  if (!isSafe) throw new LockstepError('outcome-unknown', reason);
 }
 
-async function note(host: Host, mount: string, path: string): Promise<boolean> {
+async function appendToJournal(host: Host, mount: string, path: string): Promise<boolean> {
   const deadline = performance.now() + requestDeadlineMs;
   await host.confirmRead(deadline);
   const state = host.state(host.mounts.forwarding);
@@ -42,7 +42,7 @@ async function note(host: Host, mount: string, path: string): Promise<boolean> {
 
 /** Returns the `sys/forwarding/journal` routes, which `lockstep import vault --switch` uses. */
 export function journalRoutes(): readonly Route<ForwardingFact>[] {
-  const route = routesOf<ForwardingFact>();
+  const route = createRouteFactory<ForwardingFact>();
   const common = { path: 'forwarding/journal/:path*', needsSudo: true };
   const path = textField({ description: 'Path of a forwarded mount', required: true });
   return [
@@ -59,8 +59,8 @@ export function journalRoutes(): readonly Route<ForwardingFact>[] {
         const id = call.random(8).toString('hex');
         return {
           facts: [{ type: 'journalStarted', mount, id }],
-          expects: [unchanged(call.state, forwardedKey)],
-          reply: { data: { cursor: cursorOf({ id, count: 0 }) } },
+          expects: [expectUnchanged(call.state, forwardedMountsKey)],
+          reply: { data: { cursor: formatCursor({ id, count: 0 }) } },
         };
       },
     }),
@@ -99,12 +99,12 @@ function readAfter(
   const journal = readJournal(state, mount);
   if (journal === undefined || journal.id !== id)
     throw new LockstepError('failed-precondition', `the journal of ${mount} has ended, or another switch restarted it`);
-  const paths = writtenAfter(state, mount, Number(count));
+  const paths = listPathsWrittenAfter(state, mount, Number(count));
   if (paths === undefined)
     throw new LockstepError('failed-precondition', `${mount} was written faster than its journal was read`);
-  return { cursor: cursorOf(journal), paths };
+  return { cursor: formatCursor(journal), paths };
 }
 
-function cursorOf({ id, count }: StoredJournal): string {
+function formatCursor({ id, count }: StoredJournal): string {
   return `${id}-${count}`;
 }

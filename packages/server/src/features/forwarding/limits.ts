@@ -4,31 +4,31 @@ export const forwardedMountsMax = 1_000;
  * Maximum concurrent forwarded requests per node. Further requests are rejected, so a slow Vault cannot exhaust the
  * node.
  */
-export const forwardedUnderWayMax = 512;
+export const forwardedInFlightMax = 512;
 /** Separate limit on concurrent forwarded requests of unauthenticated clients. Further requests queue per network. */
-export const strangersForwardedMax = 128;
-export const strangersWaitingMax = 256;
+export const unauthenticatedForwardedMax = 128;
+export const unauthenticatedWaitingMax = 256;
 /** Maximum concurrent lookups of recently valid tokens. Unknown tokens have a separate limit. */
-export const lookupsUnderWayMax = 64;
+export const lookupsInFlightMax = 64;
 export const lookupsWaitingMax = 2_048;
-export const strangersLookupsMax = 32;
+export const unauthenticatedLookupsMax = 32;
 /** Maximum size of a response from the old Vault. Lists and CRLs can be several megabytes. */
-export const forwardedAnswerBytesMax: number = 16 * 1024 * 1024;
+export const forwardedResponseBytesMax: number = 16 * 1024 * 1024;
 /**
  * Lifetime of a cached token lookup, and so the longest delay before a revocation at the old Vault takes effect here.
  */
-export const lookupLastsMs = 3_000;
+export const lookupCacheMs = 3_000;
 /** How long listeners treat a client as authenticated after its old token was last found valid. */
-export const familiarMs: number = 10 * 60_000;
+export const recentTokenMs: number = 10 * 60_000;
 /** Maximum entries in each token cache. */
-export const tokensRememberedMax = 20_000;
+export const cachedTokensMax = 20_000;
 /** Maximum time a write waits for its mount's migration before it fails with a retryable error. */
 export const heldWritesWaitMs = 20_000;
 /** Default duration of a write hold. Holds expire because the importer may crash. */
-export const holdSeconds = 60;
+export const holdSecondsDefault = 60;
 export const holdSecondsMax = 600;
 export const heldWritesMax = 512;
-export const heldAskEveryMs = 50;
+export const holdPollIntervalMs = 50;
 /** Default timeout for requests to the old Vault. */
 export const forwardTimeoutSeconds = 30;
 export const forwardTimeoutSecondsMax = 90;

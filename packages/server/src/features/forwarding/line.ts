@@ -1,10 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { networkOf } from '@lockstep/net/bounded-connections';
-import { FairQueue } from '../../request/fair-queue.ts';
-import { callerGone } from '../../request/strangers-turns.ts';
+import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
+import { RoundRobinQueue } from '../../request/fair-queue.ts';
+import { clientDisconnectedError } from '../../request/strangers-turns.ts';
 
 /** The client on whose behalf a request is sent to the old Vault. */
-export interface Asking {
+export interface ForwardingClient {
   /** True if the client has a local token, or a token that was recently valid at the old Vault. */
   readonly isKnown: boolean;
   readonly address: string;
@@ -12,62 +12,62 @@ export interface Asking {
 }
 
 interface Bounds {
-  readonly underWayMax: number;
+  readonly inFlightMax: number;
   readonly waitingMax: number;
 }
 
-interface Waiting {
+interface Waiter {
   readonly begin: () => void;
-  readonly refuse: (why: LockstepError) => void;
-  isOver: boolean;
+  readonly refuse: (reason: LockstepError) => void;
+  isAborted: boolean;
 }
 
 /** Limits concurrent and queued tasks. Queued tasks are served round-robin by client network. */
-class Line {
+class ConcurrencyLimiter {
   readonly #bounds: Bounds;
-  readonly #waiting = new FairQueue<Waiting>();
-  #underWay = 0;
+  readonly #waiting = new RoundRobinQueue<Waiter>();
+  #inFlight = 0;
 
   constructor(bounds: Bounds) {
     this.#bounds = bounds;
   }
 
-  async run<T>(asking: Asking, act: () => Promise<T>): Promise<T> {
-    if (this.#underWay >= this.#bounds.underWayMax) await this.#turn(asking);
-    else this.#underWay += 1;
+  async run<T>(client: ForwardingClient, task: () => Promise<T>): Promise<T> {
+    if (this.#inFlight >= this.#bounds.inFlightMax) await this.#waitForSlot(client);
+    else this.#inFlight += 1;
     try {
-      return await act();
+      return await task();
     } finally {
-      this.#leave();
+      this.#releaseSlot();
     }
   }
 
-  async #turn({ address, signal }: Asking): Promise<void> {
+  async #waitForSlot({ address, signal }: ForwardingClient): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const waiting: Waiting = { begin: resolve, refuse: reject, isOver: false };
-    const leave = (): void => {
-      waiting.isOver = true;
-      reject(callerGone());
+    const waiter: Waiter = { begin: resolve, refuse: reject, isAborted: false };
+    const onAbort = (): void => {
+      waiter.isAborted = true;
+      reject(clientDisconnectedError());
     };
-    signal.addEventListener('abort', leave, { once: true });
-    this.#waiting.add(networkOf({ remoteAddress: address }), waiting);
-    if (this.#waiting.size > this.#bounds.waitingMax) this.#waiting.giveWay()?.refuse(this.#full());
-    await promise.finally(() => signal.removeEventListener('abort', leave));
+    signal.addEventListener('abort', onAbort, { once: true });
+    this.#waiting.add(getNetworkPrefix({ remoteAddress: address }), waiter);
+    if (this.#waiting.size > this.#bounds.waitingMax) this.#waiting.evict()?.refuse(this.#queueFullError());
+    await promise.finally(() => signal.removeEventListener('abort', onAbort));
   }
 
   /** Hands the slot directly to the next waiter, so that a new request cannot overtake it. */
-  #leave(): void {
+  #releaseSlot(): void {
     let next = this.#waiting.next();
-    while (next?.isOver === true) next = this.#waiting.next();
-    if (next === undefined) this.#underWay -= 1;
+    while (next?.isAborted === true) next = this.#waiting.next();
+    if (next === undefined) this.#inFlight -= 1;
     else next.begin();
   }
 
-  #full(): LockstepError {
-    const { underWayMax } = this.#bounds;
+  #queueFullError(): LockstepError {
+    const { inFlightMax } = this.#bounds;
     return new LockstepError(
       'unavailable',
-      `${underWayMax} requests to the old Vault are already in flight; nothing was changed`,
+      `${inFlightMax} requests to the old Vault are already in flight; nothing was changed`,
     );
   }
 }
@@ -76,16 +76,16 @@ class Line {
  * Limits requests to the old Vault. Unauthenticated clients have separate limits, so they cannot starve authenticated
  * ones.
  */
-export class Lines {
-  readonly #known: Line;
-  readonly #strangers: Line;
+export class ForwardingLimiter {
+  readonly #authenticated: ConcurrencyLimiter;
+  readonly #unauthenticated: ConcurrencyLimiter;
 
-  constructor(bounds: { readonly known: Bounds; readonly strangers: Bounds }) {
-    this.#known = new Line(bounds.known);
-    this.#strangers = new Line(bounds.strangers);
+  constructor(bounds: { readonly known: Bounds; readonly unauthenticated: Bounds }) {
+    this.#authenticated = new ConcurrencyLimiter(bounds.known);
+    this.#unauthenticated = new ConcurrencyLimiter(bounds.unauthenticated);
   }
 
-  async run<T>(asking: Asking, act: () => Promise<T>): Promise<T> {
-    return await (asking.isKnown ? this.#known : this.#strangers).run(asking, act);
+  async run<T>(client: ForwardingClient, task: () => Promise<T>): Promise<T> {
+    return await (client.isKnown ? this.#authenticated : this.#unauthenticated).run(client, task);
   }
 }

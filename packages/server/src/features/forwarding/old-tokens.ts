@@ -1,34 +1,34 @@
 import { createHash } from 'node:crypto';
 import type { Token } from '@lockstep/auth/token/lookup';
-import { plainToken } from '@lockstep/auth/token/facts';
+import { tokenDefaults } from '@lockstep/auth/token/facts';
 import { requireCidr } from '@lockstep/contract/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
-import { askVault } from './ask-vault.ts';
+import { fetchOldVault } from './ask-vault.ts';
 import {
-  familiarMs,
-  lookupLastsMs,
-  lookupsUnderWayMax,
+  recentTokenMs,
+  lookupCacheMs,
+  lookupsInFlightMax,
   lookupsWaitingMax,
-  strangersLookupsMax,
-  strangersWaitingMax,
-  tokensRememberedMax,
+  unauthenticatedLookupsMax,
+  unauthenticatedWaitingMax,
+  cachedTokensMax,
 } from './limits.ts';
-import { Lines } from './line.ts';
-import { oldEntityFrom, type OldToken, textIn, oldTokenPrefix } from '../../request/old-identity.ts';
+import { ForwardingLimiter } from './line.ts';
+import { parseOldEntity, type OldVaultToken, getStringField, oldTokenPrefix } from '../../request/old-identity.ts';
 
-interface Remembered {
-  readonly token: OldToken | undefined;
+interface CachedLookup {
+  readonly token: OldVaultToken | undefined;
   readonly atMs: number;
   /** If true, every request repeats the lookup, which consumes one of the token's uses. */
-  readonly isCounted: boolean;
+  readonly hasUseLimit: boolean;
 }
 
 /** A request for which a token is looked up. */
-interface Asked {
+interface LookupContext {
   readonly now: TimeMs;
   readonly address: string;
   readonly signal: AbortSignal;
@@ -37,17 +37,17 @@ interface Asked {
 }
 
 /** Maximum assumed lifetime of an old token. It bounds the local leases of a token that never expires. */
-const endlessMs = 32 * 86_400_000;
+const tokenLifetimeMsMax = 32 * 86_400_000;
 
 /** Short-lived, in-memory cache of token lookups at the old Vault. */
-export class OldTokens {
-  readonly #known = new Map<string, Remembered>();
-  readonly #asking = new Map<string, Promise<Remembered>>();
+export class OldVaultTokenCache {
+  readonly #cache = new Map<string, CachedLookup>();
+  readonly #inFlight = new Map<string, Promise<CachedLookup>>();
   /** Time at which each token was last found valid. */
-  readonly #familiar = new Map<string, number>();
-  readonly #lines = new Lines({
-    known: { underWayMax: lookupsUnderWayMax, waitingMax: lookupsWaitingMax },
-    strangers: { underWayMax: strangersLookupsMax, waitingMax: strangersWaitingMax },
+  readonly #lastValidMs = new Map<string, number>();
+  readonly #limiter = new ForwardingLimiter({
+    known: { inFlightMax: lookupsInFlightMax, waitingMax: lookupsWaitingMax },
+    unauthenticated: { inFlightMax: unauthenticatedLookupsMax, waitingMax: unauthenticatedWaitingMax },
   });
   readonly #nowMs: () => number;
 
@@ -60,92 +60,101 @@ export class OldTokens {
    *
    * @throws {LockstepError} `unavailable` if the old Vault does not respond.
    */
-  async find(vault: OldVault, presented: Secret, asked: Asked): Promise<Token | undefined> {
-    const key = keyOf(presented);
-    const known = this.#known.get(key);
-    if (known !== undefined && !known.isCounted && this.#nowMs() - known.atMs < lookupLastsMs) return known.token;
-    const of = { presented, key };
-    if (known?.isCounted === true) return (await this.#lookUp(vault, of, asked)).token;
+  async find(vault: OldVault, presented: Secret, context: LookupContext): Promise<Token | undefined> {
+    const key = hashToken(presented);
+    const cached = this.#cache.get(key);
+    if (cached !== undefined && !cached.hasUseLimit && this.#nowMs() - cached.atMs < lookupCacheMs) return cached.token;
+    const credential = { presented, key };
+    if (cached?.hasUseLimit === true) return (await this.#lookUp(vault, credential, context)).token;
     // Concurrent requests share one lookup, unless the token has a use limit.
-    const others = this.#asking.get(key);
-    const told = await (others ?? this.#begin(vault, of, asked));
-    return others !== undefined && told.isCounted ? (await this.#lookUp(vault, of, asked)).token : told.token;
+    const pending = this.#inFlight.get(key);
+    const result = await (pending ?? this.#startSharedLookup(vault, credential, context));
+    return pending !== undefined && result.hasUseLimit
+      ? (await this.#lookUp(vault, credential, context)).token
+      : result.token;
   }
 
   /** Returns true if the token was recently valid, which qualifies it for the limits of authenticated clients. */
-  isFamiliar(presented: Secret): boolean {
-    return this.#isFamiliar(keyOf(presented));
+  wasRecentlyValid(presented: Secret): boolean {
+    return this.#wasRecentlyValid(hashToken(presented));
   }
 
   /** Records that the old Vault accepted the token on a path that requires authentication. */
-  greet(presented: Secret): void {
-    this.#remember(this.#familiar, keyOf(presented), this.#nowMs());
+  markValid(presented: Secret): void {
+    this.#putBounded(this.#lastValidMs, hashToken(presented), this.#nowMs());
   }
 
   /** Clears cached lookups after a revocation at the old Vault. */
-  forget(): void {
-    this.#known.clear();
+  invalidate(): void {
+    this.#cache.clear();
   }
 
-  #isFamiliar(key: string): boolean {
-    return this.#nowMs() - (this.#familiar.get(key) ?? Number.NEGATIVE_INFINITY) < familiarMs;
+  #wasRecentlyValid(key: string): boolean {
+    return this.#nowMs() - (this.#lastValidMs.get(key) ?? Number.NEGATIVE_INFINITY) < recentTokenMs;
   }
 
-  #begin(vault: OldVault, of: { readonly presented: Secret; readonly key: string }, asked: Asked): Promise<Remembered> {
+  #startSharedLookup(
+    vault: OldVault,
+    credential: { readonly presented: Secret; readonly key: string },
+    context: LookupContext,
+  ): Promise<CachedLookup> {
     // The lookup is shared, so it must not use the first caller's abort signal.
     const signal = AbortSignal.timeout(vault.timeoutSeconds * 1000);
-    const told = this.#lookUp(vault, of, { ...asked, signal }).finally(() => this.#asking.delete(of.key));
-    this.#asking.set(of.key, told);
-    return told;
+    const result = this.#lookUp(vault, credential, { ...context, signal }).finally(() =>
+      this.#inFlight.delete(credential.key),
+    );
+    this.#inFlight.set(credential.key, result);
+    return result;
   }
 
   async #lookUp(
     vault: OldVault,
     { presented, key }: { readonly presented: Secret; readonly key: string },
-    { now, signal, address, hasPolicy }: Asked,
-  ): Promise<Remembered> {
+    { now, signal, address, hasPolicy }: LookupContext,
+  ): Promise<CachedLookup> {
     const headers = { 'x-vault-token': presented.reveal().toString() };
-    const read = async (path: string) => await dataOf(await askVault(vault, path, { headers }, signal));
-    const found = await this.#lines.run(
-      { isKnown: this.#isFamiliar(key), address, signal },
-      async (): Promise<Remembered> => {
+    const read = async (path: string) =>
+      await parseLookupResponse(await fetchOldVault(vault, path, { headers }, signal));
+    const found = await this.#limiter.run(
+      { isKnown: this.#wasRecentlyValid(key), address, signal },
+      async (): Promise<CachedLookup> => {
         // Timestamp the result before sending, because a slow response may already be stale.
         const atMs = this.#nowMs();
-        const about = await read('auth/token/lookup-self');
+        const data = await read('auth/token/lookup-self');
         // Policy names are local to a namespace, and this cluster has only the root namespace's policies.
-        if (about === undefined || textIn(about, 'namespace_path') !== '')
-          return { token: undefined, atMs, isCounted: false };
-        const token = tokenFrom(about, key, now);
+        if (data === undefined || getStringField(data, 'namespace_path') !== '')
+          return { token: undefined, atMs, hasUseLimit: false };
+        const token = toLocalToken(data, key, now);
         for (const name of token.policies) if (!hasPolicy(name)) await requireNoOldPolicy(vault, name, signal);
-        const isCounted = Number(about['num_uses'] ?? 0) !== 0;
-        const id = textIn(about, 'entity_id');
-        if (id === '') return { token, atMs, isCounted };
+        const hasUseLimit = Number(data['num_uses'] ?? 0) !== 0;
+        const id = getStringField(data, 'entity_id');
+        if (id === '') return { token, atMs, hasUseLimit };
         // The `default` policy lets a token read its entity. That would spend another use of a counted token.
-        const entity = isCounted ? undefined : await read(`identity/entity/id/${encodeURIComponent(id)}`);
-        const oldEntity = entity?.['id'] === id ? oldEntityFrom(entity) : 'unreadable';
-        return { token: { ...token, oldEntity }, atMs, isCounted };
+        const entity = hasUseLimit ? undefined : await read(`identity/entity/id/${encodeURIComponent(id)}`);
+        const oldEntity = entity?.['id'] === id ? parseOldEntity(entity) : 'unreadable';
+        return { token: { ...token, oldEntity }, atMs, hasUseLimit };
       },
     );
-    this.#known.delete(key);
+    this.#cache.delete(key);
     // Do not cache a denial: it may depend on the source address.
     if (found.token === undefined) return found;
-    this.#remember(this.#known, key, found);
-    this.#remember(this.#familiar, key, found.atMs);
+    this.#putBounded(this.#cache, key, found);
+    this.#putBounded(this.#lastValidMs, key, found.atMs);
     return found;
   }
 
-  #remember<T>(among: Map<string, T>, key: string, value: T): void {
-    among.delete(key);
-    among.set(key, value);
-    const [oldest] = among.keys();
-    if (among.size > tokensRememberedMax && oldest !== undefined) among.delete(oldest);
+  #putBounded<T>(cache: Map<string, T>, key: string, value: T): void {
+    cache.delete(key);
+    cache.set(key, value);
+    const [oldest] = cache.keys();
+    if (cache.size > cachedTokensMax && oldest !== undefined) cache.delete(oldest);
   }
 }
 
 /** A policy that was not imported may deny paths that the token's other policies grant. A name that neither server has is harmless. */
 async function requireNoOldPolicy(vault: OldVault, name: string, signal: AbortSignal): Promise<void> {
   const headers = { 'x-vault-token': vault.token };
-  const response = await askVault(vault, `sys/policies/acl/${encodeURIComponent(name)}`, { headers }, signal);
+  const response = await fetchOldVault(vault, `sys/policies/acl/${encodeURIComponent(name)}`, { headers }, signal);
   requireAvailable(response);
   if (response.status !== 404)
     throw new LockstepError('denied', 'permission denied', {
@@ -160,18 +169,20 @@ function requireAvailable({ status }: Response): void {
 }
 
 /** Returns the `data` of a lookup response, or undefined if the lookup was denied. */
-export async function dataOf(answer: Response): Promise<{ readonly [name: string]: unknown } | undefined> {
-  requireAvailable(answer);
-  const body: unknown = answer.status === 200 ? await answer.json().catch(() => undefined) : undefined;
+export async function parseLookupResponse(
+  response: Response,
+): Promise<{ readonly [name: string]: unknown } | undefined> {
+  requireAvailable(response);
+  const body: unknown = response.status === 200 ? await response.json().catch(() => undefined) : undefined;
   return isObject(body) && isObject(body['data']) ? body['data'] : undefined;
 }
 
 /** Returns the id under which this cluster stores an old token's leases. */
 export function oldTokenId(presented: Secret): string {
-  return `${oldTokenPrefix}${keyOf(presented)}`;
+  return `${oldTokenPrefix}${hashToken(presented)}`;
 }
 
-function keyOf(presented: Secret): string {
+function hashToken(presented: Secret): string {
   return createHash('sha256').update(presented.reveal()).digest('base64url');
 }
 
@@ -179,26 +190,26 @@ function keyOf(presented: Secret): string {
  * Converts a lookup response to a token that, like a batch token, has no local record and bounds its leases by its
  * expiry. It gets the local policies of the same names, except `root`.
  */
-function tokenFrom(about: { readonly [name: string]: unknown }, key: string, now: TimeMs): Token {
-  const policies = [...textsOf(about['policies']), ...textsOf(about['identity_policies'])];
+function toLocalToken(data: { readonly [name: string]: unknown }, key: string, now: TimeMs): Token {
+  const policies = [...toStringList(data['policies']), ...toStringList(data['identity_policies'])];
   // Vault reports a TTL of 0 both in a token's last second and for a token that never expires.
-  const ttlSeconds = Math.max(Math.floor(Number(about['ttl'])) || 0, textIn(about, 'expire_time') === '' ? 0 : 1);
+  const ttlSeconds = Math.max(Math.floor(Number(data['ttl'])) || 0, getStringField(data, 'expire_time') === '' ? 0 : 1);
   return {
-    ...plainToken,
+    ...tokenDefaults,
     id: `${oldTokenPrefix}${key}`,
-    accessor: textIn(about, 'accessor'),
+    accessor: getStringField(data, 'accessor'),
     policies: [...new Set(policies)].filter((name) => name !== 'root').sort(),
-    displayName: textIn(about, 'display_name'),
-    boundCidrs: boundCidrsOf(about),
+    displayName: getStringField(data, 'display_name'),
+    boundCidrs: parseBoundCidrs(data),
     meta: [],
     createdMs: now,
-    expiresMs: now + (ttlSeconds > 0 ? Math.min(ttlSeconds * 1000, endlessMs) : endlessMs),
+    expiresMs: now + (ttlSeconds > 0 ? Math.min(ttlSeconds * 1000, tokenLifetimeMsMax) : tokenLifetimeMsMax),
     ttlSeconds,
     explicitMaxTtlSeconds: 0,
     periodSeconds: 0,
     numUses: 0,
     isRenewable: false,
-    path: textIn(about, 'path'),
+    path: getStringField(data, 'path'),
     parentId: '',
     parentAccessor: '',
     depth: 0,
@@ -207,10 +218,10 @@ function tokenFrom(about: { readonly [name: string]: unknown }, key: string, now
   };
 }
 
-export function boundCidrsOf(about: { readonly [name: string]: unknown }): readonly string[] {
-  return textsOf(about['bound_cidrs']).map((cidr) => requireCidr('bound_cidrs', cidr));
+export function parseBoundCidrs(data: { readonly [name: string]: unknown }): readonly string[] {
+  return toStringList(data['bound_cidrs']).map((cidr) => requireCidr('bound_cidrs', cidr));
 }
 
-function textsOf(value: unknown): readonly string[] {
-  return Array.isArray(value) ? value.filter((one) => typeof one === 'string') : [];
+function toStringList(value: unknown): readonly string[] {
+  return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
 }

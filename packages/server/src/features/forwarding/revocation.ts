@@ -2,16 +2,16 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
-import { readForwarded, readOldVault } from '@lockstep/engine-system/forwarding/records';
-import { outsideCallsRefused } from '../../apply/outside-calls.ts';
-import type { DoorRequest } from '../../request/door.ts';
+import { readForwardedMounts, readOldVault } from '@lockstep/engine-system/forwarding/records';
+import { externalCallsPausedError } from '../../apply/outside-calls.ts';
+import type { ApiRequest } from '../../request/door.ts';
 import { endLeasesOfToken } from '../leases/revoke-leases.ts';
-import { askerOf } from '../../request/gate.ts';
+import { authenticateRequest } from '../../request/gate.ts';
 import type { Host } from '../../request/host.ts';
-import { askVault } from './ask-vault.ts';
+import { fetchOldVault } from './ask-vault.ts';
 import { oldTokenId } from './old-tokens.ts';
 import { oldTokenPrefix } from '../../request/old-identity.ts';
-import type { Forwarding } from './forwarding.ts';
+import type { ForwardingState } from './forwarding.ts';
 
 /**
  * Repeats a completed local prefix revocation at the old Vault, if there is one. Its leases outlive the switch of their mount.
@@ -19,17 +19,17 @@ import type { Forwarding } from './forwarding.ts';
  * @throws {LockstepError} `outcome-unknown` unless the old Vault confirms the revocation.
  */
 export async function forwardPrefixRevocation(
-  forwarding: Forwarding,
+  forwarding: ForwardingState,
   revocation: { readonly call: Call; readonly prefix: string; readonly isForced: boolean; readonly isSync: boolean },
 ): Promise<void> {
   const { host } = forwarding;
   const vault = readOldVault(host.state(host.mounts.forwarding));
   if (vault === undefined) return;
-  if (!host.mayCallOutside()) throw unconfirmed(outsideCallsRefused().message);
+  if (!host.areExternalCallsAllowed()) throw unconfirmedError(externalCallsPausedError().message);
   const { call, prefix, isForced, isSync } = revocation;
   const isOldCaller = call.caller?.tokenId.startsWith(oldTokenPrefix) === true;
   const token = isOldCaller ? (call.presentedToken?.revealText() ?? '') : vault.token;
-  if (token === '') throw unconfirmed('sys/forwarding has no token');
+  if (token === '') throw unconfirmedError('sys/forwarding has no token');
   const path = `sys/leases/revoke-${isForced ? 'force' : 'prefix'}/${prefix.split('/').map(encodeURIComponent).join('/')}`;
   const request = {
     method: 'PUT',
@@ -37,16 +37,16 @@ export async function forwardPrefixRevocation(
     body: JSON.stringify({ sync: isSync }),
   } as const;
   const client = { isKnown: true, address: call.from?.address ?? '', signal: call.signal };
-  const response = await forwarding.underWay
-    .run(client, () => askVault(vault, path, request, call.signal))
+  const response = await forwarding.requests
+    .run(client, () => fetchOldVault(vault, path, request, call.signal))
     .catch((error: unknown) => {
-      throw error instanceof LockstepError ? unconfirmed(error.message) : error;
+      throw error instanceof LockstepError ? unconfirmedError(error.message) : error;
     });
-  forwarding.tokens.forget();
-  if (!response.ok) throw unconfirmed(`status ${response.status}`);
+  forwarding.tokens.invalidate();
+  if (!response.ok) throw unconfirmedError(`status ${response.status}`);
 }
 
-function unconfirmed(reason: string): LockstepError {
+function unconfirmedError(reason: string): LockstepError {
   return new LockstepError(
     'outcome-unknown',
     `the prefix is revoked in this cluster, but the old Vault did not confirm (${reason}); revoke it there`,
@@ -54,28 +54,31 @@ function unconfirmed(reason: string): LockstepError {
 }
 
 /** Applies a revocation that the old Vault has confirmed to this cluster. The token caches of other nodes expire within seconds. */
-export async function completeRevocation(forwarding: Forwarding, { path, token, data }: DoorRequest): Promise<void> {
+export async function completeRevocation(
+  forwarding: ForwardingState,
+  { path, token, data }: ApiRequest,
+): Promise<void> {
   const { host } = forwarding;
-  forwarding.tokens.forget();
-  const named = /^auth\/token\/revoke(?:-orphan)?$/.test(path) ? data['token'] : undefined;
-  if (typeof named === 'string') await endLeasesOfToken(host, oldTokenId(Secret.fromText(named)));
+  forwarding.tokens.invalidate();
+  const target = /^auth\/token\/revoke(?:-orphan)?$/.test(path) ? data['token'] : undefined;
+  if (typeof target === 'string') await endLeasesOfToken(host, oldTokenId(Secret.fromText(target)));
   if (path === 'auth/token/revoke-self' && token !== undefined) await endLeasesOfToken(host, oldTokenId(token));
 }
 
 /** Rejects disabling or moving a forwarded mount. That would affect only the local copy, and revoke none of the mount's leases. */
-export function rejectForwardedUnmount(host: Host, request: DoorRequest, now: TimeMs): void {
-  const named = unmountedPath(request);
-  if (typeof named !== 'string') return;
-  const mount = `${named.trim().split('/').filter(Boolean).join('/')}/`;
-  if (!readForwarded(host.state(host.mounts.forwarding)).some(({ path }) => path === mount)) return;
-  if (askerOf(host, request, now) === undefined) throw new LockstepError('denied', 'permission denied');
+export function rejectForwardedUnmount(host: Host, request: ApiRequest, now: TimeMs): void {
+  const target = getUnmountPath(request);
+  if (typeof target !== 'string') return;
+  const mount = `${target.trim().split('/').filter(Boolean).join('/')}/`;
+  if (!readForwardedMounts(host.state(host.mounts.forwarding)).some(({ path }) => path === mount)) return;
+  if (authenticateRequest(host, request, now) === undefined) throw new LockstepError('denied', 'permission denied');
   throw new LockstepError(
     'failed-precondition',
     `mount ${mount} is forwarded; disable it at the old Vault, then delete sys/forwarding/mounts/${mount}`,
   );
 }
 
-function unmountedPath({ operation, path, data }: DoorRequest): unknown {
+function getUnmountPath({ operation, path, data }: ApiRequest): unknown {
   if (operation === 'delete') return /^sys\/(?:mounts\/|(?=auth\/))(.+)$/.exec(path)?.[1];
   return path === 'sys/remount' ? data['from'] : undefined;
 }

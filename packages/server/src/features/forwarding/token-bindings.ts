@@ -1,12 +1,12 @@
 import { hash } from 'node:crypto';
-import { isWithin } from '@lockstep/net/cidr';
+import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
-import type { DoorRequest } from '../../request/door.ts';
-import { askVault } from './ask-vault.ts';
-import { bindingCacheMs, tokensRememberedMax } from './limits.ts';
-import { boundCidrsOf, dataOf } from './old-tokens.ts';
+import type { ApiRequest } from '../../request/door.ts';
+import { fetchOldVault } from './ask-vault.ts';
+import { bindingCacheMs, cachedTokensMax } from './limits.ts';
+import { parseBoundCidrs, parseLookupResponse } from './old-tokens.ts';
 
 /** A wrapping token has no binding, and `lookup-self` would spend its only use. */
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup|rewrap)|cubbyhole\/response)$/;
@@ -28,7 +28,7 @@ export class TokenBindings {
    *
    * @throws {LockstepError} `denied` if the token is bound to other addresses.
    */
-  async enforce(vault: OldVault, { token, path, remoteAddress, signal }: DoorRequest): Promise<Secret | undefined> {
+  async enforce(vault: OldVault, { token, path, remoteAddress, signal }: ApiRequest): Promise<Secret | undefined> {
     if (token === undefined) return undefined;
     const key = hash('sha256', token.reveal());
     let binding = this.#cache.get(key);
@@ -37,24 +37,26 @@ export class TokenBindings {
       if (data === undefined && unwrapPaths.test(path)) return token;
       data ??= await lookUpSelf(vault, token, signal);
       if (data === undefined) return undefined;
-      binding = { cidrs: boundCidrsOf(data), expiresMs: this.#nowMs() + bindingCacheMs };
-      if (this.#cache.size >= tokensRememberedMax) this.#cache.clear();
+      binding = { cidrs: parseBoundCidrs(data), expiresMs: this.#nowMs() + bindingCacheMs };
+      if (this.#cache.size >= cachedTokensMax) this.#cache.clear();
       this.#cache.set(key, binding);
     }
-    if (binding.cidrs.length > 0 && !isWithin(binding.cidrs, remoteAddress))
+    if (binding.cidrs.length > 0 && !isAddressInCidrs(binding.cidrs, remoteAddress))
       throw new LockstepError('denied', 'permission denied');
     return token;
   }
 }
 
-async function lookUp(vault: OldVault, token: Secret, signal: AbortSignal): ReturnType<typeof dataOf> {
+async function lookUp(vault: OldVault, token: Secret, signal: AbortSignal): ReturnType<typeof parseLookupResponse> {
   if (vault.token === '') return undefined;
   const headers = { 'x-vault-token': vault.token };
   const body = JSON.stringify({ token: token.revealText() });
-  return await dataOf(await askVault(vault, 'auth/token/lookup', { method: 'PUT', headers, body }, signal));
+  return await parseLookupResponse(
+    await fetchOldVault(vault, 'auth/token/lookup', { method: 'PUT', headers, body }, signal),
+  );
 }
 
-async function lookUpSelf(vault: OldVault, token: Secret, signal: AbortSignal): ReturnType<typeof dataOf> {
+async function lookUpSelf(vault: OldVault, token: Secret, signal: AbortSignal): ReturnType<typeof parseLookupResponse> {
   const headers = { 'x-vault-token': token.revealText() };
-  return await dataOf(await askVault(vault, 'auth/token/lookup-self', { headers }, signal));
+  return await parseLookupResponse(await fetchOldVault(vault, 'auth/token/lookup-self', { headers }, signal));
 }

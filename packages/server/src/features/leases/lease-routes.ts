@@ -5,18 +5,18 @@ import {
   type Engine,
   type Reply,
   type Route,
-  routesOf,
+  createRouteFactory,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, textField } from '@lockstep/contract/fields';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { aliasField } from '@lockstep/contract/canonical';
 import type { Host } from '../../request/host.ts';
-import { leasesAtOnceMax } from '../../limits.ts';
+import { leaseBatchMax } from '../../limits.ts';
 import { lockedUserRoutes } from './locked-users.ts';
-import { listLeases, lookUp } from './read-routes.ts';
+import { listLeases, describeLease } from './read-routes.ts';
 import { renewLease } from './renew-lease.ts';
-import { resumeRoutes } from './resume.ts';
+import { leaseMaintenanceRoutes } from './resume.ts';
 import { revokeLease, revokePrefix } from './revoke-leases.ts';
 
 const id = textField({ description: 'Lease id', default: '' });
@@ -24,7 +24,7 @@ const urlId = aliasField('lease_id', textField({ description: 'Lease id, given i
 const increment = durationField({ description: 'Requested TTL', default: 0 });
 const sync = booleanField({ description: 'Wait for the revocation to complete', default: true });
 const prefix = textField({ description: 'Path prefix of the leases', default: '' });
-const route = routesOf<LeaseFact>();
+const route = createRouteFactory<LeaseFact>();
 
 /** Runs after a prefix is revoked locally. If it rejects, the request fails. */
 type PrefixRevocationHook = (revocation: Parameters<typeof revokePrefix>[1] & { readonly call: Call }) => Promise<void>;
@@ -39,10 +39,10 @@ export function leaseRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): 
     description: 'lease lookup, renewal and revocation',
     facts: leaseFacts,
     routes: [
-      ...lookingUp(host),
-      ...renewing(host),
-      ...revoking(host, onPrefixRevoked),
-      ...resumeRoutes(host),
+      ...lookupRoutes(host),
+      ...renewalRoutes(host),
+      ...revocationRoutes(host, onPrefixRevoked),
+      ...leaseMaintenanceRoutes(host),
       ...lockedUserRoutes(host),
     ],
     apply: () => {
@@ -51,14 +51,14 @@ export function leaseRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): 
   });
 }
 
-function lookingUp(host: Host): readonly Route<LeaseFact>[] {
+function lookupRoutes(host: Host): readonly Route<LeaseFact>[] {
   return [
     route({
       operation: 'write',
       path: 'leases/lookup',
       summary: 'Look up a lease',
       fields: { lease_id: id },
-      handle: (call, fields) => ({ reply: { data: lookUp(host, call, fields.lease_id) } }),
+      handle: (call, fields) => ({ reply: { data: describeLease(host, call, fields.lease_id) } }),
     }),
     ...(['leases/lookup', 'leases/lookup/:prefix*'] as const).map((path) =>
       route({
@@ -71,9 +71,9 @@ function lookingUp(host: Host): readonly Route<LeaseFact>[] {
           after: textField({ description: 'List entries after this key', default: '' }),
           limit: integerField({
             description: 'Maximum number of entries',
-            default: leasesAtOnceMax,
+            default: leaseBatchMax,
             min: 1,
-            max: leasesAtOnceMax,
+            max: leaseBatchMax,
           }),
         },
         handle: async (call, fields) => ({ reply: { data: { keys: await listLeases(host, call, fields) } } }),
@@ -82,7 +82,7 @@ function lookingUp(host: Host): readonly Route<LeaseFact>[] {
   ];
 }
 
-function renewing(host: Host): readonly Route<LeaseFact>[] {
+function renewalRoutes(host: Host): readonly Route<LeaseFact>[] {
   return ['leases/renew', 'leases/renew/:url_lease_id*', 'renew', 'renew/:url_lease_id*'].map((path) =>
     route({
       operation: 'write',
@@ -90,27 +90,28 @@ function renewing(host: Host): readonly Route<LeaseFact>[] {
       summary: 'Renew a lease',
       fields: { lease_id: id, url_lease_id: urlId, increment },
       handle: async (call, fields) => ({
-        reply: await renewLease(host, { call, id: named(fields), incrementSeconds: fields.increment }),
+        reply: await renewLease(host, { call, id: getLeaseId(fields), incrementSeconds: fields.increment }),
       }),
     }),
   );
 }
 
-function revoking(host: Host, onPrefixRevoked: PrefixRevocationHook): readonly Route<LeaseFact>[] {
-  const one = ['leases/revoke', 'leases/revoke/:url_lease_id*', 'revoke', 'revoke/:url_lease_id*'].map((path) =>
-    route({
-      operation: 'write',
-      path,
-      summary: 'Revoke a lease',
-      allowedWhenDiskFull: true,
-      fields: { lease_id: id, url_lease_id: urlId, sync },
-      handle: (_call, fields) => {
-        const id = named(fields);
-        return afterwards((call) => revokeLease(host, { call, id, isSync: fields.sync }));
-      },
-    }),
+function revocationRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): readonly Route<LeaseFact>[] {
+  const singleRoutes = ['leases/revoke', 'leases/revoke/:url_lease_id*', 'revoke', 'revoke/:url_lease_id*'].map(
+    (path) =>
+      route({
+        operation: 'write',
+        path,
+        summary: 'Revoke a lease',
+        allowedWhenDiskFull: true,
+        fields: { lease_id: id, url_lease_id: urlId, sync },
+        handle: (_call, fields) => {
+          const id = getLeaseId(fields);
+          return asEffect((call) => revokeLease(host, { call, id, isSync: fields.sync }));
+        },
+      }),
   );
-  const many = [
+  const prefixRoutes = [
     { path: 'leases/revoke-prefix/:prefix*', isForced: false },
     { path: 'revoke-prefix/:prefix*', isForced: false },
     { path: 'leases/revoke-force/:prefix*', isForced: true },
@@ -126,7 +127,7 @@ function revoking(host: Host, onPrefixRevoked: PrefixRevocationHook): readonly R
       allowedWhenDiskFull: true,
       fields: { prefix, sync },
       handle: (_call, fields) =>
-        afterwards(async (call) => {
+        asEffect(async (call) => {
           const revocation = { call, prefix: fields.prefix, isForced, isSync: fields.sync };
           const reply = await revokePrefix(host, revocation);
           await onPrefixRevoked(revocation);
@@ -134,25 +135,25 @@ function revoking(host: Host, onPrefixRevoked: PrefixRevocationHook): readonly R
         }),
     }),
   );
-  return [...one, ...many];
+  return [...singleRoutes, ...prefixRoutes];
 }
 
 /**
  * Runs `work` as an effect. Inside the handler, a caller that revokes its own token would get an error instead of a
  * confirmation.
  */
-function afterwards(work: (call: Call) => Promise<Reply>): Decision<LeaseFact> {
+function asEffect(work: (call: Call) => Promise<Reply>): Decision<LeaseFact> {
   return { reply: {}, effect: async (call) => ({ reply: await work(call) }) };
 }
 
-function named(fields: { readonly lease_id: string; readonly url_lease_id: string }): string {
+function getLeaseId(fields: { readonly lease_id: string; readonly url_lease_id: string }): string {
   const { lease_id: inBody, url_lease_id: inPath } = fields;
   // Policies check the path, so the body must not select a different lease.
   if (inBody !== '' && inPath !== '' && inBody !== inPath)
     throw new LockstepError('invalid-input', 'lease_id in the body differs from the lease id in the path');
-  const given = inBody === '' ? inPath : inBody;
-  if (given === '') throw new LockstepError('invalid-input', 'lease_id must be specified');
-  return given;
+  const leaseId = inBody === '' ? inPath : inBody;
+  if (leaseId === '') throw new LockstepError('invalid-input', 'lease_id must be specified');
+  return leaseId;
 }
 
 export type LeaseCall = Pick<Call, 'now' | 'signal'>;

@@ -1,15 +1,15 @@
-import { forgivenFacts, lockedUsers } from '@lockstep/auth/lockout/locked-users';
-import { type Call, type Route, routesOf } from '@lockstep/contract/engine';
+import { unlockFactEncoders, listLockedUsers } from '@lockstep/auth/lockout/locked-users';
+import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
-import { lockoutKinds } from '@lockstep/engine-system/mount-lockout';
-import { type FoundMount, mountOf, readMountTable } from '@lockstep/engine-system/mount-table';
+import { lockoutAuthMethods } from '@lockstep/engine-system/mount-lockout';
+import { type MountEntry, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
-const route = routesOf<LeaseFact>();
+const route = createRouteFactory<LeaseFact>();
 
 /** Returns the routes that list and unlock users who are locked out of password logins. */
 export function lockedUserRoutes(host: Host): readonly Route<LeaseFact>[] {
@@ -28,9 +28,7 @@ export function lockedUserRoutes(host: Host): readonly Route<LeaseFact>[] {
       summary: 'Unlock a locked-out user',
       fields: {
         mount_accessor: accessor,
-        alias_identifier: caseInsensitiveField(
-          textField({ description: 'Login name of the user', required: true }),
-        ),
+        alias_identifier: caseInsensitiveField(textField({ description: 'Login name of the user', required: true })),
       },
       handle: async (_call, fields) => {
         await unlock(host, fields.mount_accessor, fields.alias_identifier);
@@ -40,30 +38,32 @@ export function lockedUserRoutes(host: Host): readonly Route<LeaseFact>[] {
   ];
 }
 
-function mountsWithLockout(host: Host, accessor: string): readonly FoundMount[] {
+function mountsWithLockout(host: Host, accessor: string): readonly MountEntry[] {
   const system = host.state(host.mounts.system);
   return readMountTable(system)
-    .mounts.filter((mount) => lockoutKinds.includes(mount.kind) && (accessor === '' || mount.accessor === accessor))
-    .flatMap(({ id }) => mountOf(system, id) ?? []);
+    .mounts.filter(
+      (mount) => lockoutAuthMethods.includes(mount.kind) && (accessor === '' || mount.accessor === accessor),
+    )
+    .flatMap(({ id }) => findMountById(system, id) ?? []);
 }
 
 async function listLocked(host: Host, call: Call, accessor: string): Promise<JsonObject> {
   const locked = [];
   for (const { view: mount } of mountsWithLockout(host, accessor)) {
-    const names = await lockedUsers({ mount, now: call.now, state: host.state(mount.id) });
+    const names = await listLockedUsers({ mount, now: call.now, state: host.state(mount.id) });
     if (names.length > 0)
       locked.push({ mount_accessor: mount.accessor, counts: names.length, alias_identifiers: names });
   }
   const total = locked.reduce((sum, { counts }) => sum + counts, 0);
-  const own = { namespace_id: 'root', namespace_path: '', counts: total, mount_accessors: locked };
-  return { by_namespace: [own], total };
+  const rootNamespace = { namespace_id: 'root', namespace_path: '', counts: total, mount_accessors: locked };
+  return { by_namespace: [rootNamespace], total };
 }
 
 /** Unlocks a user. As in Vault, an unknown mount or a user who is not locked out is not an error. */
 async function unlock(host: Host, accessor: string, name: string): Promise<void> {
   const { factVersion } = host;
   const facts = mountsWithLockout(host, accessor).flatMap(({ kind, view }) => {
-    const fact = forgivenFacts[kind]?.(name);
+    const fact = unlockFactEncoders[kind]?.(name);
     return fact === undefined ? [] : [{ mount: view.id, factVersion, fact }];
   });
   await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);

@@ -2,9 +2,9 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
-import { leaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
+import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { Host } from '../../request/host.ts';
-import { tokenLeaseNames, tokenOfLease } from './token-leases.ts';
+import { listTokenLeaseNames, findTokenByLeaseId } from './token-leases.ts';
 
 /** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */
 export function requireLease(host: Host, id: string): Lease {
@@ -15,8 +15,8 @@ export function requireLease(host: Host, id: string): Lease {
 }
 
 /** Returns the lookup response for a secret's or a token's lease. */
-export function lookUp(host: Host, call: Pick<Call, 'now'>, id: string): JsonObject {
-  const token = tokenOfLease(host, id, call.now);
+export function describeLease(host: Host, call: Pick<Call, 'now'>, id: string): JsonObject {
+  const token = findTokenByLeaseId(host, id, call.now);
   const lease = token ?? requireLease(host, id);
   const issuedMs = 'createdMs' in lease ? lease.createdMs : lease.issuedMs;
   const isEnding = 'isRevoking' in lease && lease.isRevoking;
@@ -38,19 +38,19 @@ export async function listLeases(
   call: Pick<Call, 'now'>,
   { prefix, after, limit }: { readonly prefix: string; readonly after: string; readonly limit: number },
 ): Promise<readonly string[]> {
-  const at = prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
+  const folder = prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
   const names: string[] = [];
-  let behind = after === '' ? '' : at + after;
+  let cursor = after === '' ? '' : folder + after;
   while (names.length < limit) {
-    const [id] = await leaseIds(host.state(host.mounts.lease), { prefix: at, after: behind, limit: 1 });
+    const [id] = await listLeaseIds(host.state(host.mounts.lease), { prefix: folder, after: cursor, limit: 1 });
     if (id === undefined) break;
-    const rest = id.slice(at.length);
+    const rest = id.slice(folder.length);
     const slash = rest.indexOf('/');
     names.push(slash < 0 ? rest : rest.slice(0, slash + 1));
     // Skip the rest of the folder: U+FFFF sorts after every character in an id.
-    behind = slash < 0 ? id : `${at}${rest.slice(0, slash + 1)}\uffff`;
+    cursor = slash < 0 ? id : `${folder}${rest.slice(0, slash + 1)}\uffff`;
   }
-  const tokens = [...(await tokenLeaseNames(host, { at, nowMs: call.now }))].filter((name) => name > after);
+  const tokens = [...(await listTokenLeaseNames(host, { folder, nowMs: call.now }))].filter((name) => name > after);
   const all = [...new Set([...names, ...tokens])].sort().slice(0, limit);
   if (all.length === 0) throw new LockstepError('not-found', '');
   return all;

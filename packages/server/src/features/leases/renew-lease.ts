@@ -1,17 +1,17 @@
-import { isBatch } from '@lockstep/auth/token/batch-token';
+import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
-import { grantTtl } from '@lockstep/contract/ttl';
+import { calculateTtl } from '@lockstep/contract/ttl';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
-import { outsideCallsRefused } from '../../apply/outside-calls.ts';
+import { externalCallsPausedError } from '../../apply/outside-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { mountedEngine } from '../../request/resolve-mount.ts';
+import { findMountedEngine } from '../../request/resolve-mount.ts';
 import type { LeaseCall } from './lease-routes.ts';
 import { requireLease } from './read-routes.ts';
-import { tokenOfLease } from './token-leases.ts';
+import { findTokenByLeaseId } from './token-leases.ts';
 
 /**
  * Renews a lease in the external system first, then records the new expiry. After a failure in between, the credential
@@ -19,28 +19,28 @@ import { tokenOfLease } from './token-leases.ts';
  */
 export async function renewLease(
   host: Host,
-  of: { readonly call: LeaseCall; readonly id: string; readonly incrementSeconds: number },
+  options: { readonly call: LeaseCall; readonly id: string; readonly incrementSeconds: number },
 ): Promise<Reply> {
-  const { call, incrementSeconds } = of;
-  if (tokenOfLease(host, of.id, call.now) !== undefined)
+  const { call, incrementSeconds } = options;
+  if (findTokenByLeaseId(host, options.id, call.now) !== undefined)
     throw new LockstepError('invalid-input', 'tokens cannot be renewed through this endpoint');
-  const lease = requireLease(host, of.id);
+  const lease = requireLease(host, options.id);
   const version = host.state(host.mounts.lease).version(leaseKey(lease.id));
   if (lease.isRevoking || lease.expiresMs <= call.now) throw new LockstepError('invalid-input', 'lease expired');
-  const mount = mountedEngine(host.state(host.mounts.system), lease.mount);
+  const mount = findMountedEngine(host.state(host.mounts.system), lease.mount);
   if (!lease.isRenewable || mount?.engine.renew === undefined)
     throw new LockstepError('invalid-input', 'lease is not renewable');
-  if (!host.mayCallOutside()) throw outsideCallsRefused();
-  const held = {
+  if (!host.areExternalCallsAllowed()) throw externalCallsPausedError();
+  const renewal = {
     payload: lease.payload,
     issuedMs: TimeMs(lease.issuedMs),
     expiresMs: lease.expiresMs,
     incrementSeconds,
   };
-  const decision = await mount.engine.renew(host.ownCall(mount.view, call.now, call.signal), held);
+  const decision = await mount.engine.renew(host.createInternalCall(mount.view, call.now, call.signal), renewal);
   const { lease: grant } = decision;
   if (grant === undefined) throw new Error(`${mount.engine.kind} renews a lease without granting it`);
-  const ttl = grantTtl(mount.view, {
+  const ttl = calculateTtl(mount.view, {
     ttlSeconds: incrementSeconds > 0 ? incrementSeconds : grant.ttlSeconds || lease.ttlSeconds,
     periodSeconds: 0,
     explicitMaxTtlSeconds: grant.maxTtlSeconds,
@@ -57,15 +57,15 @@ export async function renewLease(
     renewedMs: call.now,
     payload: grant.payload,
   });
-  const own = (decision.facts ?? []).map((fact) => ({ mount: mount.view.id, factVersion, fact }));
+  const engineFacts = (decision.facts ?? []).map((fact) => ({ mount: mount.view.id, factVersion, fact }));
   await host.recordFacts(
     {
-      facts: [{ mount: host.mounts.lease, factVersion, fact: renewed }, ...own],
+      facts: [{ mount: host.mounts.lease, factVersion, fact: renewed }, ...engineFacts],
       expects: [
         { kind: 'unchanged', mount: host.mounts.lease, key: leaseKey(lease.id), version },
         // After the lease expires, the leader may already be revoking it.
         { kind: 'before', timeMs: lease.expiresMs },
-        ...(isBatch({ id: lease.tokenId }) ? [] : [{ kind: 'token-alive' as const, tokenId: lease.tokenId }]),
+        ...(isBatchToken({ id: lease.tokenId }) ? [] : [{ kind: 'token-alive' as const, tokenId: lease.tokenId }]),
       ],
     },
     performance.now() + requestDeadlineMs,

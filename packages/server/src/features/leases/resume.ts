@@ -1,20 +1,23 @@
-import { type Route, routesOf } from '@lockstep/contract/engine';
+import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { booleanField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, hostFacts } from '../../apply/facts.generated.ts';
-import { deferredPrefix, dueKeys } from '@lockstep/storage/wakes';
-import { leasesAtOnceMax, requestDeadlineMs } from '../../limits.ts';
+import { deferredJobPrefix, listDueJobs } from '@lockstep/storage/wakes';
+import { leaseBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { hostMount } from '@lockstep/storage/mounts';
 
-const route = routesOf<LeaseFact>();
+const route = createRouteFactory<LeaseFact>();
 
 /** Returns the routes that list irrevocable leases, count leases and resume external calls after a restore. */
-export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
-  const type = textField({ description: 'Set to irrevocable to include only leases whose revocation failed', default: '' });
+export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] {
+  const type = textField({
+    description: 'Set to irrevocable to include only leases whose revocation failed',
+    default: '',
+  });
   return [
     route({
       operation: 'read',
@@ -22,7 +25,7 @@ export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
       summary: 'List the leases whose revocation failed, with their errors',
       needsSudo: true,
       fields: { type },
-      handle: async () => ({ reply: { data: await stuck(host) } }),
+      handle: async () => ({ reply: { data: await listIrrevocableLeases(host) } }),
     }),
     route({
       operation: 'read',
@@ -31,7 +34,9 @@ export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
       fields: { type },
       handle: async (_call, fields) => {
         const count =
-          fields.type === 'irrevocable' ? (await stuck(host)).lease_count : countLeases(host.state(host.mounts.lease));
+          fields.type === 'irrevocable'
+            ? (await listIrrevocableLeases(host)).lease_count
+            : countLeases(host.state(host.mounts.lease));
         return { reply: { data: { lease_count: count, counts: {} } } };
       },
     }),
@@ -55,11 +60,11 @@ export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
       needsSudo: true,
       fields: { dry_run: booleanField({ description: 'Only show what would happen', default: false }) },
       handle: async (call, fields) => {
-        const due = await dueKeys(host.state(hostMount), { nowMs: call.now, from: '', limit: leasesAtOnceMax });
+        const due = await listDueJobs(host.state(hostMount), { nowMs: call.now, from: '', limit: leaseBatchMax });
         const leases = due
           .filter(({ mount }) => mount === host.mounts.lease)
           .map(({ key }) => key.slice(leasePrefix.length));
-        const isWaiting = !host.mayCallOutside();
+        const isWaiting = !host.areExternalCallsAllowed();
         if (isWaiting && !fields.dry_run) {
           const { rollback, clusterId, factVersion } = host;
           const fact = hostFacts.encode({ type: 'externalCallsAllowed', restoredIndex: rollback.index, clusterId });
@@ -72,9 +77,9 @@ export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
   ];
 }
 
-async function stuck(host: Host): Promise<JsonObject & { readonly lease_count: number }> {
+async function listIrrevocableLeases(host: Host): Promise<JsonObject & { readonly lease_count: number }> {
   const state = host.state(hostMount);
-  const keys = await state.keys({ prefix: `${deferredPrefix}${host.mounts.lease}/`, limit: leasesAtOnceMax });
+  const keys = await state.keys({ prefix: `${deferredJobPrefix}${host.mounts.lease}/`, limit: leaseBatchMax });
   const leases = keys.flatMap((key) => {
     const stored = state.get(key);
     if (stored === undefined) return [];

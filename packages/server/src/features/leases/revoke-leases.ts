@@ -1,14 +1,14 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
-import { heldPrefix } from '@lockstep/engine-system/leases/keys';
-import { leaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
-import { outsideCallsRefused } from '../../apply/outside-calls.ts';
-import { leasesAtOnceMax, requestDeadlineMs } from '../../limits.ts';
+import { tokenLeasesPrefix } from '@lockstep/engine-system/leases/keys';
+import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
+import { externalCallsPausedError } from '../../apply/outside-calls.ts';
+import { leaseBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import type { LeaseCall } from './lease-routes.ts';
-import { takeBack } from './take-back.ts';
-import { revokeTokens, revokeTokensBelow, tokenOfLease } from './token-leases.ts';
+import { revokeCredential } from './take-back.ts';
+import { revokeTokens, revokeTokensByPrefix, findTokenByLeaseId } from './token-leases.ts';
 
 /**
  * Ends a lease and tries to revoke its credential immediately. If that fails, the leader retries in the background, and
@@ -16,27 +16,27 @@ import { revokeTokens, revokeTokensBelow, tokenOfLease } from './token-leases.ts
  */
 export async function revokeLease(
   host: Host,
-  of: { readonly call: LeaseCall; readonly id: string; readonly isSync: boolean },
+  options: { readonly call: LeaseCall; readonly id: string; readonly isSync: boolean },
 ): Promise<Reply> {
-  const token = tokenOfLease(host, of.id, of.call.now);
+  const token = findTokenByLeaseId(host, options.id, options.call.now);
   if (token !== undefined) {
     await revokeTokens(host, [token.id]);
     return {};
   }
-  const lease = readLease(host.state(host.mounts.lease), of.id);
+  const lease = readLease(host.state(host.mounts.lease), options.id);
   if (lease === undefined) return {};
   await record(host, [{ type: 'leaseRevocationsStarted', ids: [lease.id] }]);
-  if (!host.mayCallOutside()) {
-    if (of.isSync) throw outsideCallsRefused();
-    return { warnings: [outsideCallsRefused().message] };
+  if (!host.areExternalCallsAllowed()) {
+    if (options.isSync) throw externalCallsPausedError();
+    return { warnings: [externalCallsPausedError().message] };
   }
   try {
-    const { now, signal } = of.call;
-    const facts = await takeBack(host, { lease, now, signal });
+    const { now, signal } = options.call;
+    const facts = await revokeCredential(host, { lease, now, signal });
     await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
     return {};
   } catch (error) {
-    if (of.isSync || !(error instanceof LockstepError)) throw error;
+    if (options.isSync || !(error instanceof LockstepError)) throw error;
     return { warnings: [`revocation failed and will be retried: ${error.message}`] };
   }
 }
@@ -47,29 +47,29 @@ export async function revokeLease(
  */
 export async function revokePrefix(
   host: Host,
-  of: { readonly call: LeaseCall; readonly prefix: string; readonly isForced: boolean; readonly isSync: boolean },
+  options: { readonly call: LeaseCall; readonly prefix: string; readonly isForced: boolean; readonly isSync: boolean },
 ): Promise<Reply> {
-  const prefix = of.prefix.endsWith('/') ? of.prefix : `${of.prefix}/`;
+  const prefix = options.prefix.endsWith('/') ? options.prefix : `${options.prefix}/`;
   if (prefix === '/') throw new LockstepError('invalid-input', 'prefix must be specified');
   // As in Vault, the prefix may be a whole lease id.
-  if (of.isForced && readLease(host.state(host.mounts.lease), of.prefix) !== undefined)
-    await record(host, [{ type: 'leasesDeleted', ids: [of.prefix] }]);
-  else await revokeLease(host, { ...of, id: of.prefix });
-  await revokeTokensBelow(host, prefix, of.call);
+  if (options.isForced && readLease(host.state(host.mounts.lease), options.prefix) !== undefined)
+    await record(host, [{ type: 'leasesDeleted', ids: [options.prefix] }]);
+  else await revokeLease(host, { ...options, id: options.prefix });
+  await revokeTokensByPrefix(host, prefix, options.call);
   // End all leases first: one database that is down must not leave the later ones alive.
-  for await (const ids of leasePages(host, prefix, of.call))
-    await record(host, [{ type: of.isForced ? 'leasesDeleted' : 'leaseRevocationsStarted', ids }]);
-  if (!of.isSync || of.isForced) return {};
-  for await (const ids of leasePages(host, prefix, of.call))
-    for (const id of ids) await revokeLease(host, { ...of, id });
+  for await (const ids of leasePages(host, prefix, options.call))
+    await record(host, [{ type: options.isForced ? 'leasesDeleted' : 'leaseRevocationsStarted', ids }]);
+  if (!options.isSync || options.isForced) return {};
+  for await (const ids of leasePages(host, prefix, options.call))
+    for (const id of ids) await revokeLease(host, { ...options, id });
   return {};
 }
 
 /** Ends the leases of a token that has no record here. The leader revokes their credentials in the background. */
 export async function endLeasesOfToken(host: Host, tokenId: string): Promise<void> {
-  const prefix = heldPrefix(tokenId);
+  const prefix = tokenLeasesPrefix(tokenId);
   for (let from = prefix; ; ) {
-    const keys = await host.state(host.mounts.lease).keys({ prefix, from, limit: leasesAtOnceMax });
+    const keys = await host.state(host.mounts.lease).keys({ prefix, from, limit: leaseBatchMax });
     const last = keys.at(-1);
     if (last === undefined) return;
     await record(host, [{ type: 'leaseRevocationsStarted', ids: keys.map((key) => key.slice(prefix.length)) }]);
@@ -79,7 +79,7 @@ export async function endLeasesOfToken(host: Host, tokenId: string): Promise<voi
 
 async function* leasePages(host: Host, prefix: string, call: LeaseCall): AsyncGenerator<readonly string[]> {
   for (let after = ''; ; ) {
-    const ids = await leaseIds(host.state(host.mounts.lease), { prefix, after, limit: leasesAtOnceMax });
+    const ids = await listLeaseIds(host.state(host.mounts.lease), { prefix, after, limit: leaseBatchMax });
     const last = ids.at(-1);
     if (last === undefined) return;
     yield ids;

@@ -2,7 +2,7 @@ import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { loginPrefix, tokenPrefix } from '@lockstep/auth/token/keys';
 import { lookupToken, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
-import { classOf, readMountTable } from '@lockstep/engine-system/mount-table';
+import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { listedTokensMax, requestDeadlineMs, sweepKeysMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import type { LeaseCall } from './lease-routes.ts';
@@ -11,44 +11,46 @@ import type { LeaseCall } from './lease-routes.ts';
 // hash, which cannot be used to authenticate.
 
 /** Returns the valid token that a lease id refers to, if any. */
-export function tokenOfLease(host: Host, leaseId: string, nowMs: number): Token | undefined {
+export function findTokenByLeaseId(host: Host, leaseId: string, nowMs: number): Token | undefined {
   const slash = leaseId.lastIndexOf('/');
   const found = lookupToken(host.state(host.mounts.token), leaseId.slice(slash + 1), nowMs);
-  const isIt = found.kind === 'alive' && found.token.expiresMs > 0 && found.token.path === leaseId.slice(0, slash);
-  return isIt ? found.token : undefined;
+  const isMatch = found.kind === 'alive' && found.token.expiresMs > 0 && found.token.path === leaseId.slice(0, slash);
+  return isMatch ? found.token : undefined;
 }
 
 /** A mount that issues tokens, and the key prefix of its token index. */
-interface Source {
+interface TokenSource {
   /** Mount path, such as `auth/userpass/`. */
   readonly path: string;
   readonly keys: string;
   readonly isOwn: (token: Token) => boolean;
 }
 
-function sourcesAround(host: Host, at: string): readonly Source[] {
-  const logins = readMountTable(host.state(host.mounts.system)).mounts.filter((mount) => classOf(mount) === 'auth');
+function listTokenSources(host: Host, folder: string): readonly TokenSource[] {
+  const logins = readMountTable(host.state(host.mounts.system)).mounts.filter(
+    (mount) => getMountClass(mount) === 'auth',
+  );
   const sources = [
     { path: 'auth/token/', keys: tokenPrefix, isOwn: (token: Token) => token.loginMount === '' },
     ...logins.map(({ id, path }) => ({ path, keys: loginPrefix(id), isOwn: () => true })),
   ];
-  return sources.filter(({ path }) => path.startsWith(at) || at.startsWith(path));
+  return sources.filter(({ path }) => path.startsWith(folder) || folder.startsWith(path));
 }
 
 /** Yields pages of expiring tokens issued under `folder`, which is empty or ends with a slash. */
-async function* tokensBelow(
+async function* scanTokens(
   host: Host,
-  { keys: prefix, isOwn }: Source,
-  { at, nowMs }: { readonly at: string; readonly nowMs: number },
-): AsyncGenerator<{ readonly looked: number; readonly tokens: readonly Token[] }> {
+  { keys: prefix, isOwn }: TokenSource,
+  { folder, nowMs }: { readonly folder: string; readonly nowMs: number },
+): AsyncGenerator<{ readonly scanned: number; readonly tokens: readonly Token[] }> {
   const state = host.state(host.mounts.token);
   for (let from = prefix; ; ) {
     const keys = await state.keys({ prefix, from, limit: sweepKeysMax });
     const found = keys.map((key) => lookupToken(state, key.slice(prefix.length), nowMs));
-    const tokens = found.flatMap((one) => (one.kind === 'alive' ? [one.token] : []));
+    const tokens = found.flatMap((item) => (item.kind === 'alive' ? [item.token] : []));
     yield {
-      looked: keys.length,
-      tokens: tokens.filter((token) => token.expiresMs > 0 && isOwn(token) && `${token.path}/`.startsWith(at)),
+      scanned: keys.length,
+      tokens: tokens.filter((token) => token.expiresMs > 0 && isOwn(token) && `${token.path}/`.startsWith(folder)),
     };
     const last = keys.at(-1);
     if (last === undefined || keys.length < sweepKeysMax) return;
@@ -57,19 +59,19 @@ async function* tokensBelow(
 }
 
 /** Lists the direct children of `folder`: token lease ids, and subfolders with a trailing slash. */
-export async function tokenLeaseNames(
+export async function listTokenLeaseNames(
   host: Host,
-  { at, nowMs }: { readonly at: string; readonly nowMs: number },
+  { folder, nowMs }: { readonly folder: string; readonly nowMs: number },
 ): Promise<ReadonlySet<string>> {
   const names = new Set<string>();
-  for (const source of sourcesAround(host, at)) {
-    let looked = 0;
-    for await (const page of tokensBelow(host, source, { at, nowMs })) {
-      for (const token of page.tokens) names.add(nameBelow(`${token.path}/${token.id}`, at));
+  for (const source of listTokenSources(host, folder)) {
+    let scanned = 0;
+    for await (const page of scanTokens(host, source, { folder, nowMs })) {
+      for (const token of page.tokens) names.add(getChildName(`${token.path}/${token.id}`, folder));
       // Above the mount's path, all of its tokens yield the same folder name.
-      if (page.tokens.length > 0 && at.length < source.path.length) break;
-      looked += page.looked;
-      if (looked > listedTokensMax)
+      if (page.tokens.length > 0 && folder.length < source.path.length) break;
+      scanned += page.scanned;
+      if (scanned > listedTokensMax)
         throw new LockstepError(
           'failed-precondition',
           `cannot list more than ${listedTokensMax} tokens of ${source.path}; they can still be revoked by prefix`,
@@ -79,16 +81,16 @@ export async function tokenLeaseNames(
   return names;
 }
 
-function nameBelow(id: string, at: string): string {
-  const rest = id.slice(at.length);
+function getChildName(id: string, folder: string): string {
+  const rest = id.slice(folder.length);
   const slash = rest.indexOf('/');
   return slash < 0 ? rest : rest.slice(0, slash + 1);
 }
 
 /** Revokes all expiring tokens issued under a path, in batches. */
-export async function revokeTokensBelow(host: Host, at: string, call: LeaseCall): Promise<void> {
-  for (const source of sourcesAround(host, at)) {
-    for await (const { tokens } of tokensBelow(host, source, { at, nowMs: call.now })) {
+export async function revokeTokensByPrefix(host: Host, folder: string, call: LeaseCall): Promise<void> {
+  for (const source of listTokenSources(host, folder)) {
+    for await (const { tokens } of scanTokens(host, source, { folder, nowMs: call.now })) {
       await revokeTokens(
         host,
         tokens.map(({ id }) => id),

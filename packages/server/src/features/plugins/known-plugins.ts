@@ -12,7 +12,7 @@ export interface PluginSettings {
 }
 
 /** The database plugins that this node may start, from its configuration and from the replicated catalog. */
-export class KnownPlugins {
+export class PluginCatalog {
   readonly settings: PluginSettings;
   readonly #system: () => Pick<ReadableState, 'get'>;
   #cataloged: readonly CatalogedPlugin[] = [];
@@ -29,12 +29,12 @@ export class KnownPlugins {
     const cataloged = readPlugins(this.#system());
     if (cataloged === this.#cataloged) return this.#list;
     this.#cataloged = cataloged;
-    const files = cataloged.map(({ registered, reloads }) => ({ ...this.fileOf(registered), reloads }));
+    const files = cataloged.map(({ registered, reloads }) => ({ ...this.resolveFile(registered), reloads }));
     this.#list = [...this.settings.databasePlugins, ...files];
     return this.#list;
   }
 
-  fileOf({ name, version, command, sha256, args, env }: RegisteredPlugin): PluginFile {
+  resolveFile({ name, version, command, sha256, args, env }: RegisteredPlugin): PluginFile {
     const { pluginDirectory: folder } = this.settings;
     return { name, version, path: folder === undefined ? '' : join(folder, command), sha256, args, env };
   }

@@ -6,13 +6,13 @@ import {
   defineEngine,
   type Engine,
   type Route,
-  routesOf,
-  unchanged,
+  createRouteFactory,
+  expectUnchanged,
 } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { builtInNames, checkPlugin } from '@lockstep/engine-database/databases';
+import { builtInPluginNames, checkPlugin } from '@lockstep/engine-database/databases';
 import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { pluginsKey } from '@lockstep/engine-system/keys';
 import { pluginSettingLengthMax, pluginSettingsMax, pluginsMax } from '@lockstep/engine-system/limits';
@@ -20,18 +20,18 @@ import { readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { aliasField } from '@lockstep/contract/canonical';
 import * as engines from '../../engines.ts';
 import { version as ownVersion } from '../../version.ts';
-import type { KnownPlugins } from './known-plugins.ts';
+import type { PluginCatalog } from './known-plugins.ts';
 
-const route = routesOf<SystemFact>();
+const route = createRouteFactory<SystemFact>();
 
-const named = {
+const pluginFields = {
   type: textField({ description: 'Plugin type: auth, database or secret', required: true, max: 16 }),
   name: textField({ description: 'Name of the plugin, as used in plugin_name', required: true, max: 128 }),
   version: textField({ description: 'Optional version of the plugin, such as v1.2.3', default: '', max: 64 }),
 };
 
 const registration = {
-  ...named,
+  ...pluginFields,
   sha256: textField({ description: 'SHA-256 of the file, in hexadecimal', default: '', max: 64 }),
   sha_256: aliasField('sha256', textField({ description: 'Alias of sha256', default: '', max: 64 })),
   command: textField({ description: "The file's name in the plugin directory", default: '', max: 256 }),
@@ -41,19 +41,19 @@ const registration = {
 };
 
 /** Returns the `sys/plugins` routes, which manage the catalog of database plugins. */
-export function pluginRoutes(plugins: KnownPlugins): Engine {
+export function pluginRoutes(plugins: PluginCatalog): Engine {
   return defineEngine<SystemFact>({
     kind: 'plugins',
     description: 'database plugin catalog',
     facts: systemFacts,
-    routes: [...readingRoutes(plugins), ...changingRoutes(plugins)],
+    routes: [...readRoutes(plugins), ...writeRoutes(plugins)],
     apply: () => {
       throw new Error('invariant broken: facts of plugins are applied by the system’s mount');
     },
   });
 }
 
-function readingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
+function readRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
   return [
     route({
       operation: 'read',
@@ -61,9 +61,9 @@ function readingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
       summary: 'List all plugins, including built-in ones',
       fields: {},
       handle: (call) => {
-        const entries = types.flatMap((type) => entriesOf(call, plugins, type));
-        const byType = types.map((type) => [type, namesOf(entries.filter((entry) => entry['type'] === type))]);
-        return { reply: { data: { ...Object.fromEntries(byType), detailed: entries.map(detailsOf) } } };
+        const entries = types.flatMap((type) => listEntries(call, plugins, type));
+        const byType = types.map((type) => [type, listNames(entries.filter((entry) => entry['type'] === type))]);
+        return { reply: { data: { ...Object.fromEntries(byType), detailed: entries.map(formatDetails) } } };
       },
     }),
     route({
@@ -71,9 +71,9 @@ function readingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
       path: 'plugins/catalog/:type',
       summary: 'List the plugins of a type',
       needsSudo: true,
-      fields: { type: named.type },
+      fields: { type: pluginFields.type },
       handle: (call, { type }) => ({
-        reply: { data: { keys: namesOf(entriesOf(call, plugins, requireType(type))) } },
+        reply: { data: { keys: listNames(listEntries(call, plugins, requireType(type))) } },
       }),
     }),
     route({
@@ -81,9 +81,9 @@ function readingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
       path: 'plugins/catalog/:type/:name',
       summary: 'Read a plugin',
       needsSudo: true,
-      fields: named,
+      fields: pluginFields,
       handle: (call, { type, name, version }) => {
-        const all = entriesOf(call, plugins, requireType(type)).filter((entry) => entry['name'] === name);
+        const all = listEntries(call, plugins, requireType(type)).filter((entry) => entry['name'] === name);
         const found = all.find((entry) => entry['version'] === version) ?? (version === '' ? all[0] : undefined);
         if (found === undefined) throw new LockstepError('not-found', '');
         const { type: _type, ...data } = found;
@@ -93,7 +93,7 @@ function readingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
   ];
 }
 
-function changingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
+function writeRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
   return [
     route({
       operation: 'write',
@@ -108,13 +108,13 @@ function changingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
       path: 'plugins/catalog/:type/:name',
       summary: 'Remove a plugin from the catalog',
       needsSudo: true,
-      fields: named,
+      fields: pluginFields,
       handle: (call, { type, name, version }) => {
         requireType(type);
-        const isThere = readPlugins(call.state).some(
+        const isRegistered = readPlugins(call.state).some(
           ({ registered }) => type === 'database' && registered.name === name && registered.version === version,
         );
-        return { facts: isThere ? [{ type: 'pluginDeregistered', name, version }] : [], reply: {} };
+        return { facts: isRegistered ? [{ type: 'pluginDeregistered', name, version }] : [], reply: {} };
       },
     }),
     route({
@@ -127,11 +127,11 @@ function changingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
         scope: textField({ description: 'Ignored: a reload always applies to all nodes', default: '' }),
       },
       handle: (call, { plugin, mounts }) => {
-        if (plugin !== '' && mounts.length > 0) refuse('plugin and mounts cannot be set at the same time');
-        if (mounts.length > 0) refuse('mounts cannot be reloaded: engines and logins are built in');
-        if (plugin === '') refuse('plugin or mounts must be provided');
+        if (plugin !== '' && mounts.length > 0) reject('plugin and mounts cannot be set at the same time');
+        if (mounts.length > 0) reject('mounts cannot be reloaded: engines and logins are built in');
+        if (plugin === '') reject('plugin or mounts must be provided');
         if (!readPlugins(call.state).some(({ registered }) => registered.name === plugin))
-          refuse(`plugin not found in the catalog: "${plugin}"`);
+          reject(`plugin not found in the catalog: "${plugin}"`);
         return { facts: [{ type: 'pluginReloaded', name: plugin }], reply: {} };
       },
     }),
@@ -144,92 +144,95 @@ function changingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
  */
 async function register(
   call: Call,
-  plugins: KnownPlugins,
+  plugins: PluginCatalog,
   fields: FieldValues<typeof registration>,
 ): Promise<Decision<SystemFact>> {
   if (requireType(fields.type) !== 'database')
-    refuse(`${fields.type} plugins are built in; only database plugins can be registered`);
+    reject(`${fields.type} plugins are built in; only database plugins can be registered`);
   if (fields.oci) throw fieldError('oci', 'is not supported: plugins must be local files');
-  const plugin = checkedPlugin(fields);
+  const plugin = validatePlugin(fields);
   if (plugins.settings.pluginDirectory === undefined)
     throw new LockstepError('failed-precondition', "plugin_directory is not set in this node's configuration");
   const registered = readPlugins(call.state);
   if (registered.length >= pluginsMax)
     throw new LockstepError('invalid-input', `at most ${pluginsMax} plugins can be registered`);
-  await checkPlugin(plugins.fileOf(plugin));
-  return { facts: [{ type: 'pluginRegistered', ...plugin }], expects: [unchanged(call.state, pluginsKey)], reply: {} };
+  await checkPlugin(plugins.resolveFile(plugin));
+  return {
+    facts: [{ type: 'pluginRegistered', ...plugin }],
+    expects: [expectUnchanged(call.state, pluginsKey)],
+    reply: {},
+  };
 }
 
-function checkedPlugin(fields: FieldValues<typeof registration>): RegisteredPlugin {
+function validatePlugin(fields: FieldValues<typeof registration>): RegisteredPlugin {
   const { name, version, env } = fields;
   if (!/^[\w.-]+$/.test(name)) throw fieldError('name', 'must have letters, digits, dots, dashes and underscores only');
   // As in Vault, arguments may follow the command.
-  const [command = '', ...more] = fields.command.split(' ').filter((word) => word !== '');
-  if (command === '') refuse('missing command value');
+  const [command = '', ...inlineArgs] = fields.command.split(' ').filter((word) => word !== '');
+  if (command === '') reject('missing command value');
   const sha256 = (fields.sha256 || fields.sha_256).toLowerCase();
-  if (sha256 === '') refuse('missing SHA-256 value');
-  if (!/^[0-9a-f]{64}$/.test(sha256)) refuse('Could not decode SHA-256 value from Hex');
+  if (sha256 === '') reject('missing SHA-256 value');
+  if (!/^[0-9a-f]{64}$/.test(sha256)) reject('Could not decode SHA-256 value from Hex');
   if (!/^[\w.-]+$/.test(command) || /^\.+$/.test(command))
     throw fieldError('command', 'must be the name of a file in the plugin directory');
-  if (more.length > 0 && fields.args.length > 0) refuse('must not specify args in command and args field');
+  if (inlineArgs.length > 0 && fields.args.length > 0) reject('must not specify args in command and args field');
   if (version !== '' && !/^v?\d+\.\d+\.\d+(-[\w.-]+)?(\+[\w.-]+)?$/.test(version))
-    refuse(`version "${version}" is not a valid semantic version`);
+    reject(`version "${version}" is not a valid semantic version`);
   if (!env.every((setting) => /^\w+=/.test(setting))) throw fieldError('env', 'must have settings such as NAME=value');
-  const args = more.length > 0 ? more : fields.args;
+  const args = inlineArgs.length > 0 ? inlineArgs : fields.args;
   if ([...args, ...env].some((text) => text.length > pluginSettingLengthMax || text.includes('\0')))
     throw fieldError('args', `and env must have at most ${pluginSettingLengthMax} characters each`);
   return { name, version: version === '' ? '' : `v${version.replace(/^v/, '')}`, command, sha256, args, env };
 }
 
-function refuse(why: string): never {
-  throw new LockstepError('invalid-input', why);
+function reject(reason: string): never {
+  throw new LockstepError('invalid-input', reason);
 }
 
 type PluginType = 'auth' | 'database' | 'secret';
 const types: readonly PluginType[] = ['auth', 'database', 'secret'];
 
-function requireType(asked: string): PluginType {
+function requireType(name: string): PluginType {
   return (
-    types.find((type) => type === asked) ??
-    refuse(`"${asked}" is not a supported plugin type: auth, database or secret`)
+    types.find((type) => type === name) ?? reject(`"${name}" is not a supported plugin type: auth, database or secret`)
   );
 }
 
 type Entry = JsonObject & { readonly name: string };
 
 /** Lists catalog entries with Vault's field names. Environment variables are omitted because they may hold secrets. */
-function entriesOf(call: Call, plugins: KnownPlugins, type: PluginType): readonly Entry[] {
+function listEntries(call: Call, plugins: PluginCatalog, type: PluginType): readonly Entry[] {
   if (type !== 'database')
     return (
       Object.values(engines)
         // Version 1 of kv has no name of its own in Vault's catalog.
         .filter((engine) => engine.class === type && engine.kind !== 'kv-v1')
-        .map(({ kind }) => builtIn(type, kind))
+        .map(({ kind }) => buildBuiltInEntry(type, kind))
     );
   const common = { type, builtin: false, oci: false };
   return [
     ...plugins.settings.databasePlugins.map(({ name, path, sha256 }) => {
-      const own = { args: [], command: basename(path), declarative: true, sha256, version: '' };
-      return { ...common, name, ...own };
+      const details = { args: [], command: basename(path), declarative: true, sha256, version: '' };
+      return { ...common, name, ...details };
     }),
     ...readPlugins(call.state).map(({ registered: { name, args, command, sha256, version } }) => {
       return { ...common, name, args, command, declarative: false, sha256, version };
     }),
-    ...builtInNames.map((name) => builtIn(type, name)),
+    ...builtInPluginNames.map((name) => buildBuiltInEntry(type, name)),
   ];
 }
 
-function builtIn(type: PluginType, name: string): Entry {
-  const nothing = { args: null, command: '', declarative: false, oci: false, sha256: '' };
-  return { type, name, builtin: true, deprecation_status: 'supported', ...nothing, version: `v${ownVersion}+builtin` };
+function buildBuiltInEntry(type: PluginType, name: string): Entry {
+  const defaults = { args: null, command: '', declarative: false, oci: false, sha256: '' };
+  return { type, name, builtin: true, deprecation_status: 'supported', ...defaults, version: `v${ownVersion}+builtin` };
 }
 
-function detailsOf({ type, name, version, builtin, sha256, deprecation_status }: JsonObject): JsonObject {
+function formatDetails({ type, name, version, builtin, sha256, deprecation_status }: JsonObject): JsonObject {
   return builtin === true
     ? { type, name, version, builtin, deprecation_status }
     : { type, name, version, builtin, sha256 };
 }
 
-function namesOf(entries: readonly Entry[]): readonly string[] {
+function listNames(entries: readonly Entry[]): readonly string[] {
   return [...new Set(entries.map(({ name }) => name))].toSorted();
 }

@@ -1,46 +1,46 @@
 import { expect, it } from 'vitest';
-import { FairQueue, type Work } from './fair-queue.ts';
+import { FairQueue, type QueuedJob } from './fair-queue.ts';
 
 const bounds = { runningMax: 6, sharedMax: 4, runningPerGroupMax: 2, waitingPerGroupMax: 3 };
 
 /** Creates jobs that record their start and finish on demand. */
-function workshop() {
-  const begun: string[] = [];
+function createTestJobs() {
+  const started: string[] = [];
   const ends = new Map<string, () => void>();
-  const work = (group: string, name: string): Work => ({
+  const work = (group: string, name: string): QueuedJob => ({
     name,
     group,
     run: () => {
-      begun.push(name);
+      started.push(name);
       return new Promise((resolve) => ends.set(name, resolve));
     },
   });
-  return { begun, work, end: (name: string) => ends.get(name)?.() };
+  return { begun: started, work, end: (name: string) => ends.get(name)?.() };
 }
 
 it('a hung group does not block other groups', () => {
-  const { begun, work } = workshop();
+  const { begun: started, work } = createTestJobs();
   const queue = new FairQueue(bounds, () => undefined);
   for (const name of ['a1', 'a2', 'a3', 'a4']) queue.add(work('a', name));
   queue.add(work('b', 'b1'));
-  expect(begun).toEqual(['a1', 'a2', 'b1']);
+  expect(started).toEqual(['a1', 'a2', 'b1']);
 });
 
 it('starts a group’s next job when one finishes, and reports when the group is drained', async () => {
-  const { begun, work, end } = workshop();
-  let rooms = 0;
-  const queue = new FairQueue(bounds, () => void rooms++);
+  const { begun: started, work, end } = createTestJobs();
+  let drainCount = 0;
+  const queue = new FairQueue(bounds, () => void drainCount++);
   for (const name of ['a1', 'a2', 'a3']) queue.add(work('a', name));
   end('a1');
   await Promise.resolve();
-  await expect.poll(() => begun).toEqual(['a1', 'a2', 'a3']);
-  expect(rooms).toBe(0);
+  await expect.poll(() => started).toEqual(['a1', 'a2', 'a3']);
+  expect(drainCount).toBe(0);
   end('a2');
-  await expect.poll(() => rooms).toBe(1);
+  await expect.poll(() => drainCount).toBe(1);
 });
 
 it('deduplicates jobs by name and rejects jobs when the group is full', async () => {
-  const { begun, work, end } = workshop();
+  const { begun: started, work, end } = createTestJobs();
   const queue = new FairQueue(bounds, () => undefined);
   expect(['a1', 'a1', 'a2', 'a3', 'a4', 'a5', 'a6'].map((name) => queue.add(work('a', name)))).toEqual([
     true,
@@ -51,25 +51,25 @@ it('deduplicates jobs by name and rejects jobs when the group is full', async ()
     true,
     false,
   ]);
-  expect(begun).toEqual(['a1', 'a2']);
+  expect(started).toEqual(['a1', 'a2']);
   const closed = queue.close();
   end('a1');
   end('a2');
   await closed;
-  expect([begun, queue.runningCount]).toEqual([['a1', 'a2'], 0]);
+  expect([started, queue.runningCount]).toEqual([['a1', 'a2'], 0]);
 });
 
 it('starts one job of each further group while hung groups hold all shared slots, up to the total limit', () => {
-  const { begun, work } = workshop();
+  const { begun: started, work } = createTestJobs();
   const queue = new FairQueue(bounds, () => undefined);
   for (const name of ['a1', 'a2', 'b1', 'b2', 'c1', 'c2', 'd1', 'e1']) queue.add(work(name.charAt(0), name));
-  expect(begun).toEqual(['a1', 'a2', 'b1', 'b2', 'c1', 'd1']);
+  expect(started).toEqual(['a1', 'a2', 'b1', 'b2', 'c1', 'd1']);
 });
 
 it('gives a free slot to the group with the fewest running jobs', async () => {
-  const { begun, work, end } = workshop();
+  const { begun: started, work, end } = createTestJobs();
   const queue = new FairQueue({ ...bounds, runningMax: 4 }, () => undefined);
   for (const name of ['a1', 'a2', 'a3', 'b1', 'b2', 'c1']) queue.add(work(name.charAt(0), name));
   end('a1');
-  await expect.poll(() => begun).toEqual(['a1', 'a2', 'b1', 'b2', 'c1']);
+  await expect.poll(() => started).toEqual(['a1', 'a2', 'b1', 'b2', 'c1']);
 });

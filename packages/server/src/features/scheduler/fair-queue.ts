@@ -1,5 +1,5 @@
 /** A job in a `FairQueue`. Jobs are deduplicated by name. */
-export interface Work {
+export interface QueuedJob {
   readonly name: string;
   readonly group: string;
   /** Runs the job. Must not reject. */
@@ -15,23 +15,23 @@ export interface FairQueueBounds {
 }
 
 interface Group {
-  readonly waiting: Work[];
+  readonly waiting: QueuedJob[];
   running: number;
 }
 
 /** Runs jobs concurrently and shares the slots between groups, so that groups with hung jobs cannot starve the others. */
 export class FairQueue {
   readonly #bounds: FairQueueBounds;
-  readonly #onRoom: () => void;
+  readonly #onDrained: () => void;
   readonly #groups = new Map<string, Group>();
   /** Waiting and running jobs, by name. */
-  readonly #known = new Map<string, Promise<void>>();
+  readonly #jobs = new Map<string, Promise<void>>();
   #running = 0;
 
   /** @param onDrained - Called when a job finishes and its group has no waiting jobs. */
-  constructor(bounds: FairQueueBounds, onRoom: () => void) {
+  constructor(bounds: FairQueueBounds, onDrained: () => void) {
     this.#bounds = bounds;
-    this.#onRoom = onRoom;
+    this.#onDrained = onDrained;
   }
 
   get runningCount(): number {
@@ -39,13 +39,13 @@ export class FairQueue {
   }
 
   /** Queues a job unless it is already waiting or running. Returns false if its group is full. */
-  add(work: Work): boolean {
-    if (this.#known.has(work.name)) return true;
-    const group = this.#groups.get(work.group) ?? { waiting: [], running: 0 };
+  add(job: QueuedJob): boolean {
+    if (this.#jobs.has(job.name)) return true;
+    const group = this.#groups.get(job.group) ?? { waiting: [], running: 0 };
     if (group.waiting.length >= this.#bounds.waitingPerGroupMax) return false;
-    this.#groups.set(work.group, group);
-    this.#known.set(work.name, Promise.resolve());
-    group.waiting.push(work);
+    this.#groups.set(job.group, group);
+    this.#jobs.set(job.name, Promise.resolve());
+    group.waiting.push(job);
     this.#startMore();
     return true;
   }
@@ -53,19 +53,19 @@ export class FairQueue {
   /** Drops waiting jobs and waits for running jobs to finish. */
   async close(): Promise<void> {
     for (const group of this.#groups.values()) group.waiting.length = 0;
-    await Promise.all(this.#known.values());
+    await Promise.all(this.#jobs.values());
   }
 
   #startMore(): void {
     const { runningMax, sharedMax, runningPerGroupMax } = this.#bounds;
     while (this.#running < runningMax) {
       const group = this.#leastBusyGroup(this.#running < sharedMax ? runningPerGroupMax : 1);
-      const work = group?.waiting.shift();
-      if (group === undefined || work === undefined) return;
+      const job = group?.waiting.shift();
+      if (group === undefined || job === undefined) return;
       // Moving the group to the end breaks ties in round-robin order.
-      this.#groups.delete(work.group);
-      this.#groups.set(work.group, group);
-      this.#start(work, group);
+      this.#groups.delete(job.group);
+      this.#groups.set(job.group, group);
+      this.#start(job, group);
     }
   }
 
@@ -77,18 +77,18 @@ export class FairQueue {
     return best;
   }
 
-  #start(work: Work, group: Group): void {
+  #start(job: QueuedJob, group: Group): void {
     this.#running += 1;
     group.running += 1;
-    const done = work.run().finally(() => {
+    const done = job.run().finally(() => {
       this.#running -= 1;
       group.running -= 1;
-      this.#known.delete(work.name);
+      this.#jobs.delete(job.name);
       const isEmpty = group.waiting.length === 0;
-      if (isEmpty && group.running === 0) this.#groups.delete(work.group);
+      if (isEmpty && group.running === 0) this.#groups.delete(job.group);
       this.#startMore();
-      if (isEmpty) this.#onRoom();
+      if (isEmpty) this.#onDrained();
     });
-    this.#known.set(work.name, done);
+    this.#jobs.set(job.name, done);
   }
 }

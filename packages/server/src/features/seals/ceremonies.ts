@@ -3,20 +3,20 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import type { PgpKey } from '@lockstep/seal/pgp-keys';
-import { shamirKind, sharesOf } from '@lockstep/seal/seal-configuration';
+import { shamirKind, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { ceremonyIdleMs } from '../../limits.ts';
-import { changeConfiguration, type ConfigurationParts, rotateKeyring } from './change-configuration.ts';
-import { recordFacts, type RecordingHost, recordRootToken } from './record-root-token.ts';
-import { Rekey, type RekeyWanted } from './rekey.ts';
-import { drawOtp, generationStatus, RootGeneration } from './root-generation.ts';
-import { ShareQuorum } from './share-quorum.ts';
+import { changeSealConfiguration, type SealChangeDependencies, rotateKeyring } from './change-configuration.ts';
+import { recordFacts, type FactRecordingHost, recordRootToken } from './record-root-token.ts';
+import { RekeyOperation, type RekeySettings } from './rekey.ts';
+import { generateOtp, buildGenerateRootStatus, RootTokenGeneration } from './root-generation.ts';
+import { KeyShareQuorum } from './share-quorum.ts';
 
 /** A validated step of a key ceremony: a rekey or generate-root operation that needs a quorum of key shares. */
-export type CeremonyStep =
+export type KeyCeremonyStep =
   | { readonly of: 'rekey'; readonly step: 'read' | 'cancel' | 'read-verification' | 'restart-verification' }
-  | ({ readonly of: 'rekey'; readonly step: 'start' } & RekeyWanted)
+  | ({ readonly of: 'rekey'; readonly step: 'start' } & RekeySettings)
   | { readonly of: 'rekey'; readonly step: 'update' | 'verify'; readonly key: string; readonly nonce: string }
   | { readonly of: 'generate-root'; readonly step: 'read' }
   | { readonly of: 'generate-root'; readonly step: 'start'; readonly pgpKey: PgpKey | undefined }
@@ -24,15 +24,15 @@ export type CeremonyStep =
   | { readonly of: 'generate-root'; readonly step: 'cancel'; readonly mayEndAny: boolean }
   | { readonly of: 'generate-root'; readonly step: 'update'; readonly key: string; readonly nonce: string };
 
-export interface CeremoniesParts extends ConfigurationParts {
-  readonly host: RecordingHost;
+export interface KeyCeremonyDependencies extends SealChangeDependencies {
+  readonly host: FactRecordingHost;
   readonly wallMs: () => number;
   /** Returns monotonic time in milliseconds. */
   readonly nowMs: () => number;
 }
 
-interface UnderWay<T> {
-  readonly it: T;
+interface ActiveCeremony<T> {
+  readonly ceremony: T;
   lastStepMs: number;
 }
 
@@ -40,96 +40,101 @@ interface UnderWay<T> {
  * Runs rekey and generate-root operations. Their state is held only in the leader's memory, so shares are never
  * persisted. Operators must start again after a leader change or an idle timeout.
  */
-export class Ceremonies {
-  readonly #parts: CeremoniesParts;
-  #rekey: UnderWay<Rekey> | undefined;
-  #generation: UnderWay<RootGeneration> | undefined;
+export class KeyCeremonies {
+  readonly #deps: KeyCeremonyDependencies;
+  #rekey: ActiveCeremony<RekeyOperation> | undefined;
+  #generation: ActiveCeremony<RootTokenGeneration> | undefined;
 
-  constructor(parts: CeremoniesParts) {
-    this.#parts = parts;
+  constructor(deps: KeyCeremonyDependencies) {
+    this.#deps = deps;
   }
 
   /** Runs one step on the leader. Throws a `LockstepError` if the step is rejected. */
-  async take(asked: CeremonyStep): Promise<JsonObject> {
-    this.#forgetOld();
-    return asked.of === 'rekey' ? await this.#takeRekey(asked) : await this.#takeGeneration(asked);
+  async runStep(request: KeyCeremonyStep): Promise<JsonObject> {
+    this.#discardStale();
+    return request.of === 'rekey' ? await this.#runRekeyStep(request) : await this.#runGenerationStep(request);
   }
 
-  async #takeRekey(asked: CeremonyStep & { readonly of: 'rekey' }): Promise<JsonObject> {
-    if (this.#rekey?.it.isComingIntoForce === true && asked.step !== 'read')
+  async #runRekeyStep(request: KeyCeremonyStep & { readonly of: 'rekey' }): Promise<JsonObject> {
+    if (this.#rekey?.ceremony.isActivating === true && request.step !== 'read')
       throw new LockstepError('failed-precondition', 'the new keys are being activated: check the progress');
-    switch (asked.step) {
+    switch (request.step) {
       case 'read':
-        return this.#rekey?.it.status() ?? noRekey(this.#required());
+        return this.#rekey?.ceremony.status() ?? idleRekeyStatus(this.#getThreshold());
       case 'start':
-        return this.#startRekey(asked);
+        return this.#startRekey(request);
       case 'cancel':
         this.#endRekey();
         return {};
       case 'update': {
-        const { it } = this.#requireRekey();
-        requireNonce(asked.nonce, { nonce: it.quorum.nonce, what: 'rekey' });
-        return this.#stepped(await it.update(asked.key), () => this.#endRekey());
+        const { ceremony } = this.#requireRekey();
+        requireNonce(request.nonce, { nonce: ceremony.quorum.nonce, what: 'rekey' });
+        return this.#finishStep(await ceremony.update(request.key), () => this.#endRekey());
       }
       case 'read-verification':
-        return this.#requireRekey('no rekey configuration found').it.verificationStatus();
+        return this.#requireRekey('no rekey configuration found').ceremony.verificationStatus();
       case 'restart-verification':
-        return this.#requireRekey('no rekey configuration found').it.restartVerification();
+        return this.#requireRekey('no rekey configuration found').ceremony.restartVerification();
       case 'verify':
-        return this.#stepped(await this.#requireRekey('no rekey configuration found').it.verify(asked), () =>
+        return this.#finishStep(await this.#requireRekey('no rekey configuration found').ceremony.verify(request), () =>
           this.#endRekey(),
         );
       default:
-        return asked satisfies never;
+        return request satisfies never;
     }
   }
 
-  #startRekey({ shares, threshold, requiresVerification, pgpKeys, backsUp }: RekeyWanted): JsonObject {
+  #startRekey({ shares, threshold, requiresVerification, pgpKeys, backsUp }: RekeySettings): JsonObject {
     if (this.#rekey !== undefined) throw new LockstepError('failed-precondition', 'rekey already in progress');
-    const { keeper, wallMs, nowMs } = this.#parts;
-    const it = new Rekey({ shares, threshold, requiresVerification, pgpKeys, backsUp }, this.#newQuorum(), {
-      keeper,
-      random: randomBytes,
-      change: (make) => changeConfiguration(this.#parts, make),
-      rotate: () => rotateKeyring(this.#parts, wallMs),
-      backUp: async (backup) => {
-        const fact = systemFacts.encode({ type: 'sharesBackedUp', ...backup });
-        const { host } = this.#parts;
-        await recordFacts(host, host.mounts.system, { facts: [fact], what: 'the backup of the new keys' });
+    const { sealController, wallMs, nowMs } = this.#deps;
+    const ceremony = new RekeyOperation(
+      { shares, threshold, requiresVerification, pgpKeys, backsUp },
+      this.#newQuorum(),
+      {
+        sealController,
+        random: randomBytes,
+        change: (make) => changeSealConfiguration(this.#deps, make),
+        rotate: () => rotateKeyring(this.#deps, wallMs),
+        backUp: async (backup) => {
+          const fact = systemFacts.encode({ type: 'sharesBackedUp', ...backup });
+          const { host } = this.#deps;
+          await recordFacts(host, host.mounts.system, { facts: [fact], description: 'the backup of the new keys' });
+        },
       },
-    });
-    this.#rekey = { it, lastStepMs: nowMs() };
-    return it.status();
+    );
+    this.#rekey = { ceremony, lastStepMs: nowMs() };
+    return ceremony.status();
   }
 
-  #requireRekey(message = 'no barrier rekey in progress'): UnderWay<Rekey> {
+  #requireRekey(message = 'no barrier rekey in progress'): ActiveCeremony<RekeyOperation> {
     if (this.#rekey === undefined) throw new LockstepError('failed-precondition', message);
-    this.#rekey.lastStepMs = this.#parts.nowMs();
+    this.#rekey.lastStepMs = this.#deps.nowMs();
     return this.#rekey;
   }
 
   #endRekey(): void {
-    this.#rekey?.it.forget();
+    this.#rekey?.ceremony.wipe();
     this.#rekey = undefined;
   }
 
-  async #takeGeneration(asked: CeremonyStep & { readonly of: 'generate-root' }): Promise<JsonObject> {
-    switch (asked.step) {
+  async #runGenerationStep(request: KeyCeremonyStep & { readonly of: 'generate-root' }): Promise<JsonObject> {
+    switch (request.step) {
       case 'read':
         return (
-          this.#generation?.it.status() ?? generationStatus({ nonce: '', progress: 0, required: this.#required() })
+          this.#generation?.ceremony.status() ??
+          buildGenerateRootStatus({ nonce: '', progress: 0, required: this.#getThreshold() })
         );
       case 'start': {
         if (this.#generation !== undefined)
           throw new LockstepError('failed-precondition', 'root generation already in progress');
-        const createToken = (): Promise<Secret> => recordRootToken(this.#parts.host, this.#parts.wallMs());
-        const cover = asked.pgpKey ?? { otp: drawOtp(randomBytes) };
-        const it = new RootGeneration(this.#newQuorum(), { cover, createToken });
-        this.#generation = { it, lastStepMs: this.#parts.nowMs() };
-        return it.started();
+        const createToken = (): Promise<Secret> => recordRootToken(this.#deps.host, this.#deps.wallMs());
+        const protection = request.pgpKey ?? { otp: generateOtp(randomBytes) };
+        const ceremony = new RootTokenGeneration(this.#newQuorum(), { protection, createToken });
+        this.#generation = { ceremony, lastStepMs: this.#deps.nowMs() };
+        return ceremony.initialStatus();
       }
       case 'cancel':
-        if ((this.#generation?.it.quorum.given ?? 0) > 0 && !asked.mayEndAny)
+        if ((this.#generation?.ceremony.quorum.submitted ?? 0) > 0 && !request.mayEndAny)
           throw new LockstepError(
             'denied',
             'key shares were already submitted: cancel with an authorized token, or wait until the attempt expires',
@@ -139,51 +144,54 @@ export class Ceremonies {
       case 'update': {
         if (this.#generation === undefined)
           throw new LockstepError('failed-precondition', 'no root generation in progress');
-        const { it } = this.#generation;
-        requireNonce(asked.nonce, { nonce: it.quorum.nonce, what: 'root generation' });
-        this.#generation.lastStepMs = this.#parts.nowMs();
-        return this.#stepped(await it.update(asked.key), () => this.#endGeneration());
+        const { ceremony } = this.#generation;
+        requireNonce(request.nonce, { nonce: ceremony.quorum.nonce, what: 'root generation' });
+        this.#generation.lastStepMs = this.#deps.nowMs();
+        return this.#finishStep(await ceremony.update(request.key), () => this.#endGeneration());
       }
       default:
-        return asked satisfies never;
+        return request satisfies never;
     }
   }
 
   #endGeneration(): void {
-    this.#generation?.it.quorum.forget();
+    this.#generation?.ceremony.quorum.reset();
     this.#generation = undefined;
   }
 
-  #stepped({ reply, isOver }: { readonly reply: JsonObject; readonly isOver: boolean }, end: () => void): JsonObject {
+  #finishStep(
+    { reply, isOver }: { readonly reply: JsonObject; readonly isOver: boolean },
+    end: () => void,
+  ): JsonObject {
     if (isOver) end();
     return reply;
   }
 
-  #forgetOld(): void {
-    const oldestMs = this.#parts.nowMs() - ceremonyIdleMs;
-    const { configuration } = this.#parts.keeper;
-    const setId = Buffer.from((configuration && sharesOf(configuration)?.setId) ?? []);
+  #discardStale(): void {
+    const oldestMs = this.#deps.nowMs() - ceremonyIdleMs;
+    const { configuration } = this.#deps.sealController;
+    const setId = Buffer.from((configuration && findShamirSeal(configuration)?.setId) ?? []);
     // A ceremony is also stale if the key shares were replaced after it started.
-    const isOld = (one: UnderWay<{ readonly quorum: ShareQuorum }> | undefined): boolean =>
-      one !== undefined && (one.lastStepMs < oldestMs || !setId.equals(one.it.quorum.guarded.setId));
-    if (isOld(this.#rekey) && this.#rekey?.it.isComingIntoForce !== true) this.#endRekey();
-    if (isOld(this.#generation)) this.#endGeneration();
+    const isStale = (active: ActiveCeremony<{ readonly quorum: KeyShareQuorum }> | undefined): boolean =>
+      active !== undefined && (active.lastStepMs < oldestMs || !setId.equals(active.ceremony.quorum.guarded.setId));
+    if (isStale(this.#rekey) && this.#rekey?.ceremony.isActivating !== true) this.#endRekey();
+    if (isStale(this.#generation)) this.#endGeneration();
   }
 
-  #newQuorum(): ShareQuorum {
-    const clusterId = this.#parts.keeper.configuration?.clusterId ?? '';
-    return new ShareQuorum({ clusterId, guarded: this.#shares(), random: randomBytes });
+  #newQuorum(): KeyShareQuorum {
+    const clusterId = this.#deps.sealController.configuration?.clusterId ?? '';
+    return new KeyShareQuorum({ clusterId, guarded: this.#shares(), random: randomBytes });
   }
 
   /** Returns the number of shares required, or 0 if the cluster has no key shares. */
-  #required(): number {
-    const { configuration } = this.#parts.keeper;
-    return (configuration && sharesOf(configuration)?.threshold) ?? 0;
+  #getThreshold(): number {
+    const { configuration } = this.#deps.sealController;
+    return (configuration && findShamirSeal(configuration)?.threshold) ?? 0;
   }
 
   #shares(): WrappedRootKey {
-    const { configuration } = this.#parts.keeper;
-    const shares = configuration === undefined ? undefined : sharesOf(configuration);
+    const { configuration } = this.#deps.sealController;
+    const shares = configuration === undefined ? undefined : findShamirSeal(configuration);
     if (shares === undefined)
       throw new LockstepError(
         'failed-precondition',
@@ -193,15 +201,15 @@ export class Ceremonies {
   }
 }
 
-function requireNonce(given: string, of: { readonly nonce: string; readonly what: string }): void {
-  if (given !== of.nonce)
+function requireNonce(input: string, options: { readonly nonce: string; readonly what: string }): void {
+  if (input !== options.nonce)
     throw new LockstepError(
       'invalid-input',
-      `incorrect nonce supplied; nonce for this ${of.what} operation is "${of.nonce}"`,
+      `incorrect nonce supplied; nonce for this ${options.what} operation is "${options.nonce}"`,
     );
 }
 
-function noRekey(required: number): JsonObject {
+function idleRekeyStatus(required: number): JsonObject {
   const none = { nonce: '', started: false, t: 0, n: 0, progress: 0, required };
   return { ...none, pgp_fingerprints: null, backup: false, verification_required: false };
 }

@@ -3,12 +3,12 @@ import type { Consensus } from '@lockstep/core/port';
 import type { SealConfiguration } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
 import { decisionAttemptsMax } from '../../limits.ts';
-import type { SealKeeper } from '../../apply/seal-keeper.ts';
+import type { SealController } from '../../apply/seal-keeper.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
-import { commitControl } from './commit-control.ts';
+import { commitControlEntry } from './commit-control.ts';
 
-export interface ConfigurationParts {
-  readonly keeper: SealKeeper;
+export interface SealChangeDependencies {
+  readonly sealController: SealController;
   readonly consensus: Pick<Consensus, 'proposeControl' | 'status'>;
   readonly pendingWrites: PendingWrites;
 }
@@ -17,15 +17,15 @@ export interface ConfigurationParts {
  * Commits a new seal configuration from any unsealed node. `buildNext` derives it from the current one, and is called
  * again if a concurrent change wins.
  */
-export async function changeConfiguration(
-  parts: ConfigurationParts,
-  make: () => SealConfiguration | Promise<SealConfiguration>,
+export async function changeSealConfiguration(
+  deps: SealChangeDependencies,
+  buildNext: () => SealConfiguration | Promise<SealConfiguration>,
 ): Promise<SealConfiguration> {
   for (let attempt = 1; attempt <= decisionAttemptsMax; attempt++) {
-    const seal = await make();
+    const seal = await buildNext();
     const data = encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore: undefined });
-    await commitControl(parts, data, 'the seal configuration change');
-    if (parts.keeper.hasAdopted(seal)) return seal;
+    await commitControlEntry(deps, data, 'the seal configuration change');
+    if (deps.sealController.hasAdopted(seal)) return seal;
   }
   throw new LockstepError(
     'contended',
@@ -34,9 +34,9 @@ export async function changeConfiguration(
 }
 
 /** Adds a new key version to the keyring. Older versions remain available for decryption. */
-export async function rotateKeyring(parts: ConfigurationParts, wallMs: () => number): Promise<SealConfiguration> {
-  const { keeper, consensus } = parts;
-  return await changeConfiguration(parts, () =>
-    keeper.barrier.rotated({ nowMs: wallMs(), lastIndex: consensus.status().raft.lastIndex }),
+export async function rotateKeyring(deps: SealChangeDependencies, wallMs: () => number): Promise<SealConfiguration> {
+  const { sealController, consensus } = deps;
+  return await changeSealConfiguration(deps, () =>
+    sealController.barrier.prepareRotation({ nowMs: wallMs(), lastIndex: consensus.status().raft.lastIndex }),
   );
 }

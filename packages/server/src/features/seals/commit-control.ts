@@ -9,27 +9,27 @@ import type { PendingWrites } from '../../apply/pending-writes.ts';
  * @param description - Names the operation in error messages, such as `the initialization`.
  * @throws {LockstepError} `no-leader` if the entry was definitely not committed, otherwise `outcome-unknown`.
  */
-export function commitControl(
+export function commitControlEntry(
   node: { readonly consensus: Pick<Consensus, 'proposeControl'>; readonly pendingWrites: PendingWrites },
   data: Uint8Array,
-  what: string,
+  description: string,
 ): Promise<void> {
   const unknown = new LockstepError(
     'outcome-unknown',
-    `${what} was not confirmed: check seal-status before trying again`,
+    `${description} was not confirmed: check seal-status before trying again`,
   );
-  const refused = (why: string): LockstepError =>
-    new LockstepError('no-leader', `${why} ${what}; nothing was changed, try again`);
+  const noLeaderError = (reason: string): LockstepError =>
+    new LockstepError('no-leader', `${reason} ${description}; nothing was changed, try again`);
   return node.pendingWrites.waits.until<void>(
     performance.now() + requestDeadlineMs,
     (resolve, reject) =>
       node.consensus.proposeControl(data, (outcome) => {
-        if (outcome.kind === 'refused') reject(refused('the cluster has no leader to accept'));
+        if (outcome.kind === 'refused') reject(noLeaderError('the cluster has no leader to accept'));
         else if (outcome.kind === 'unknown') reject(unknown);
         else {
           node.pendingWrites.whenControl(outcome.index, outcome.term, (isOurs) => {
             if (isOurs) resolve();
-            else reject(refused('another log entry replaced'));
+            else reject(noLeaderError('another log entry replaced'));
           });
         }
       }),

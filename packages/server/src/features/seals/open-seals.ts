@@ -1,21 +1,21 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { AutoSeal } from '@lockstep/contract/seal';
-import { patientSeal, type SealCall } from '@lockstep/seal/patient-seal';
+import { createRetryingSeal, type SealAttempt } from '@lockstep/seal/patient-seal';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 
 /** Creates this node's configured seals without contacting them. A cloud SDK is loaded only if a seal needs it. */
 export async function openSeals(
   seals: readonly ConfiguredSeal[],
-  of: { readonly wallMs: () => number; readonly onCall: (call: SealCall) => void },
+  options: { readonly wallMs: () => number; readonly onCall: (call: SealAttempt) => void },
 ): Promise<readonly AutoSeal[]> {
   return await Promise.all(
     seals.map(async (seal) =>
-      patientSeal(await seal.open({ random: randomBytes, wallMs: of.wallMs }), {
+      createRetryingSeal(await seal.open({ random: randomBytes, wallMs: options.wallMs }), {
         nowMs: () => performance.now(),
         pause: async (ms, signal) => await setTimeout(ms, undefined, { signal }),
-        chance: () => randomBytes(1).readUInt8() / 256,
-        onCall: of.onCall,
+        jitter: () => randomBytes(1).readUInt8() / 256,
+        onCall: options.onCall,
       }),
     ),
   );

@@ -8,23 +8,23 @@ import { encodeTransaction } from '../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
-export type RecordingHost = Pick<Host, 'state' | 'mounts' | 'record' | 'factVersion' | 'restoredIndex'>;
+export type FactRecordingHost = Pick<Host, 'state' | 'mounts' | 'record' | 'factVersion' | 'restoredIndex'>;
 
 /** Creates and stores a root token. The caller must have authorized the request. */
-export async function recordRootToken(host: RecordingHost, nowMs: number): Promise<Secret> {
+export async function recordRootToken(host: FactRecordingHost, nowMs: number): Promise<Secret> {
   const { token, facts } = createRootToken({
     random: randomBytes,
     nowMs,
     salt: readSalt(host.state(host.mounts.token)),
   });
-  await recordFacts(host, host.mounts.token, { facts, what: 'the token' });
+  await recordFacts(host, host.mounts.token, { facts, description: 'the token' });
   return token;
 }
 
 export async function recordFacts(
-  host: RecordingHost,
+  host: FactRecordingHost,
   mount: MountId,
-  { facts, what }: { readonly facts: readonly Uint8Array[]; readonly what: string },
+  { facts, description }: { readonly facts: readonly Uint8Array[]; readonly description: string },
 ): Promise<void> {
   const { factVersion, restoredIndex } = host;
   const transaction = encodeTransaction({
@@ -39,6 +39,6 @@ export async function recordFacts(
   if (kind === 'applied') return;
   throw new LockstepError(
     kind === 'unknown' ? 'outcome-unknown' : 'contended',
-    `${what} could not be recorded: submit the key shares again`,
+    `${description} could not be recorded: submit the key shares again`,
   );
 }

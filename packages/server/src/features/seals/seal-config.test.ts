@@ -26,7 +26,7 @@ describe('seal configuration', () => {
     expect(read({ type: 'shamir' })).toEqual([]);
   });
 
-  test('reads Vault\'s environment variables', () => {
+  test("reads Vault's environment variables", () => {
     const env = { VAULT_SEAL_TYPE: 'awskms', VAULT_AWSKMS_SEAL_KEY_ID: 'alias/unseal', AWS_REGION: 'eu-central-1' };
     expect(read(undefined, env)).toMatchObject([{ type: 'awskms', kmsKeyId: 'alias/unseal', region: 'eu-central-1' }]);
     const azure = {

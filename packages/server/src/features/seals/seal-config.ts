@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { sealsMax } from '@lockstep/seal/limits';
-import { sealNameShape } from '@lockstep/seal/seal-configuration';
-import type { ConfiguredSeal, SealEntry, SealKind } from '@lockstep/seal/seal-kind';
+import { sealNamePattern } from '@lockstep/seal/seal-configuration';
+import type { ConfiguredSeal, SealConfigEntry, SealKind } from '@lockstep/seal/seal-kind';
 import * as kinds from '@lockstep/seal/seals';
 import { z } from 'zod';
 import {
@@ -15,7 +15,7 @@ import {
   section,
 } from '../../config-reader.ts';
 
-export type Environment = SealEntry['env'];
+export type Environment = SealConfigEntry['env'];
 
 /** Inputs of the schema besides the value being validated. */
 export interface ConfigContext {
@@ -39,7 +39,7 @@ export function sealsSchema(context: ConfigContext): z.ZodType<readonly Configur
       ...all.map((kind) =>
         section({
           type: z.literal(kind.type).describe('Type of the seal.'),
-          name: matching(sealNameShape, 'at most 32 lowercase letters, digits and dashes')
+          name: matching(sealNamePattern, 'at most 32 lowercase letters, digits and dashes')
             .nullish()
             .describe('Unique name of the seal. Default: its type.'),
           ...Object.fromEntries(
@@ -48,7 +48,9 @@ export function sealsSchema(context: ConfigContext): z.ZodType<readonly Configur
               nonEmptyString.optional().describe(description),
             ]),
           ),
-        }).transform(checked(({ name, ...given }) => kind.configure(entryOf(context, name ?? kind.type, given)))),
+        }).transform(
+          checked(({ name, ...input }) => kind.configure(buildSealEntry(context, name ?? kind.type, input))),
+        ),
       ),
     ],
     `must be ${['shamir', ...all.map(({ type }) => type)].join(', ')}`,
@@ -58,8 +60,8 @@ export function sealsSchema(context: ConfigContext): z.ZodType<readonly Configur
     .union([entry, list(entry).min(1, countRule).max(sealsMax, countRule)], 'must be an object or a list')
     .prefault({ type: context.env['LOCKSTEP_SEAL_TYPE'] ?? context.env['VAULT_SEAL_TYPE'] ?? 'shamir' })
     .transform(
-      checked((given) => {
-        const seals = [given].flat().filter((seal) => seal !== undefined);
+      checked((input) => {
+        const seals = [input].flat().filter((seal) => seal !== undefined);
         return areUnique(seals.map(({ name }) => name))
           ? seals
           : reject([], 'must have a different name in each entry');
@@ -67,14 +69,14 @@ export function sealsSchema(context: ConfigContext): z.ZodType<readonly Configur
     );
 }
 
-function entryOf(
+function buildSealEntry(
   { file, env, isDev, dataDirectory }: ConfigContext,
   name: string,
-  given: { readonly [key: string]: string | undefined },
-): SealEntry {
+  input: { readonly [key: string]: string | undefined },
+): SealConfigEntry {
   const refuse = (key: string, rule: string): never => reject([key], rule);
-  const setting: SealEntry['setting'] = (key, ...variables) =>
-    given[key] ?? variables.map((variable) => env[variable]).find(Boolean);
+  const setting: SealConfigEntry['setting'] = (key, ...variables) =>
+    input[key] ?? variables.map((variable) => env[variable]).find(Boolean);
   return {
     name,
     isDev,
@@ -87,7 +89,7 @@ function entryOf(
       const path = setting(key, ...(variable === undefined ? [] : [variable]));
       return path === undefined ? undefined : readReferencedFile(file, path, [key]);
     },
-    path: (key) => resolve(dirname(file), given[key] ?? refuse(key, 'must be a non-empty string')),
+    path: (key) => resolve(dirname(file), input[key] ?? refuse(key, 'must be a non-empty string')),
     refuse,
   };
 }

@@ -1,13 +1,13 @@
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { AuthContext } from '../../request/require-capability.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
-import type { Log } from '../../telemetry/log.ts';
+import type { Logger } from '../../telemetry/log.ts';
 
 /** The parts of a node that seal management and key rotation use. */
 export interface SealContext extends AuthContext {
   readonly config: Readonly<Record<'http' | 'grpc', { readonly allowsUnauthenticatedGenerateRoot?: boolean }>>;
   readonly consensus: ConsensusNode;
   readonly pendingWrites: PendingWrites;
-  readonly log: Log;
+  readonly log: Logger;
   readonly wallMs: () => number;
 }

@@ -4,48 +4,57 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { integerField, parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
-import { freshKey } from '@lockstep/seal/keyring';
+import { generateSymmetricKey } from '@lockstep/seal/keyring';
 import { openRootKey } from '@lockstep/seal/open-root-key';
-import { guardRootKey, splitRootKey } from '@lockstep/seal/root-key';
-import { type SealConfiguration, shamirKind, sharesOf } from '@lockstep/seal/seal-configuration';
+import { wrapRootKey, splitRootKey } from '@lockstep/seal/root-key';
+import { type SealConfiguration, shamirKind, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
-import { shareTexts } from '@lockstep/seal/shamir/share';
-import type { DoorReply, DoorRequest } from '../../request/door.ts';
+import { formatShare } from '@lockstep/seal/shamir/share';
+import type { ApiResponse, ApiRequest } from '../../request/door.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import { changeConfiguration, rotateKeyring } from './change-configuration.ts';
-import { guardedByAll } from './guarded-by-all.ts';
+import { changeSealConfiguration, rotateKeyring } from './change-configuration.ts';
+import { wrapRootKeyWithAutoSeals } from './guarded-by-all.ts';
 import { requireCapability } from '../../request/require-capability.ts';
 import type { SealContext } from './seal-context.ts';
 
 const prefix = 'sys/seals/';
 
 /** Returns the handler for `sys/seals` or `sys/seals/<name>`, or undefined for any other request. */
-export function sealsRoute(
-  request: Pick<DoorRequest, 'operation' | 'path'>,
-): ((node: SealContext, request: DoorRequest) => Promise<DoorReply>) | undefined {
+export function findSealManagementRoute(
+  request: Pick<ApiRequest, 'operation' | 'path'>,
+): ((node: SealContext, request: ApiRequest) => Promise<ApiResponse>) | undefined {
   const { operation, path } = request;
   if (path === 'sys/seals' && (operation === 'read' || operation === 'list')) return list;
   const name = path.startsWith(prefix) ? path.slice(prefix.length) : '';
   if (name === '') return undefined;
-  if (operation === 'write') return (node, asked) => changed(node, asked, () => add(node, asked, name));
-  return operation === 'delete' ? (node, asked) => changed(node, asked, () => remove(node, name)) : undefined;
+  if (operation === 'write')
+    return (node, apiRequest) => authorizeAndChange(node, apiRequest, () => add(node, apiRequest, name));
+  return operation === 'delete'
+    ? (node, apiRequest) => authorizeAndChange(node, apiRequest, () => remove(node, name))
+    : undefined;
 }
 
-async function list(node: SealContext, request: DoorRequest): Promise<DoorReply> {
+async function list(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, [request.operation === 'list' ? 'list' : 'read']);
-  const seals = node.keeper.configuration?.seals ?? [];
-  const told = seals.map(({ name, kind, shares, threshold }): JsonObject => {
-    const isHere = node.keeper.autoSeals.some((own) => own.name === name && own.kind === kind);
-    return { name, type: kind, shares, threshold, on_this_node: kind === shamirKind || isHere };
+  const seals = node.sealController.configuration?.seals ?? [];
+  const entries = seals.map(({ name, kind, shares, threshold }): JsonObject => {
+    const isConfiguredLocally = node.sealController.autoSeals.some(
+      (candidate) => candidate.name === name && candidate.kind === kind,
+    );
+    return { name, type: kind, shares, threshold, on_this_node: kind === shamirKind || isConfiguredLocally };
   });
   return {
     kind: 'reply',
     requestId: request.requestId,
-    reply: { data: { keys: seals.map(({ name }) => name), seals: told } },
+    reply: { data: { keys: seals.map(({ name }) => name), seals: entries } },
   };
 }
 
-async function changed(node: SealContext, request: DoorRequest, change: () => Promise<Reply>): Promise<DoorReply> {
+async function authorizeAndChange(
+  node: SealContext,
+  request: ApiRequest,
+  change: () => Promise<Reply>,
+): Promise<ApiResponse> {
   await requireCapability(node, request, [request.operation === 'delete' ? 'delete' : 'update', 'sudo']);
   return { kind: 'reply', requestId: request.requestId, reply: await change() };
 }
@@ -58,20 +67,20 @@ const shareFields = {
 /**
  * Wraps the root key with a seal from this node's configuration. An existing seal is rewrapped with its current key.
  */
-async function add(node: SealContext, request: DoorRequest, name: string): Promise<Reply> {
+async function add(node: SealContext, request: ApiRequest, name: string): Promise<Reply> {
   if (name === shamirKind) return await addShares(node, request);
-  const { keeper, log } = node;
-  const seal = keeper.autoSeals.find((own) => own.name === name);
+  const { sealController, log } = node;
+  const seal = sealController.autoSeals.find((candidate) => candidate.name === name);
   if (seal === undefined)
     throw new LockstepError(
       'failed-precondition',
       `this node is not configured with a seal "${name}": configure it on each node, start them again one by one, then add it`,
     );
   const signal = AbortSignal.timeout(requestDeadlineMs);
-  await changeConfiguration(node, () =>
-    keeper.barrier.resealed(async (rootKey, { clusterId, seals }) => {
+  await changeSealConfiguration(node, () =>
+    sealController.barrier.prepareSealChange(async (rootKey, { clusterId, seals }) => {
       const by = { kind: 'auto', seal } as const;
-      const { guarded } = await guardRootKey({ rootKey, clusterId, by, random: randomBytes, signal });
+      const { guarded } = await wrapRootKey({ rootKey, clusterId, by, random: randomBytes, signal });
       // Auto-unseal seals come first, because the first seal is reported as the cluster's seal type.
       return [guarded, ...seals.filter((other) => other.name !== name)].sort(sharesLast);
     }),
@@ -84,53 +93,58 @@ function sharesLast(a: WrappedRootKey, b: WrappedRootKey): number {
   return Number(a.kind === shamirKind) - Number(b.kind === shamirKind);
 }
 
-async function addShares(node: SealContext, request: DoorRequest): Promise<Reply> {
+async function addShares(node: SealContext, request: ApiRequest): Promise<Reply> {
   const { secret_shares: shares, secret_threshold: threshold } = parseFields(shareFields, request.data).values;
-  let made: readonly Secret[] = [];
-  await changeConfiguration(node, () =>
-    node.keeper.barrier.resealed(async (rootKey, inForce) => {
-      if (sharesOf(inForce) !== undefined)
+  let newShares: readonly Secret[] = [];
+  await changeSealConfiguration(node, () =>
+    node.sealController.barrier.prepareSealChange(async (rootKey, current) => {
+      if (findShamirSeal(current) !== undefined)
         throw new LockstepError('failed-precondition', 'key shares already exist: use rekey to replace them');
       const by = { shares, threshold };
-      const guard = splitRootKey({ rootKey, clusterId: inForce.clusterId, by, random: randomBytes });
-      made = guard.shares;
-      return [...inForce.seals, guard.guarded];
+      const guard = splitRootKey({ rootKey, clusterId: current.clusterId, by, random: randomBytes });
+      newShares = guard.shares;
+      return [...current.seals, guard.guarded];
     }),
   );
   node.log.info('seal-added', { seal: shamirKind });
-  const texts = made.map(shareTexts);
+  const texts = newShares.map(formatShare);
   return { data: { keys: texts.map(({ hex }) => hex), keys_base64: texts.map(({ base64 }) => base64) } };
 }
 
 /** Removes a seal after checking that a remaining one can still unseal the cluster. */
 async function remove(node: SealContext, name: string): Promise<Reply> {
-  const { keeper, log, wallMs } = node;
-  const without = (inForce: SealConfiguration): readonly WrappedRootKey[] => {
-    const left = inForce.seals.filter((seal) => seal.name !== name);
-    if (left.length === inForce.seals.length)
+  const { sealController, log, wallMs } = node;
+  const without = (current: SealConfiguration): readonly WrappedRootKey[] => {
+    const remaining = current.seals.filter((seal) => seal.name !== name);
+    if (remaining.length === current.seals.length)
       throw new LockstepError('not-found', `the cluster is not sealed by "${name}"`);
-    if (left.length === 0)
+    if (remaining.length === 0)
       throw new LockstepError(
         'failed-precondition',
         `"${name}" is the only seal of the cluster: add another one first`,
       );
-    return left;
+    return remaining;
   };
-  const { configuration } = keeper;
+  const { configuration } = sealController;
   if (configuration === undefined) throw new LockstepError('sealed', 'Vault is sealed');
   const left = { ...configuration, seals: without(configuration) };
-  const keepsShares = sharesOf(left) !== undefined;
-  if (!keepsShares) (await openRootKey(left, keeper.autoSeals, AbortSignal.timeout(requestDeadlineMs))).wipe();
+  const keepsShares = findShamirSeal(left) !== undefined;
+  if (!keepsShares) (await openRootKey(left, sealController.autoSeals, AbortSignal.timeout(requestDeadlineMs))).wipe();
   if (keepsShares)
-    await changeConfiguration(node, () => keeper.barrier.resealed(async (_, inForce) => without(inForce)));
+    await changeSealConfiguration(node, () =>
+      sealController.barrier.prepareSealChange(async (_, current) => without(current)),
+    );
   else {
     // With no share holders to involve, replace the root key now with one that the removed seal never wrapped.
-    const rootKey = freshKey(randomBytes);
-    await changeConfiguration(node, () =>
-      keeper.barrier.rekeyed(
+    const rootKey = generateSymmetricKey(randomBytes);
+    await changeSealConfiguration(node, () =>
+      sealController.barrier.prepareRekey(
         rootKey,
-        async (inForce) =>
-          await guardedByAll({ ...inForce, seals: without(inForce) }, { keeper, rootKey, random: randomBytes }),
+        async (current) =>
+          await wrapRootKeyWithAutoSeals(
+            { ...current, seals: without(current) },
+            { sealController, rootKey, random: randomBytes },
+          ),
       ),
     );
     rootKey.wipe();

@@ -1,36 +1,36 @@
-import { unsealPauseMs, unsealPauseMsMax, unsealTryMs } from '../../limits.ts';
-import { faultFields, type Log } from '../../telemetry/log.ts';
-import type { SealKeeper } from '../../apply/seal-keeper.ts';
+import { unsealPauseMs, unsealPauseMsMax, unsealTimeoutMs } from '../../limits.ts';
+import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
+import type { SealController } from '../../apply/seal-keeper.ts';
 
 /**
  * Unseals a node with its auto-unseal seals, retrying with backoff until one succeeds, so that a restart needs no
  * operator.
  */
-export class SelfUnsealer {
-  readonly #keeper: Pick<SealKeeper, 'opensByItself' | 'openByItself'>;
-  readonly #log: Log;
+export class AutoUnsealer {
+  readonly #sealController: Pick<SealController, 'canAutoUnseal' | 'autoUnseal'>;
+  readonly #log: Logger;
   readonly #setTimer: (ms: number, run: () => void) => () => void;
   readonly #closing = new AbortController();
-  #underWay: Promise<void> | undefined;
+  #inFlight: Promise<void> | undefined;
   #stopTimer: (() => void) | undefined;
-  #pauseMs = unsealPauseMs;
+  #backoffMs = unsealPauseMs;
 
-  constructor(of: {
-    readonly keeper: Pick<SealKeeper, 'opensByItself' | 'openByItself'>;
-    readonly log: Log;
+  constructor(options: {
+    readonly sealController: Pick<SealController, 'canAutoUnseal' | 'autoUnseal'>;
+    readonly log: Logger;
     readonly setTimer: (ms: number, run: () => void) => () => void;
   }) {
-    this.#keeper = of.keeper;
-    this.#log = of.log;
-    this.#setTimer = of.setTimer;
+    this.#sealController = options.sealController;
+    this.#log = options.log;
+    this.#setTimer = options.setTimer;
   }
 
   /** Starts an unseal attempt if one is needed and none is running. */
   wake(): void {
-    if (this.#underWay !== undefined || this.#closing.signal.aborted || !this.#keeper.opensByItself) return;
+    if (this.#inFlight !== undefined || this.#closing.signal.aborted || !this.#sealController.canAutoUnseal) return;
     this.#stopTimer?.();
-    this.#underWay = this.#try().finally(() => {
-      this.#underWay = undefined;
+    this.#inFlight = this.#attempt().finally(() => {
+      this.#inFlight = undefined;
     });
   }
 
@@ -38,25 +38,27 @@ export class SelfUnsealer {
   async close(): Promise<void> {
     this.#closing.abort();
     this.#stopTimer?.();
-    await this.#underWay;
+    await this.#inFlight;
   }
 
-  async #try(): Promise<void> {
+  async #attempt(): Promise<void> {
     try {
-      await this.#keeper.openByItself(AbortSignal.any([this.#closing.signal, AbortSignal.timeout(unsealTryMs)]));
-      this.#pauseMs = unsealPauseMs;
+      await this.#sealController.autoUnseal(
+        AbortSignal.any([this.#closing.signal, AbortSignal.timeout(unsealTimeoutMs)]),
+      );
+      this.#backoffMs = unsealPauseMs;
       // A new seal configuration may have sealed the node again during the attempt.
-      if (this.#keeper.opensByItself) this.#again(0);
+      if (this.#sealController.canAutoUnseal) this.#scheduleRetry(0);
     } catch (error) {
       // An operator may have unsealed the node with key shares in the meantime.
-      if (this.#closing.signal.aborted || !this.#keeper.opensByItself) return;
-      this.#log.error('unseal-failed', { ...faultFields(error), again_in_ms: this.#pauseMs });
-      this.#again(this.#pauseMs);
-      this.#pauseMs = Math.min(2 * this.#pauseMs, unsealPauseMsMax);
+      if (this.#closing.signal.aborted || !this.#sealController.canAutoUnseal) return;
+      this.#log.error('unseal-failed', { ...toErrorLogFields(error), again_in_ms: this.#backoffMs });
+      this.#scheduleRetry(this.#backoffMs);
+      this.#backoffMs = Math.min(2 * this.#backoffMs, unsealPauseMsMax);
     }
   }
 
-  #again(ms: number): void {
+  #scheduleRetry(ms: number): void {
     this.#stopTimer = this.#setTimer(ms, () => this.wake());
   }
 }

@@ -6,24 +6,24 @@ import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
 
 /** Collects the key shares that authorize one rekey or generate-root operation. */
-export class ShareQuorum {
+export class KeyShareQuorum {
   /** Identifies the operation, so that a share cannot be applied to a different one. */
   readonly nonce: string = randomUUID();
   readonly guarded: WrappedRootKey;
   readonly #clusterId: string;
   readonly #collection: ShareCollection;
 
-  constructor(of: { readonly clusterId: string; readonly guarded: WrappedRootKey; readonly random: Random }) {
-    this.guarded = of.guarded;
-    this.#clusterId = of.clusterId;
-    this.#collection = new ShareCollection(of.guarded, of.random);
+  constructor(options: { readonly clusterId: string; readonly guarded: WrappedRootKey; readonly random: Random }) {
+    this.guarded = options.guarded;
+    this.#clusterId = options.clusterId;
+    this.#collection = new ShareCollection(options.guarded, options.random);
   }
 
-  get given(): number {
+  get submitted(): number {
     return this.#collection.progress.given;
   }
 
-  get needed(): number {
+  get threshold(): number {
     return this.guarded.threshold;
   }
 
@@ -31,9 +31,9 @@ export class ShareQuorum {
    * Submits a share and returns true once the threshold is reached. Throws if the share is invalid or repeated, or if
    * the combined shares do not unwrap the root key.
    */
-  give(share: string): boolean {
+  submit(share: string): boolean {
     if (share === '') throw fieldError('key', 'must be one share, in hexadecimal or base64');
-    const outcome = this.#collection.give(share);
+    const outcome = this.#collection.submit(share);
     if (outcome.kind === 'repeated')
       throw new LockstepError('invalid-input', 'given key has already been provided during this generation operation');
     if (outcome.kind === 'collecting') return false;
@@ -46,7 +46,7 @@ export class ShareQuorum {
     return true;
   }
 
-  forget(): void {
+  reset(): void {
     this.#collection.reset();
   }
 }

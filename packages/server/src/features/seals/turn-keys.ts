@@ -1,21 +1,21 @@
-import type { CeremonyDesk } from './ask-leader.ts';
-import { Ceremonies } from './ceremonies.ts';
+import type { CeremonyRequestHandler } from './ask-leader.ts';
+import { KeyCeremonies } from './ceremonies.ts';
 import { KeyRotator } from './key-rotator.ts';
-import { SealWatch } from './seal-watch.ts';
+import { SealHealthMonitor } from './seal-watch.ts';
 import type { SealContext } from './seal-context.ts';
 
 /** Starts a node's key management: rekey and generate-root handling, automatic key rotation and seal health checks. */
-export function turnKeys(
+export function startKeyManagement(
   node: SealContext,
-  of: {
-    readonly desk: CeremonyDesk;
+  options: {
+    readonly ceremonyHandler: CeremonyRequestHandler;
     readonly opened: AsyncDisposableStack;
     readonly setTimer: (ms: number, run: () => void) => () => void;
   },
 ): void {
-  of.desk.open(new Ceremonies({ ...node, nowMs: () => performance.now() }));
-  const rotator = new KeyRotator(node, of.setTimer);
-  of.opened.defer(() => rotator.close());
-  const watch = new SealWatch(node, of.setTimer);
-  of.opened.defer(() => watch.close());
+  options.ceremonyHandler.open(new KeyCeremonies({ ...node, nowMs: () => performance.now() }));
+  const rotator = new KeyRotator(node, options.setTimer);
+  options.opened.defer(() => rotator.close());
+  const monitor = new SealHealthMonitor(node, options.setTimer);
+  options.opened.defer(() => monitor.close());
 }

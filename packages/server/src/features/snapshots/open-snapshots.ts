@@ -2,45 +2,45 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { ConsensusNode, DriverStatus } from '@lockstep/core/node';
 import type { PullSnapshot, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
 import type { Host } from '../../request/host.ts';
-import { faultFields, type Log } from '../../telemetry/log.ts';
-import type { Machine } from '../../apply/machine.ts';
+import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
+import type { NodeStateMachine } from '../../apply/machine.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
-import { RestoreFolder } from './restore/restore-folder.ts';
-import { Restorer } from './restore/restore-snapshot.ts';
-import { askedFor, Restores } from './restore/restores.ts';
+import { RestoreFileStore } from './restore/restore-folder.ts';
+import { SnapshotRestorer } from './restore/restore-snapshot.ts';
+import { parseRestoreResource, RestoreInstaller } from './restore/restores.ts';
 import { SnapshotSaver } from './save-snapshot.ts';
-import type { SealKeeper } from '../../apply/seal-keeper.ts';
+import type { SealController } from '../../apply/seal-keeper.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { PendingRestore } from '../../apply/control-entry.ts';
 
 // Assembles a node's snapshot save and restore components for open-node.ts.
 
-export interface OpenRestores {
-  readonly restores: Restores;
-  readonly folder: RestoreFolder;
+export interface RestoreServices {
+  readonly restores: RestoreInstaller;
+  readonly folder: RestoreFileStore;
 }
 
-export async function openRestores(of: {
+export async function openRestoreServices(options: {
   readonly directory: string;
   readonly state: StateDb;
-  readonly keeper: SealKeeper;
-  readonly log: Log;
+  readonly sealController: SealController;
+  readonly log: Logger;
   readonly onRestored: (restored: PendingRestore) => void;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   readonly freeBytes: (directory: string) => Promise<number>;
-}): Promise<OpenRestores> {
-  const { state, keeper, log, onRestored, setTimer } = of;
-  const folder = await RestoreFolder.open(of.directory, of.freeBytes);
-  const restores = new Restores({
+}): Promise<RestoreServices> {
+  const { state, sealController, log, onRestored, setTimer } = options;
+  const folder = await RestoreFileStore.open(options.directory, options.freeBytes);
+  const restores = new RestoreInstaller({
     folder,
     state,
-    sealer: () => keeper.barrier.snapshots(),
+    sealer: () => sealController.barrier.snapshots(),
     onRestored: (restored) => {
       log.info('restored', { index: restored.index, saved: restored.restore.savedId });
       onRestored(restored);
     },
-    onFailure: (error) => log.error('restore-failed', faultFields(error)),
+    onFailure: (error) => log.error('restore-failed', toErrorLogFields(error)),
     setTimer,
     nowMs: () => performance.now(),
   });
@@ -48,18 +48,18 @@ export async function openRestores(of: {
 }
 
 /** Creates the source from which peers download Raft snapshots and restore files. */
-export function snapshotSource(of: {
-  readonly machine: Machine;
-  readonly restores: Restores;
-  readonly log: Log;
+export function createSnapshotSource(options: {
+  readonly machine: NodeStateMachine;
+  readonly restores: RestoreInstaller;
+  readonly log: Logger;
 }): SnapshotSource {
-  const { machine, restores, log } = of;
+  const { machine, restores, log } = options;
   return {
     read: (id, offset, bytesMax, done) => {
-      const asked = askedFor(id);
-      if (asked === undefined) return machine.readSnapshot({ id, offset, bytesMax }, done);
-      restores.read(asked, { offset, bytesMax }).then(done, (error: unknown) => {
-        log.error('restore-failed', faultFields(error));
+      const request = parseRestoreResource(id);
+      if (request === undefined) return machine.readSnapshot({ id, offset, bytesMax }, done);
+      restores.read(request, { offset, bytesMax }).then(done, (error: unknown) => {
+        log.error('restore-failed', toErrorLogFields(error));
         done(undefined);
       });
     },
@@ -67,24 +67,24 @@ export function snapshotSource(of: {
 }
 
 /** Lists the other members, leader first, because it is the most likely to have a restore file. */
-export function otherMembers(consensus: ConsensusNode): readonly NodeId[] {
+export function listOtherMembers(consensus: ConsensusNode): readonly NodeId[] {
   const { id, membership, raft } = consensus.status();
   const others = [...membership.voters, ...membership.learners].filter((node) => node !== id && node !== raft.leader);
   return raft.leader === 0 || raft.leader === id ? others : [raft.leader, ...others];
 }
 
 /** Returns the leader's API address, or undefined if there is no leader or its address is unknown. */
-function leaderAddressOf({ raft, members }: DriverStatus): string | undefined {
+function findLeaderAddress({ raft, members }: DriverStatus): string | undefined {
   const address = members.find(({ node }) => node === raft.leader)?.apiAddress;
   return address === '' ? undefined : address;
 }
 
-export interface SnapshotParts extends OpenRestores {
+export interface SnapshotDependencies extends RestoreServices {
   readonly config: { readonly clusterId: string; readonly node: { readonly name: string } };
   readonly state: StateDb;
-  readonly machine: Machine;
+  readonly machine: NodeStateMachine;
   readonly pendingWrites: PendingWrites;
-  readonly keeper: SealKeeper;
+  readonly sealController: SealController;
   readonly consensus: ConsensusNode;
   readonly pull: PullSnapshot;
   readonly host: Host;
@@ -93,22 +93,22 @@ export interface SnapshotParts extends OpenRestores {
 }
 
 /** Creates the services behind the snapshot save and restore routes. */
-export function snapshotsForOperators(parts: SnapshotParts): {
+export function createSnapshotServices(deps: SnapshotDependencies): {
   readonly saver: SnapshotSaver;
-  readonly restorer: Restorer;
+  readonly restorer: SnapshotRestorer;
 } {
-  const { config, consensus, host, machine } = parts;
+  const { config, consensus, host, machine } = deps;
   const saver = new SnapshotSaver({
-    ...parts,
+    ...deps,
     factVersion: () => host.factVersion,
     logTimeMs: machine.lastTimeMs,
     nodeName: config.node.name,
     clusterId: config.clusterId,
   });
-  const restorer = new Restorer({
-    ...parts,
+  const restorer = new SnapshotRestorer({
+    ...deps,
     clusterId: config.clusterId,
-    leaderAddress: () => leaderAddressOf(consensus.status()),
+    leaderAddress: () => findLeaderAddress(consensus.status()),
     logTimeMs: () => host.confirmRead(performance.now() + requestDeadlineMs),
   });
   return { saver, restorer };

@@ -4,22 +4,28 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
-import type { SealKeeper } from '../../apply/seal-keeper.ts';
-import { recordsInTrailer, trailerBytes } from '@lockstep/storage/snapshot-file';
+import type { SealController } from '../../apply/seal-keeper.ts';
+import { readTrailerRecordCount, trailerBytes } from '@lockstep/storage/snapshot-file';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { version } from '../../version.ts';
 import {
-  savedChunkBytes,
-  savesAtOnceMax,
-  takeDeadlineMs,
-  takeRetryMs,
+  savedSnapshotChunkBytes,
+  concurrentSnapshotSavesMax,
+  takeSnapshotTimeoutMs,
+  takeSnapshotRetryMs,
 } from '@lockstep/storage/snapshot-archive/limits';
-import { chunkPlace, chunksOf, savedFileBytes, savedHead, sha256 } from '@lockstep/storage/snapshot-archive/saved-file';
+import {
+  buildChunkAssociatedData,
+  countSnapshotChunks,
+  computeSnapshotFileBytes,
+  encodeSavedSnapshotHeader,
+  sha256,
+} from '@lockstep/storage/snapshot-archive/saved-file';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
-export interface SavingParts {
+export interface SnapshotSaverDependencies {
   readonly state: StateDb;
-  readonly keeper: SealKeeper;
+  readonly sealController: SealController;
   readonly consensus: ConsensusNode;
   readonly factVersion: () => number;
   readonly logTimeMs: () => number;
@@ -29,7 +35,7 @@ export interface SavingParts {
 }
 
 /** An encrypted snapshot file that is being streamed to a client. */
-export interface SavedStream {
+export interface SavedSnapshotStream {
   readonly saved: SavedSnapshot;
   /** Total size of `chunks` in bytes. */
   readonly bytes: number;
@@ -41,11 +47,11 @@ export interface SavedStream {
 
 /** Saves snapshots of this node's state, with limited concurrency. */
 export class SnapshotSaver {
-  readonly #parts: SavingParts;
-  #underWay = 0;
+  readonly #deps: SnapshotSaverDependencies;
+  #inFlight = 0;
 
-  constructor(parts: SavingParts) {
-    this.#parts = parts;
+  constructor(deps: SnapshotSaverDependencies) {
+    this.#deps = deps;
   }
 
   /**
@@ -55,17 +61,20 @@ export class SnapshotSaver {
    * @throws {LockstepError} `sealed`, `rate-limited` above `concurrentSnapshotSavesMax`, or `unavailable` if no
    * snapshot can be taken.
    */
-  async save(): Promise<SavedStream> {
-    if (this.#underWay >= savesAtOnceMax)
-      throw new LockstepError('rate-limited', `${savesAtOnceMax} snapshots are being saved from this node already`);
-    this.#underWay++;
+  async save(): Promise<SavedSnapshotStream> {
+    if (this.#inFlight >= concurrentSnapshotSavesMax)
+      throw new LockstepError(
+        'rate-limited',
+        `${concurrentSnapshotSavesMax} snapshots are being saved from this node already`,
+      );
+    this.#inFlight++;
     let isOpen = true;
     const end = (): void => {
-      if (isOpen) this.#underWay--;
+      if (isOpen) this.#inFlight--;
       isOpen = false;
     };
     try {
-      const stream = await openStream(this.#parts);
+      const stream = await openStream(this.#deps);
       return { ...stream, close: () => stream.close().finally(end) };
     } catch (error) {
       end();
@@ -74,28 +83,28 @@ export class SnapshotSaver {
   }
 }
 
-async function openStream(parts: SavingParts): Promise<SavedStream> {
-  const { id, index } = await taken(parts.state);
-  const term = parts.consensus.termAt(index);
-  const file = await parts.state.openSnapshot(id);
+async function openStream(deps: SnapshotSaverDependencies): Promise<SavedSnapshotStream> {
+  const { id, index } = await takeSnapshotWithRetry(deps.state);
+  const term = deps.consensus.termAt(index);
+  const file = await deps.state.openSnapshot(id);
   try {
     if (file === undefined || term === undefined)
       throw new LockstepError('unavailable', 'the snapshot was superseded before it could be read; try again');
     const { size: bytes } = await file.stat();
     const trailer = Buffer.alloc(trailerBytes);
     await file.read(trailer, 0, trailerBytes, bytes - trailerBytes);
-    const { saved, keyVersion } = savedOf(parts, {
+    const { saved, keyVersion } = buildHeader(deps, {
       snapshotId: id,
       index,
       term,
       bytes,
-      records: recordsInTrailer(trailer),
+      records: readTrailerRecordCount(trailer),
     });
-    const head = savedHead(saved);
+    const head = encodeSavedSnapshotHeader(saved);
     return {
       saved,
-      bytes: savedFileBytes(head.length, bytes),
-      chunks: sealedChunks({ file, head, bytes, keeper: parts.keeper, keyVersion }),
+      bytes: computeSnapshotFileBytes(head.length, bytes),
+      chunks: encryptChunks({ file, head, bytes, sealController: deps.sealController, keyVersion }),
       close: () => file.close(),
     };
   } catch (error) {
@@ -104,59 +113,64 @@ async function openStream(parts: SavingParts): Promise<SavedStream> {
   }
 }
 
-type Taken = Pick<SavedSnapshot, 'snapshotId' | 'index' | 'term' | 'bytes' | 'records'>;
+type SnapshotInfo = Pick<SavedSnapshot, 'snapshotId' | 'index' | 'term' | 'bytes' | 'records'>;
 
-function savedOf(parts: SavingParts, snapshot: Taken): { readonly saved: SavedSnapshot; readonly keyVersion: number } {
-  const barrier = parts.keeper.barrier.state;
+function buildHeader(
+  deps: SnapshotSaverDependencies,
+  snapshot: SnapshotInfo,
+): { readonly saved: SavedSnapshot; readonly keyVersion: number } {
+  const barrier = deps.sealController.barrier.state;
   if (barrier.state === 'sealed') throw new LockstepError('sealed', 'Vault is sealed');
   const saved = {
     ...snapshot,
-    clusterId: parts.clusterId,
-    logTimeMs: parts.logTimeMs(),
-    savedMs: parts.wallMs(),
-    factVersion: parts.factVersion(),
+    clusterId: deps.clusterId,
+    logTimeMs: deps.logTimeMs(),
+    savedMs: deps.wallMs(),
+    factVersion: deps.factVersion(),
     program: version,
-    node: parts.nodeName,
+    node: deps.nodeName,
     seal: encodeSealConfiguration(barrier.configuration),
-    versionOffset: parts.state.restored?.versionOffset ?? 0,
+    versionOffset: deps.state.restored?.versionOffset ?? 0,
   };
   return { saved, keyVersion: barrier.keyring.activeVersion };
 }
 
 /** Takes a snapshot, retrying while another is in progress, for example for a follower. */
-async function taken(state: StateDb): Promise<{ readonly id: string; readonly index: LogIndex }> {
-  const deadline = performance.now() + takeDeadlineMs;
+async function takeSnapshotWithRetry(state: StateDb): Promise<{ readonly id: string; readonly index: LogIndex }> {
+  const deadline = performance.now() + takeSnapshotTimeoutMs;
   while (performance.now() < deadline) {
     const snapshot = await new Promise<{ readonly id: string; readonly index: LogIndex } | undefined>((resolve) =>
       state.takeSnapshot(resolve),
     );
     if (snapshot !== undefined) return snapshot;
-    await new Promise((resolve) => setTimeout(resolve, takeRetryMs));
+    await new Promise((resolve) => setTimeout(resolve, takeSnapshotRetryMs));
   }
-  throw new LockstepError('unavailable', 'no snapshot could be taken: check the node\'s log and try again');
+  throw new LockstepError('unavailable', "no snapshot could be taken: check the node's log and try again");
 }
 
-async function* sealedChunks(of: {
+async function* encryptChunks(options: {
   readonly file: FileHandle;
   readonly head: Buffer;
   readonly bytes: number;
-  readonly keeper: SealKeeper;
+  readonly sealController: SealController;
   readonly keyVersion: number;
 }): AsyncGenerator<Uint8Array> {
-  const { file, head, bytes, keeper } = of;
+  const { file, head, bytes, sealController } = options;
   const hash = createHash('sha256').update(head);
   const headHash = sha256(head);
   yield head;
-  const count = chunksOf(bytes);
+  const count = countSnapshotChunks(bytes);
   // Use the key version from the header even if the keyring rotates, because a forced restore has only the header's
   // keyring.
-  const { keyVersion } = of;
+  const { keyVersion } = options;
   for (let number = 0; number < count; number++) {
-    const plain = await exactly(file, Math.min(savedChunkBytes, bytes - number * savedChunkBytes));
+    const plain = await readExactly(file, Math.min(savedSnapshotChunkBytes, bytes - number * savedSnapshotChunkBytes));
     // Get the sealer for each chunk, because the node may be sealed at any time.
-    const sealer = keeper.barrier.snapshots();
+    const sealer = sealController.barrier.snapshots();
     if (sealer === undefined) throw new LockstepError('sealed', 'Vault is sealed');
-    const sealed = sealer.startBatch(keyVersion).seal(chunkPlace(headHash, number, number === count - 1), plain);
+    const sealed = sealer
+      .startBatch(keyVersion)
+      .seal(buildChunkAssociatedData(headHash, number, number === count - 1), plain);
     const length = Buffer.alloc(4);
     length.writeUInt32BE(sealed.length);
     hash.update(length).update(sealed);
@@ -168,12 +182,12 @@ async function* sealedChunks(of: {
   yield hash.update(end).digest();
 }
 
-async function exactly(file: FileHandle, length: number): Promise<Buffer> {
+async function readExactly(file: FileHandle, length: number): Promise<Buffer> {
   const target = Buffer.alloc(length);
-  for (let at = 0; at < length; ) {
-    const { bytesRead } = await file.read(target, at, length - at, null);
+  for (let offset = 0; offset < length; ) {
+    const { bytesRead } = await file.read(target, offset, length - offset, null);
     assert(bytesRead > 0, 'the snapshot file was truncated while being read');
-    at += bytesRead;
+    offset += bytesRead;
   }
   return target;
 }

@@ -1,20 +1,20 @@
 import type { Engine } from '@lockstep/contract/engine';
 import type { EngineGauge } from '@lockstep/contract/engine-gauge';
 import { MountId } from '@lockstep/contract/ids';
-import { classOf, readMountTable } from '@lockstep/engine-system/mount-table';
+import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { Gauge, type Registry } from 'prom-client';
 import * as engines from '../../engines.ts';
 import type { Host } from '../../request/host.ts';
 
 export interface MountGaugesSource {
   /** A sealed node cannot read the state, so it omits these gauges. */
-  readonly keeper: { readonly isSealed: boolean };
+  readonly sealController: { readonly isSealed: boolean };
   readonly host: Pick<Host, 'mounts' | 'state'>;
   readonly wallMs: () => number;
 }
 
 /** Registers the gauges that engines define. Each value is summed over all mounts of the engine. */
-export function watchMounts(registry: Registry, source: MountGaugesSource): void {
+export function registerMountGauges(registry: Registry, source: MountGaugesSource): void {
   const registered: readonly Engine[] = Object.values(engines);
   for (const engine of registered) {
     for (const { name, help, label, read } of engine.gauges ?? []) {
@@ -24,7 +24,9 @@ export function watchMounts(registry: Registry, source: MountGaugesSource): void
         labelNames: [label],
         registers: [registry],
         collect: async () => {
-          const sums = source.keeper.isSealed ? new Map<string, number>() : await summed(engine, read, source);
+          const sums = source.sealController.isSealed
+            ? new Map<string, number>()
+            : await sumOverMounts(engine, read, source);
           gauge.reset();
           for (const [value, sum] of sums) gauge.set({ [label]: value }, sum);
         },
@@ -33,14 +35,14 @@ export function watchMounts(registry: Registry, source: MountGaugesSource): void
   }
 }
 
-async function summed(
+async function sumOverMounts(
   engine: Engine,
   read: EngineGauge['read'],
   { host, wallMs }: MountGaugesSource,
 ): Promise<ReadonlyMap<string, number>> {
   const sums = new Map<string, number>();
   for (const mount of readMountTable(host.state(host.mounts.system)).mounts) {
-    if (mount.kind !== engine.kind || classOf(mount) !== engine.class) continue;
+    if (mount.kind !== engine.kind || getMountClass(mount) !== engine.class) continue;
     const found = await read(host.state(MountId(mount.id)), wallMs());
     for (const [value, count] of Object.entries(found)) sums.set(value, (sums.get(value) ?? 0) + count);
   }

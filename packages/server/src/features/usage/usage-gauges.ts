@@ -14,15 +14,19 @@ const keysPerRead = 1_000;
 /**
  * Registers Vault's lease, token and entity gauges. Only the leader reports them, since dashboards sum over all nodes.
  */
-export function watchUsage(registry: Registry, source: MountGaugesSource, isReporting: () => boolean): void {
-  const { host, keeper, wallMs } = source;
+export function registerUsageGauges(registry: Registry, source: MountGaugesSource, isReporting: () => boolean): void {
+  const { host, sealController, wallMs } = source;
   const rows = [
     ['vault_expire_num_leases', 'Secret leases', async () => countLeases(host.state(host.mounts.lease))],
-    ['vault_token_count', 'Stored tokens', cached(() => countKeys(host.state(host.mounts.token), tokenPrefix), wallMs)],
+    [
+      'vault_token_count',
+      'Stored tokens',
+      cacheCount(() => countKeys(host.state(host.mounts.token), tokenPrefix), wallMs),
+    ],
     [
       'vault_identity_num_entities',
       'Entities',
-      cached(() => countKeys(host.state(host.mounts.identity), entityPrefix), wallMs),
+      cacheCount(() => countKeys(host.state(host.mounts.identity), entityPrefix), wallMs),
     ],
   ] as const;
   for (const [name, help, read] of rows) {
@@ -31,14 +35,14 @@ export function watchUsage(registry: Registry, source: MountGaugesSource, isRepo
       help,
       registers: [registry],
       collect: async () => {
-        if (isReporting() && !keeper.isSealed) gauge.set(await read());
+        if (isReporting() && !sealController.isSealed) gauge.set(await read());
         else gauge.remove();
       },
     });
   }
 }
 
-function cached(count: () => Promise<number>, wallMs: () => number): () => Promise<number> {
+function cacheCount(count: () => Promise<number>, wallMs: () => number): () => Promise<number> {
   let last: { readonly atMs: number; readonly count: Promise<number> } | undefined;
   return async () => {
     if (last === undefined || Math.abs(wallMs() - last.atMs) >= countEveryMs) last = { atMs: wallMs(), count: count() };

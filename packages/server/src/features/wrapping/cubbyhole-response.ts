@@ -1,17 +1,17 @@
 import type { Token } from '@lockstep/auth/token/lookup';
 import type { Reply } from '@lockstep/contract/engine';
-import { wrappedPath } from '@lockstep/engine-system/cubbyhole/keys';
-import type { DoorRequest } from '../../request/door.ts';
-import { envelopeOf } from '../../request/reply-shape.ts';
+import { wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
+import type { ApiRequest } from '../../request/door.ts';
+import { buildEnvelope } from '../../request/reply-shape.ts';
 
 /**
  * The older way to unwrap, which the Ruby gem uses: a wrapping token reads `cubbyhole/response` and expects the wrapped HTTP response as
  * JSON text. Every other reply is returned unchanged.
  */
-export function withCubbyholeResponse(request: DoorRequest, token: Token | undefined, reply: Reply): Reply {
+export function withCubbyholeResponse(request: ApiRequest, token: Token | undefined, reply: Reply): Reply {
   const { operation, path, requestId } = request;
   // A single-use token can't both write and read, so `wrapReply` stored this value.
-  if (token?.numUses !== 1 || operation !== 'read' || path !== `cubbyhole/${wrappedPath}`) return reply;
+  if (token?.numUses !== 1 || operation !== 'read' || path !== `cubbyhole/${wrappedResponsePath}`) return reply;
   if (reply.data === undefined) return reply;
-  return { data: { response: JSON.stringify(envelopeOf({ kind: 'reply', requestId, reply: reply.data })) } };
+  return { data: { response: JSON.stringify(buildEnvelope({ kind: 'reply', requestId, reply: reply.data })) } };
 }

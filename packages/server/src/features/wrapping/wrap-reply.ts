@@ -1,21 +1,21 @@
-import { plainToken } from '@lockstep/auth/token/facts';
-import { drawAccessor, drawToken } from '@lockstep/auth/token/draw-token';
-import { readSalt, tokenId } from '@lockstep/auth/token/token-id';
+import { tokenDefaults } from '@lockstep/auth/token/facts';
+import { generateAccessor, generateToken } from '@lockstep/auth/token/draw-token';
+import { readSalt, deriveTokenId } from '@lockstep/auth/token/token-id';
 import { parseDuration } from '@lockstep/contract/duration';
 import type { Reply } from '@lockstep/contract/engine';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
-import { wrappedPath } from '@lockstep/engine-system/cubbyhole/keys';
+import { wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
 import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import type { FactRecord } from '../../apply/transaction.ts';
-import type { DoorRequest } from '../../request/door.ts';
+import type { ApiRequest } from '../../request/door.ts';
 import type { Host } from '../../request/host.ts';
-import type { Asked } from '../../request/tell.ts';
+import type { RequestContext } from '../../request/tell.ts';
 
 /** Returns the requested response wrapping TTL in seconds, or undefined if wrapping is not requested. */
-export function wrapSecondsOf(request: Pick<DoorRequest, 'wrapTtl'>): number | undefined {
+export function parseWrapTtl(request: Pick<ApiRequest, 'wrapTtl'>): number | undefined {
   if (request.wrapTtl === undefined || request.wrapTtl === '') return undefined;
   const seconds = parseDuration('X-Vault-Wrap-TTL', request.wrapTtl);
   // Only an exact zero turns wrapping off. Rounding a fraction of a second down would return the plaintext.
@@ -29,7 +29,7 @@ export function wrapSecondsOf(request: Pick<DoorRequest, 'wrapTtl'>): number | u
  */
 export async function wrapReply(
   host: Host,
-  of: {
+  options: {
     readonly reply: Reply;
     /** Path of the request whose reply is wrapped. */
     readonly path: string;
@@ -38,13 +38,13 @@ export async function wrapReply(
     readonly deadline: number;
   },
 ): Promise<Reply> {
-  const { reply, path, ttlSeconds, now } = of;
+  const { reply, path, ttlSeconds, now } = options;
   const { random, factVersion } = host;
-  const token = drawToken(random);
-  const id = tokenId(readSalt(host.state(host.mounts.token)), token);
-  const accessor = drawAccessor(random);
+  const token = generateToken(random);
+  const id = deriveTokenId(readSalt(host.state(host.mounts.token)), token);
+  const accessor = generateAccessor(random);
   const issued = tokenFacts.encode({
-    ...plainToken,
+    ...tokenDefaults,
     type: 'tokenIssued',
     id,
     accessor,
@@ -64,13 +64,13 @@ export async function wrapReply(
     depth: 0,
   });
   const value = Buffer.from(JSON.stringify(reply));
-  const kept = cubbyholeFacts.encode({ type: 'valueStored', tokenId: id, path: wrappedPath, value });
+  const stored = cubbyholeFacts.encode({ type: 'valueStored', tokenId: id, path: wrappedResponsePath, value });
   const facts: readonly FactRecord[] = [
     { mount: host.mounts.token, factVersion, fact: issued },
     { mount: host.mounts.token, factVersion, fact: tokenFacts.encode({ type: 'tokenDependentAdded', id }) },
-    { mount: host.mounts.cubbyhole, factVersion, fact: kept },
+    { mount: host.mounts.cubbyhole, factVersion, fact: stored },
   ];
-  await host.recordFacts({ facts, expects: [] }, of.deadline);
+  await host.recordFacts({ facts, expects: [] }, options.deadline);
   const wrapped = { token: token.revealText(), accessor, ttlSeconds, createdMs: now, path };
   return { wrapped: reply.auth === undefined ? wrapped : { ...wrapped, wrappedAccessor: reply.auth.accessor } };
 }
@@ -78,10 +78,10 @@ export async function wrapReply(
 /** Wraps a non-empty reply if the request has a wrapping TTL. */
 export async function wrapIfRequested(
   host: Host,
-  { request, admitted, deadline }: Asked,
+  { request, admitted, deadline }: RequestContext,
   reply: Reply,
 ): Promise<Reply> {
-  const ttlSeconds = wrapSecondsOf(request);
+  const ttlSeconds = parseWrapTtl(request);
   const isEmpty = reply.data === undefined && reply.auth === undefined;
   if (ttlSeconds === undefined || isEmpty || reply.wrapped !== undefined) return reply;
   return await wrapReply(host, { reply, path: request.path, ttlSeconds, now: admitted.call.now, deadline });

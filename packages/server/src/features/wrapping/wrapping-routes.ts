@@ -9,16 +9,16 @@ import {
   type Engine,
   type Reply,
   type Route,
-  routesOf,
-  unchanged,
+  createRouteFactory,
+  expectUnchanged,
 } from '@lockstep/contract/engine';
 import { bodyField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
-import { cubbyholePrefix, wrappedPath } from '@lockstep/engine-system/cubbyhole/keys';
+import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { requestDeadlineMs } from '../../limits.ts';
-import { tokenPresented } from '../../request/gate.ts';
+import { findValidToken } from '../../request/gate.ts';
 import type { Host } from '../../request/host.ts';
-import { noWrappingToken } from '../../request/no-wrapping-token.ts';
+import { invalidWrappingTokenError } from '../../request/no-wrapping-token.ts';
 import { wrapReply } from './wrap-reply.ts';
 
 const token = textField({
@@ -26,7 +26,7 @@ const token = textField({
   default: '',
   max: tokenLengthMax,
 });
-const route = routesOf<TokenFact>();
+const route = createRouteFactory<TokenFact>();
 
 /** Returns the `sys/wrapping` routes. They use the token mount, because unwrapping revokes a token. */
 export function wrappingRoutes(host: Host): Engine {
@@ -67,7 +67,7 @@ export function wrappingRoutes(host: Host): Engine {
           return { ...decision, reply };
         },
       }),
-      ...lookingUp(host),
+      ...lookupRoutes(host),
     ],
     apply: () => {
       throw new Error('tokens are applied by their engine');
@@ -75,7 +75,7 @@ export function wrappingRoutes(host: Host): Engine {
   });
 }
 
-function lookingUp(host: Host): readonly Route<TokenFact>[] {
+function lookupRoutes(host: Host): readonly Route<TokenFact>[] {
   return (['read', 'write'] as const).map((operation) =>
     route({
       operation,
@@ -96,25 +96,25 @@ function lookingUp(host: Host): readonly Route<TokenFact>[] {
   );
 }
 
-interface Wrapped {
+interface WrappedResponse {
   readonly found: Token;
   readonly reply: Reply;
 }
 
-function requireWrapping(host: Host, call: Call, named: string): Wrapped {
-  const presented = named === '' ? call.presentedToken : Secret.fromText(named);
-  const found = presented === undefined ? undefined : tokenPresented(host, presented, call.now);
-  const key = found === undefined ? '' : cubbyholePrefix(found.id) + wrappedPath;
+function requireWrapping(host: Host, call: Call, tokenText: string): WrappedResponse {
+  const presented = tokenText === '' ? call.presentedToken : Secret.fromText(tokenText);
+  const found = presented === undefined ? undefined : findValidToken(host, presented, call.now);
+  const key = found === undefined ? '' : cubbyholePrefix(found.id) + wrappedResponsePath;
   const stored = host.state(host.mounts.cubbyhole).get(key);
-  if (found === undefined || stored === undefined || found.numUses !== 1) throw noWrappingToken();
+  if (found === undefined || stored === undefined || found.numUses !== 1) throw invalidWrappingTokenError();
   return { found, reply: JSON.parse(Buffer.from(stored).toString()) };
 }
 
-function unwrap(host: Host, call: Call, named: string): Decision<TokenFact> {
-  const { found, reply } = requireWrapping(host, call, named);
+function unwrap(host: Host, call: Call, tokenText: string): Decision<TokenFact> {
+  const { found, reply } = requireWrapping(host, call, tokenText);
   return {
     facts: [{ type: 'tokenRevoked', id: found.id, orphansChildren: false }],
-    expects: [unchanged(call.state, tokenKey(found.id))],
+    expects: [expectUnchanged(call.state, tokenKey(found.id))],
     reply,
     isSecret: true,
   };

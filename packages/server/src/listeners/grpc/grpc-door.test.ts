@@ -1,22 +1,22 @@
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2';
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { DoorReply, DoorRequest } from '../../request/door.ts';
+import type { ApiResponse, ApiRequest } from '../../request/door.ts';
 import { grpcSessionMegabytesMax, grpcStreamsMax } from '../limits.ts';
 import { testCertificate } from '../test-certificate.fixture.ts';
-import { type GrpcDoor, openGrpcDoor, serverOptions } from './grpc-door.ts';
-import { loadProtos, serviceOf } from './protos.ts';
+import { type GrpcListener, startGrpcListener, buildGrpcServerOptions } from './grpc-door.ts';
+import { loadProtos, getServiceDefinition } from './protos.ts';
 import { rpcTable } from './rpc-table.ts';
 
 const protos = loadProtos();
-let door: GrpcDoor;
+let listener: GrpcListener;
 let client: Client;
-let last: DoorRequest | undefined;
-let answer: (request: DoorRequest) => DoorReply | Promise<DoorReply>;
+let lastRequest: ApiRequest | undefined;
+let handler: (request: ApiRequest) => ApiResponse | Promise<ApiResponse>;
 let isServing = true;
-const faults: unknown[] = [];
+const errors: unknown[] = [];
 const reply =
-  (data?: object, parts: object = {}): ((request: DoorRequest) => DoorReply) =>
+  (data?: object, parts: object = {}): ((request: ApiRequest) => ApiResponse) =>
   (request) => ({
     kind: 'reply',
     requestId: request.requestId,
@@ -24,7 +24,7 @@ const reply =
   });
 
 beforeAll(async () => {
-  door = await openGrpcDoor({
+  listener = await startGrpcListener({
     host: '127.0.0.1',
     port: 0,
     tls: testCertificate,
@@ -32,18 +32,18 @@ beforeAll(async () => {
     isServing: () => isServing,
     nowMs: Date.now,
     newRequestId: () => '5f2b0c1e-0000-4000-8000-000000000000',
-    onFault: (fault) => faults.push(fault),
+    onFault: (error) => errors.push(error),
     onRefused: async (rejected) => rejected.refusal,
     handle: async (request) => {
-      last = request;
-      return await answer(request);
+      lastRequest = request;
+      return await handler(request);
     },
   });
-  client = new Client(`127.0.0.1:${door.port}`, ChannelCredentials.createSsl(Buffer.from(testCertificate.cert)));
+  client = new Client(`127.0.0.1:${listener.port}`, ChannelCredentials.createSsl(Buffer.from(testCertificate.cert)));
 });
 afterAll(async () => {
   client.close();
-  await door.close();
+  await listener.close();
 });
 
 type Message = { readonly [name: string]: unknown };
@@ -54,8 +54,8 @@ interface Options {
 }
 
 async function call(service: string, method: string, message: Message, options: Options = {}): Promise<Message> {
-  last = undefined;
-  const definition = serviceOf(protos, service)[method];
+  lastRequest = undefined;
+  const definition = getServiceDefinition(protos, service)[method];
   if (definition === undefined) throw new Error(`no ${method}`);
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(options.metadata ?? {})) metadata.add(name, value);
@@ -67,17 +67,17 @@ async function call(service: string, method: string, message: Message, options: 
       message,
       metadata,
       options.deadlineMs === undefined ? {} : { deadline: Date.now() + options.deadlineMs },
-      (fault, got) => (fault === null ? resolve({ ...got }) : reject(fault)),
+      (error, received) => (error === null ? resolve({ ...received }) : reject(error)),
     );
     options.onCall?.(() => sent.cancel());
   });
 }
 
-const refusal = async (...parts: Parameters<typeof call>): Promise<ServiceError> => {
+const callForError = async (...parts: Parameters<typeof call>): Promise<ServiceError> => {
   try {
     await call(...parts);
-  } catch (fault) {
-    return fault as ServiceError;
+  } catch (error) {
+    return error as ServiceError;
   }
   throw new Error('expected the call to fail');
 };
@@ -150,21 +150,24 @@ describe('invalid calls', () => {
       'header idempotency-key is longer than 128 bytes',
     ],
   ])('%s %s %o', async (service, method, message, options, details) => {
-    expect(await refusal(service, method, message, options)).toMatchObject({ code: status.INVALID_ARGUMENT, details });
-    expect(last).toBeUndefined();
+    expect(await callForError(service, method, message, options)).toMatchObject({
+      code: status.INVALID_ARGUMENT,
+      details,
+    });
+    expect(lastRequest).toBeUndefined();
   });
 
   test('rejects an oversized message', async () => {
     const message = { path: 'a', data_json: Buffer.alloc(4000, 0x20) };
-    expect(await refusal(kv, 'Put', message)).toMatchObject({ code: status.RESOURCE_EXHAUSTED });
-    expect(last).toBeUndefined();
+    expect(await callForError(kv, 'Put', message)).toMatchObject({ code: status.RESOURCE_EXHAUSTED });
+    expect(lastRequest).toBeUndefined();
   });
 
   test('rejects duplicate token metadata', async () => {
     const metadata = new Metadata();
     metadata.add('x-vault-token', 'a');
     metadata.add('x-vault-token', 'b');
-    const definition = serviceOf(protos, kv)['Get'];
+    const definition = getServiceDefinition(protos, kv)['Get'];
     if (definition === undefined) throw new Error('no Get');
     const details = await new Promise((resolve) => {
       client.makeUnaryRequest(
@@ -173,7 +176,7 @@ describe('invalid calls', () => {
         definition.responseDeserialize,
         { path: 'a' },
         metadata,
-        (fault) => resolve(fault?.details),
+        (error) => resolve(error?.details),
       );
     });
     expect(details).toBe('malformed token');
@@ -187,11 +190,11 @@ describe('invalid calls', () => {
         (b: Buffer) => b,
         (b: Buffer) => b,
         bytes,
-        (fault) => resolve(fault?.code),
+        (error) => resolve(error?.code),
       );
     });
     expect(code).not.toBe(status.OK);
-    answer = reply({ keys: ['a'] });
+    handler = reply({ keys: ['a'] });
     expect(await call(kv, 'List', {})).toEqual({ keys: ['a'] });
   });
 });
@@ -255,39 +258,41 @@ describe('routing', () => {
     ],
     [sys, 'Call', { operation: 'OPERATION_LIST', path: 'x' }, { operation: 'list', path: 'x', data: {} }],
   ])('%s %s %o', async (service, method, message, expected) => {
-    answer = reply({}, { warnings: [] });
+    handler = reply({}, { warnings: [] });
     await call(service, method, message);
-    expect(last).toMatchObject(expected);
-    expect(Object.keys(last?.data ?? {}).toSorted()).toEqual(
+    expect(lastRequest).toMatchObject(expected);
+    expect(Object.keys(lastRequest?.data ?? {}).toSorted()).toEqual(
       Object.keys((expected as { data: object }).data).toSorted(),
     );
   });
 
   test('passes metadata, address and deadline to the handler', async () => {
-    answer = reply({ keys: ['a'] });
+    handler = reply({ keys: ['a'] });
     const metadata = { authorization: 'Bearer hvs.x', 'idempotency-key': 'k', 'x-vault-namespace': 'root' };
     await call(kv, 'List', {}, { metadata, deadlineMs: 5000 });
-    expect(last).toMatchObject({
+    expect(lastRequest).toMatchObject({
       transport: 'grpc',
       remoteAddress: '127.0.0.1',
       idempotencyKey: 'k',
       namespace: 'root',
       requestId: '5f2b0c1e-0000-4000-8000-000000000000',
     });
-    expect(last?.token?.revealText()).toBe('hvs.x');
-    expect(last?.deadlineMs).toBeGreaterThan(3000);
-    expect(last?.deadlineMs).toBeLessThanOrEqual(5000);
+    expect(lastRequest?.token?.revealText()).toBe('hvs.x');
+    expect(lastRequest?.deadlineMs).toBeGreaterThan(3000);
+    expect(lastRequest?.deadlineMs).toBeLessThanOrEqual(5000);
     await call(kv, 'List', {}, { metadata: { 'x-vault-token': 'hvs.y' } });
-    expect(last?.token?.revealText()).toBe('hvs.y');
-    expect(last?.deadlineMs).toBeUndefined();
+    expect(lastRequest?.token?.revealText()).toBe('hvs.y');
+    expect(lastRequest?.deadlineMs).toBeUndefined();
   });
 
   /** The generic and streaming methods, which are not in the RPC table. */
-  const beside = ['Call', 'SaveSnapshot', 'RestoreSnapshot', 'Subscribe'];
+  const unmappedMethods = ['Call', 'SaveSnapshot', 'RestoreSnapshot', 'Subscribe'];
 
   test('the RPC table lists exactly the typed methods of each service', () => {
     for (const [service, rpcs] of Object.entries(rpcTable)) {
-      const methods = Object.keys(serviceOf(protos, service)).filter((method) => !beside.includes(method));
+      const methods = Object.keys(getServiceDefinition(protos, service)).filter(
+        (method) => !unmappedMethods.includes(method),
+      );
       expect(Object.keys(rpcs).toSorted()).toEqual(methods.toSorted());
     }
   });
@@ -295,7 +300,7 @@ describe('routing', () => {
 
 describe('replies', () => {
   test('maps data fields by name and omits unknown fields and nulls', async () => {
-    answer = reply(
+    handler = reply(
       { certificate: 'C', ca_chain: ['A'], expiration: 4102444800, serial_number: '0a', other: 1, issuing_ca: null },
       { warnings: ['w'] },
     );
@@ -309,12 +314,12 @@ describe('replies', () => {
   });
 
   test('encodes JSON, nested messages and maps', async () => {
-    answer = reply({ data: { a: [1] }, metadata: { version: 3, created_time: 't', custom_metadata: null } });
+    handler = reply({ data: { a: [1] }, metadata: { version: 3, created_time: 't', custom_metadata: null } });
     expect(await call(kv, 'Get', { path: 'a' })).toEqual({
       data_json: Buffer.from('{"a":[1]}'),
       metadata: { version: 3, created_time: 't' },
     });
-    answer = reply({
+    handler = reply({
       current_version: 2,
       versions: { 1: { destroyed: true }, 2: { created_time: 't' } },
       custom_metadata: { k: 'v' },
@@ -338,7 +343,7 @@ describe('replies', () => {
       tokenType: 'service',
       numUses: 0,
     };
-    answer = reply(undefined, { auth });
+    handler = reply(undefined, { auth });
     expect(await call(token, 'Create', {})).toEqual({
       auth: {
         client_token: 't',
@@ -354,27 +359,27 @@ describe('replies', () => {
         entity_id: '',
       },
     });
-    answer = reply({ accessor: 'a', ttl: 7, meta: null, expire_time: null, policies: ['root'] });
+    handler = reply({ accessor: 'a', ttl: 7, meta: null, expire_time: null, policies: ['root'] });
     expect(await call(token, 'LookupSelf', {})).toEqual({ token: { accessor: 'a', ttl: 7, policies: ['root'] } });
   });
 
   test('encodes raw, flat and empty responses', async () => {
-    answer = reply(undefined, { raw: { contentType: 'application/x-pem-file', body: Buffer.from('PEM') } });
+    handler = reply(undefined, { raw: { contentType: 'application/x-pem-file', body: Buffer.from('PEM') } });
     expect(await call(pki, 'GetCrl', {})).toEqual({ raw: Buffer.from('PEM'), content_type: 'application/x-pem-file' });
-    answer = () => ({ kind: 'flat', status: 503, body: { sealed: true, initialized: true, version: '1.21.4' } });
+    handler = () => ({ kind: 'flat', status: 503, body: { sealed: true, initialized: true, version: '1.21.4' } });
     expect(await call(sys, 'Health', {})).toEqual({ sealed: true, initialized: true, version: '1.21.4' });
-    answer = reply();
+    handler = reply();
     expect(await call(sys, 'Seal', {})).toEqual({});
   });
 
   test('a generic call returns the full envelope', async () => {
-    answer = reply({ a: 1 }, { warnings: ['w'] });
+    handler = reply({ a: 1 }, { warnings: ['w'] });
     expect(await call(sys, 'Call', { operation: 'OPERATION_READ', path: 'x' })).toMatchObject({
       request_id: '5f2b0c1e-0000-4000-8000-000000000000',
       data_json: Buffer.from('{"a":1}'),
       warnings: ['w'],
     });
-    answer = () => ({ kind: 'flat', status: 429, body: { standby: true } });
+    handler = () => ({ kind: 'flat', status: 429, body: { standby: true } });
     expect(await call(sys, 'Call', { operation: 'OPERATION_READ', path: 'sys/health' })).toMatchObject({
       status: 429,
       data_json: Buffer.from('{"standby":true}'),
@@ -383,41 +388,45 @@ describe('replies', () => {
 
   test('a generic call returns the wrap info', async () => {
     const wrapped = { token: 'hvs.w', accessor: 'a', ttlSeconds: 5, createdMs: 0, path: 'x' };
-    answer = reply(undefined, { wrapped });
+    handler = reply(undefined, { wrapped });
     const message = { operation: 'OPERATION_READ', path: 'x' };
-    const got = await call(sys, 'Call', message, { metadata: { 'x-vault-wrap-ttl': '5s' } });
-    expect(last?.wrapTtl).toBe('5s');
-    expect(JSON.parse(String(got['wrap_info_json']))).toMatchObject({ token: 'hvs.w', ttl: 5, creation_path: 'x' });
+    const received = await call(sys, 'Call', message, { metadata: { 'x-vault-wrap-ttl': '5s' } });
+    expect(lastRequest?.wrapTtl).toBe('5s');
+    expect(JSON.parse(String(received['wrap_info_json']))).toMatchObject({
+      token: 'hvs.w',
+      ttl: 5,
+      creation_path: 'x',
+    });
   });
 
   test('returns lease fields with the data', async () => {
-    answer = reply({ username: 'v-a' }, { lease: { id: 'database/creds/a/1', ttlSeconds: 5, isRenewable: true } });
+    handler = reply({ username: 'v-a' }, { lease: { id: 'database/creds/a/1', ttlSeconds: 5, isRenewable: true } });
     expect(await call('lockstep.database.v1.DatabaseService', 'GetCredentials', { role: 'a' })).toEqual({
       username: 'v-a',
       lease_id: 'database/creds/a/1',
       lease_duration: 5,
       renewable: true,
     });
-    expect(last).toMatchObject({ operation: 'read', path: 'database/creds/a' });
+    expect(lastRequest).toMatchObject({ operation: 'read', path: 'database/creds/a' });
   });
 
   test('returns NOT_FOUND for an empty read or list', async () => {
-    answer = reply();
-    expect(await refusal(kv, 'Get', { path: 'a' })).toMatchObject({ code: status.NOT_FOUND });
-    answer = reply({ keys: [] });
-    expect(await refusal(kv, 'List', {})).toMatchObject({ code: status.NOT_FOUND });
+    handler = reply();
+    expect(await callForError(kv, 'Get', { path: 'a' })).toMatchObject({ code: status.NOT_FOUND });
+    handler = reply({ keys: [] });
+    expect(await callForError(kv, 'List', {})).toMatchObject({ code: status.NOT_FOUND });
   });
 
   test('logs an unexpected error and returns only "internal error"', async () => {
-    const fault = new Error('secret detail');
-    answer = () => Promise.reject(fault);
-    expect(await refusal(kv, 'List', {})).toMatchObject({ code: status.INTERNAL, details: 'internal error' });
-    expect(faults).toEqual([fault]);
+    const error = new Error('secret detail');
+    handler = () => Promise.reject(error);
+    expect(await callForError(kv, 'List', {})).toMatchObject({ code: status.INTERNAL, details: 'internal error' });
+    expect(errors).toEqual([error]);
   });
 });
 
 describe('deadlines', () => {
-  const untilAborted = (request: DoorRequest): Promise<DoorReply> =>
+  const waitForAbort = (request: ApiRequest): Promise<ApiResponse> =>
     new Promise((resolve) => {
       request.signal.addEventListener('abort', () =>
         resolve({ kind: 'error', code: 'deadline-exceeded', messages: ['late'] }),
@@ -425,43 +434,43 @@ describe('deadlines', () => {
     });
 
   test('a call whose deadline passes is aborted', async () => {
-    answer = untilAborted;
-    expect(await refusal(kv, 'List', {}, { deadlineMs: 200 })).toMatchObject({ code: status.DEADLINE_EXCEEDED });
-    await expect.poll(() => last?.signal.aborted).toBe(true);
+    handler = waitForAbort;
+    expect(await callForError(kv, 'List', {}, { deadlineMs: 200 })).toMatchObject({ code: status.DEADLINE_EXCEEDED });
+    await expect.poll(() => lastRequest?.signal.aborted).toBe(true);
   });
 
   test('a call that its caller cancels is aborted', async () => {
     let cancel: () => void = () => {};
-    answer = (request) => {
+    handler = (request) => {
       cancel();
-      return untilAborted(request);
+      return waitForAbort(request);
     };
-    const refused = await refusal(kv, 'List', {}, { onCall: (stop) => (cancel = stop) });
+    const refused = await callForError(kv, 'List', {}, { onCall: (stop) => (cancel = stop) });
     expect(refused.code).toBe(status.CANCELLED);
-    await expect.poll(() => last?.signal.aborted).toBe(true);
+    await expect.poll(() => lastRequest?.signal.aborted).toBe(true);
   });
 
   test('returns no client certificate after a disconnect, without throwing', async () => {
-    answer = untilAborted;
-    const session = connectHttp2(`https://127.0.0.1:${door.port}`, { ca: testCertificate.cert });
+    handler = waitForAbort;
+    const session = connectHttp2(`https://127.0.0.1:${listener.port}`, { ca: testCertificate.cert });
     session.on('error', () => undefined);
-    last = undefined;
-    const shown = (): unknown => last?.clientCertificate?.();
-    const list = serviceOf(protos, kv)['List'];
+    lastRequest = undefined;
+    const getCertificate = (): unknown => lastRequest?.clientCertificate?.();
+    const list = getServiceDefinition(protos, kv)['List'];
     const headers = { ':method': 'POST', ':path': list?.path, 'content-type': 'application/grpc', te: 'trailers' };
     const stream = session.request(headers);
     stream.on('error', () => undefined);
     stream.end(Buffer.alloc(5));
-    await expect.poll(() => last !== undefined).toBe(true);
-    expect(shown()).toBeUndefined();
+    await expect.poll(() => lastRequest !== undefined).toBe(true);
+    expect(getCertificate()).toBeUndefined();
     session.destroy();
-    await expect.poll(() => last?.signal.aborted).toBe(true);
-    expect(shown()).toBeUndefined();
+    await expect.poll(() => lastRequest?.signal.aborted).toBe(true);
+    expect(getCertificate()).toBeUndefined();
   });
 
   test('does not start a call whose deadline has passed', async () => {
     let wasStarted = false;
-    const late = await openGrpcDoor({
+    const late = await startGrpcListener({
       host: '127.0.0.1',
       port: 0,
       nowMs: () => Date.now() + 60_000,
@@ -474,7 +483,7 @@ describe('deadlines', () => {
       },
     });
     const other = new Client(`127.0.0.1:${late.port}`, ChannelCredentials.createInsecure());
-    const list = serviceOf(protos, kv)['List'];
+    const list = getServiceDefinition(protos, kv)['List'];
     if (list === undefined) throw new Error('no List');
     const code = await new Promise((resolve) => {
       other.makeUnaryRequest(
@@ -484,7 +493,7 @@ describe('deadlines', () => {
         {},
         new Metadata(),
         { deadline: Date.now() + 10_000 },
-        (fault) => resolve(fault?.code),
+        (error) => resolve(error?.code),
       );
     });
     other.close();
@@ -502,16 +511,16 @@ describe('health', () => {
     isServing = false;
     expect(await call(health, 'Check', {})).toEqual({ status: 'NOT_SERVING' });
     isServing = true;
-    expect(await refusal(health, 'Check', { service: 'x' })).toMatchObject({ code: status.NOT_FOUND });
+    expect(await callForError(health, 'Check', { service: 'x' })).toMatchObject({ code: status.NOT_FOUND });
   });
 
   test('Watch streams the current status and each change', async () => {
-    const watch = serviceOf(protos, health)['Watch'];
+    const watch = getServiceDefinition(protos, health)['Watch'];
     if (watch === undefined) throw new Error('no Watch');
     const seen: unknown[] = [];
     const stream = client.makeServerStreamRequest(watch.path, watch.requestSerialize, watch.responseDeserialize, {});
     stream.on('error', () => {});
-    stream.on('data', (got: Message) => seen.push(got['status']));
+    stream.on('data', (received: Message) => seen.push(received['status']));
     await expect.poll(() => seen).toEqual(['SERVING']);
     isServing = false;
     await expect.poll(() => seen, { timeout: 3000 }).toEqual(['SERVING', 'NOT_SERVING']);
@@ -522,35 +531,37 @@ describe('health', () => {
 
 describe('connection limits', () => {
   test('limits streams and session memory', async () => {
-    expect(serverOptions(1)).toMatchObject({
+    expect(buildGrpcServerOptions(1)).toMatchObject({
       'grpc-node.max_session_memory': grpcSessionMegabytesMax,
       'grpc.max_concurrent_streams': grpcStreamsMax,
       'grpc.max_receive_message_length': 1,
     });
-    const session: ClientHttp2Session = connectHttp2(`https://127.0.0.1:${door.port}`, { ca: testCertificate.cert });
+    const session: ClientHttp2Session = connectHttp2(`https://127.0.0.1:${listener.port}`, {
+      ca: testCertificate.cert,
+    });
     const settings = await new Promise((resolve) => session.once('remoteSettings', resolve));
     session.destroy();
     expect(settings).toMatchObject({ maxConcurrentStreams: grpcStreamsMax });
   });
 
   test('rejects TLS below 1.3 and plaintext HTTP/2', async () => {
-    const failed = (url: string, options: object): Promise<string> =>
+    const tryConnect = (url: string, options: object): Promise<string> =>
       new Promise((resolve) => {
         const session = connectHttp2(url, options);
         session.once('remoteSettings', () => resolve('connected'));
-        session.once('error', (fault) => resolve(`${fault}`));
+        session.once('error', (error) => resolve(`${error}`));
         session.once('close', () => resolve('closed'));
       });
     expect(
-      await failed(`https://127.0.0.1:${door.port}`, { ca: testCertificate.cert, maxVersion: 'TLSv1.2' }),
+      await tryConnect(`https://127.0.0.1:${listener.port}`, { ca: testCertificate.cert, maxVersion: 'TLSv1.2' }),
     ).not.toBe('connected');
-    expect(await failed(`http://127.0.0.1:${door.port}`, {})).not.toBe('connected');
-    answer = reply({ keys: ['a'] });
+    expect(await tryConnect(`http://127.0.0.1:${listener.port}`, {})).not.toBe('connected');
+    handler = reply({ keys: ['a'] });
     expect(await call(kv, 'List', {})).toEqual({ keys: ['a'] });
   });
 
   test('completes hundreds of concurrent calls on one connection', async () => {
-    answer = reply({ keys: ['a'] });
+    handler = reply({ keys: ['a'] });
     const all = await Promise.all(Array.from({ length: grpcStreamsMax * 3 }, () => call(kv, 'List', {})));
     expect(all).toHaveLength(grpcStreamsMax * 3);
   });

@@ -14,8 +14,8 @@ import {
 } from '@grpc/grpc-js';
 import type { ServiceDefinition } from '@grpc/proto-loader';
 import { LockstepError } from '@lockstep/contract/errors';
-import { contained } from '@lockstep/core/peers/contained';
-import type { Handle, OnRefused } from '../../request/door.ts';
+import { withErrorHandler } from '@lockstep/core/peers/contained';
+import type { RequestHandler, RejectionHandler } from '../../request/door.ts';
 import {
   bodyBytesMax,
   closeGraceMs,
@@ -25,24 +25,31 @@ import {
   grpcKeepaliveTimeoutMs,
   grpcSessionMegabytesMax,
   grpcStreamsMax,
-  strangerConnectionsMax,
+  unauthenticatedConnectionsMax,
 } from '../limits.ts';
-import { type ErrorReply, errorReplyOf, isNothing } from '../../request/reply-shape.ts';
-import { type Callers, noCallers, Visitors } from '../visitors.ts';
-import { grpcError } from './grpc-error.ts';
+import { type ErrorReply, toErrorReply, isEmptyReadResult } from '../../request/reply-shape.ts';
+import { type TokenChecker, rejectAllTokens, ConnectionTracker } from '../visitors.ts';
+import { toGrpcError } from './grpc-error.ts';
 import { serveEvents } from './grpc-events.ts';
-import { type GrpcListener, openGrpcListener } from './grpc-listener.ts';
-import { callResponse, typedResponse } from './grpc-reply.ts';
-import { callContext, callTarget, type Message, readableCall, type Target, typedTarget } from './grpc-request.ts';
+import { type GrpcAcceptor, startGrpcAcceptor } from './grpc-listener.ts';
+import { toGenericCallResponse, createTypedResponseMapper } from './grpc-reply.ts';
+import {
+  parseCallContext,
+  parseGenericCall,
+  type GrpcMessage,
+  describeRejectedCall,
+  type RouteRequest,
+  createTypedRequestParser,
+} from './grpc-request.ts';
 import { serveDownload, serveUpload } from './grpc-streams.ts';
 import { HealthService } from './health.ts';
-import { messageBounds } from './message-bounds.ts';
-import { pathTemplate } from './path-template.ts';
-import { jsonFieldsOf, loadProtos, serviceOf } from './protos.ts';
+import { createMessageLimitInterceptor } from './message-bounds.ts';
+import { compilePathTemplate } from './path-template.ts';
+import { listJsonFields, loadProtos, getServiceDefinition } from './protos.ts';
 import { rpcTable } from './rpc-table.ts';
-import { strictService, Undecodable } from './strict-message.ts';
+import { withStrictDecoding, UndecodableMessage } from './strict-message.ts';
 
-export interface GrpcDoorOptions {
+export interface GrpcListenerOptions {
   readonly host: string;
   /** Port to listen on. 0 selects a free port. */
   readonly port: number;
@@ -51,24 +58,24 @@ export interface GrpcDoorOptions {
    * loopback.
    */
   readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
-  readonly handle: Handle;
-  readonly onRefused: OnRefused;
+  readonly handle: RequestHandler;
+  readonly onRefused: RejectionHandler;
   /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
-  readonly callers?: Callers;
+  readonly callers?: TokenChecker;
   /** Returns the status that the health service reports. */
   readonly isServing: () => boolean;
   readonly bodyBytesMax?: number;
-  readonly strangersMax?: number;
+  readonly unauthenticatedMax?: number;
   readonly closeGraceMs?: number;
   readonly handshakeTimeoutMs?: number;
   readonly newRequestId?: () => string;
   /** Returns the wall-clock time in milliseconds, which grpc-js uses for deadlines. */
   readonly nowMs: () => number;
   /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */
-  readonly onFault: (fault: unknown, requestId: string) => void;
+  readonly onFault: (error: unknown, requestId: string) => void;
 }
 
-export interface GrpcDoor {
+export interface GrpcListener {
   readonly port: number;
   /**
    * Stops accepting connections, waits up to `closeGraceMs` for calls in flight, then closes the remaining connections.
@@ -77,17 +84,17 @@ export interface GrpcDoor {
 }
 
 /** Starts the gRPC listener and resolves once it accepts connections. */
-export async function openGrpcDoor(options: GrpcDoorOptions): Promise<GrpcDoor> {
+export async function startGrpcListener(options: GrpcListenerOptions): Promise<GrpcListener> {
   // grpc-js logs headers that it cannot parse, which may include a token.
   setLogVerbosity(logVerbosity.NONE);
-  const strangersMax = options.strangersMax ?? strangerConnectionsMax;
-  const visitors = new Visitors(options.callers ?? noCallers, { connectionsMax, strangersMax });
+  const unauthenticatedMax = options.unauthenticatedMax ?? unauthenticatedConnectionsMax;
+  const connections = new ConnectionTracker(options.callers ?? rejectAllTokens, { connectionsMax, unauthenticatedMax });
   const server = new Server({
-    ...serverOptions(options.bodyBytesMax ?? bodyBytesMax),
-    interceptors: [messageBounds(visitors)],
+    ...buildGrpcServerOptions(options.bodyBytesMax ?? bodyBytesMax),
+    interceptors: [createMessageLimitInterceptor(connections)],
   });
   const closing = new AbortController();
-  const door: OpenDoor = {
+  const listener: ListenerContext = {
     closing: closing.signal,
     handle: options.handle,
     onRefused: options.onRefused,
@@ -97,24 +104,24 @@ export async function openGrpcDoor(options: GrpcDoorOptions): Promise<GrpcDoor> 
   };
   const protos = loadProtos();
   for (const name of Object.keys(rpcTable)) {
-    const service = serviceOf(protos, name);
-    server.addService(strictService(service), implementationOf(door, name, service));
+    const service = getServiceDefinition(protos, name);
+    server.addService(withStrictDecoding(service), createServiceImplementation(listener, name, service));
   }
   const health = new HealthService(options.isServing, Object.keys(rpcTable));
-  server.addService(serviceOf(protos, 'grpc.health.v1.Health'), health.implementation);
-  const listener = await openGrpcListener(server, visitors, options);
+  server.addService(getServiceDefinition(protos, 'grpc.health.v1.Health'), health.implementation);
+  const acceptor = await startGrpcAcceptor(server, connections, options);
   return {
-    port: listener.port,
+    port: acceptor.port,
     close: async () => {
       health.close();
       closing.abort();
-      await shutDown(server, listener, visitors, options.closeGraceMs ?? closeGraceMs);
+      await shutDown(server, acceptor, connections, options.closeGraceMs ?? closeGraceMs);
     },
   };
 }
 
 /** Returns the server's limits. By default grpc-js limits neither streams nor session memory (CVE-2024-37168). */
-export function serverOptions(messageBytesMax: number): ServerOptions {
+export function buildGrpcServerOptions(messageBytesMax: number): ServerOptions {
   return {
     'grpc.max_receive_message_length': messageBytesMax,
     'grpc.max_concurrent_streams': grpcStreamsMax,
@@ -126,45 +133,54 @@ export function serverOptions(messageBytesMax: number): ServerOptions {
   };
 }
 
-interface OpenDoor {
+interface ListenerContext {
   /** Ends the event streams, which would otherwise delay a shutdown. */
   readonly closing: AbortSignal;
-  readonly handle: Handle;
-  readonly onRefused: OnRefused;
+  readonly handle: RequestHandler;
+  readonly onRefused: RejectionHandler;
   readonly newRequestId: () => string;
   readonly nowMs: () => number;
-  readonly onFault: (fault: unknown, requestId: string) => void;
+  readonly onFault: (error: unknown, requestId: string) => void;
 }
 
-type Answered = Parameters<typeof callResponse>[0];
+type SuccessResponse = Parameters<typeof toGenericCallResponse>[0];
 interface Method {
   readonly isTyped: boolean;
-  readonly target: (message: Message) => Target;
-  readonly response: (result: Answered, requestId: string) => Message;
+  readonly target: (message: GrpcMessage) => RouteRequest;
+  readonly response: (result: SuccessResponse, requestId: string) => GrpcMessage;
 }
 
-function implementationOf(door: OpenDoor, name: string, service: ServiceDefinition): UntypedServiceImplementation {
+function createServiceImplementation(
+  listener: ListenerContext,
+  name: string,
+  service: ServiceDefinition,
+): UntypedServiceImplementation {
   const implementation: UntypedServiceImplementation = {};
   for (const [method, definition] of Object.entries(service)) {
     const rpc = rpcTable[name]?.[method];
     if (definition.requestStream || definition.responseStream) {
-      implementation[method] = streamingCall(door, `${name}.${method}`);
+      implementation[method] = createStreamingHandler(listener, `${name}.${method}`);
       continue;
     }
     if (rpc === undefined && method !== 'Call') throw new Error(`the RPC table has no ${name}.${method}`);
     const served: Method =
       rpc === undefined
-        ? { isTyped: false, target: callTarget, response: callResponse }
+        ? { isTyped: false, target: parseGenericCall, response: toGenericCallResponse }
         : {
             isTyped: true,
-            target: typedTarget(rpc.operation, pathTemplate(rpc.path), jsonFieldsOf(definition.requestType.type)),
-            response: typedResponse(rpc.dataField, jsonFieldsOf(definition.responseType.type)),
+            target: createTypedRequestParser(
+              rpc.operation,
+              compilePathTemplate(rpc.path),
+              listJsonFields(definition.requestType.type),
+            ),
+            response: createTypedResponseMapper(rpc.dataField, listJsonFields(definition.responseType.type)),
           };
-    implementation[method] = contained(
-      (call: ServerUnaryCall<Message, Message>, answer: sendUnaryData<Message>) => serve(door, served, call, answer),
-      (fault, _call, answer) => {
-        door.onFault(fault, '');
-        answer(lastWords);
+    implementation[method] = withErrorHandler(
+      (call: ServerUnaryCall<GrpcMessage, GrpcMessage>, callback: sendUnaryData<GrpcMessage>) =>
+        serve(listener, served, call, callback),
+      (error, _call, callback) => {
+        listener.onFault(error, '');
+        callback(fallbackStatus);
       },
     );
   }
@@ -172,31 +188,34 @@ function implementationOf(door: OpenDoor, name: string, service: ServiceDefiniti
 }
 
 /** Status sent if building the error response itself fails. */
-const lastWords = { code: status.INTERNAL, details: 'internal error' };
+const fallbackStatus = { code: status.INTERNAL, details: 'internal error' };
 
-function streamingCall(door: OpenDoor, name: string): UntypedServiceImplementation[string] {
+function createStreamingHandler(listener: ListenerContext, name: string): UntypedServiceImplementation[string] {
   const path = 'sys/storage/raft/snapshot';
-  const onFault = (fault: unknown, call: ServerWritableStream<Message, Message>): void => {
-    door.onFault(fault, '');
-    call.emit('error', lastWords);
+  const onFault = (error: unknown, call: ServerWritableStream<GrpcMessage, GrpcMessage>): void => {
+    listener.onFault(error, '');
+    call.emit('error', fallbackStatus);
   };
   switch (name) {
     case 'lockstep.sys.v1.EventService.Subscribe':
-      return contained(
-        (call: ServerWritableStream<Message, Message>) => serveEvents(door, call, door.closing),
+      return withErrorHandler(
+        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveEvents(listener, call, listener.closing),
         onFault,
       );
     case 'lockstep.sys.v1.SysService.SaveSnapshot':
-      return contained((call: ServerWritableStream<Message, Message>) => serveDownload(door, call, path), onFault);
+      return withErrorHandler(
+        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveDownload(listener, call, path),
+        onFault,
+      );
     case 'lockstep.sys.v1.SysService.RestoreSnapshot':
-      return contained(
-        (call: ServerReadableStream<Message, Message>, answer: sendUnaryData<Message>) => {
-          const pathOf = (first: Message): string => (first['force'] === true ? `${path}-force` : path);
-          return serveUpload(door, { call, answer, path: pathOf });
+      return withErrorHandler(
+        (call: ServerReadableStream<GrpcMessage, GrpcMessage>, callback: sendUnaryData<GrpcMessage>) => {
+          const getPath = (first: GrpcMessage): string => (first['force'] === true ? `${path}-force` : path);
+          return serveUpload(listener, { call, callback, path: getPath });
         },
-        (fault, _call, answer) => {
-          door.onFault(fault, '');
-          answer(lastWords);
+        (error, _call, callback) => {
+          listener.onFault(error, '');
+          callback(fallbackStatus);
         },
       );
     default:
@@ -206,32 +225,32 @@ function streamingCall(door: OpenDoor, name: string): UntypedServiceImplementati
 
 /** Serves a unary call. Rejects only if no response can be sent. */
 async function serve(
-  door: OpenDoor,
+  listener: ListenerContext,
   method: Method,
-  call: ServerUnaryCall<Message, Message>,
-  answer: sendUnaryData<Message>,
+  call: ServerUnaryCall<GrpcMessage, GrpcMessage>,
+  callback: sendUnaryData<GrpcMessage>,
 ): Promise<void> {
-  const requestId = door.newRequestId();
-  const gone = new AbortController();
-  let target: Target | undefined;
-  let isAnswered = false;
+  const requestId = listener.newRequestId();
+  const abortController = new AbortController();
+  let target: RouteRequest | undefined;
+  let hasResponded = false;
   // This event also fires when the deadline passes, and when the stream of a completed call closes.
   call.once('cancelled', () => {
-    if (!isAnswered) gone.abort();
+    if (!hasResponded) abortController.abort();
   });
   try {
-    const context = callContext(call, door.nowMs());
-    if (call.request instanceof Undecodable) throw call.request.refusal;
+    const context = parseCallContext(call, listener.nowMs());
+    if (call.request instanceof UndecodableMessage) throw call.request.error;
     // Typed responses have no wrap info field, so the wrapping token would be lost.
     if (method.isTyped && context.wrapTtl !== undefined)
       throw new LockstepError('invalid-input', 'only SysService.Call supports response wrapping (x-vault-wrap-ttl)');
     target = method.target(call.request);
-    const reply = await door.handle({ ...context, ...target, requestId, signal: gone.signal });
-    isAnswered = true;
-    if (reply.kind === 'error') refuse(reply);
+    const reply = await listener.handle({ ...context, ...target, requestId, signal: abortController.signal });
+    hasResponded = true;
+    if (reply.kind === 'error') sendError(reply);
     else if (reply.kind === 'stream') {
       await reply.close();
-      refuse({
+      sendError({
         kind: 'error',
         code: 'unsupported-operation',
         messages: ['the response is too large for one message: use SaveSnapshot to stream it'],
@@ -239,25 +258,30 @@ async function serve(
     } else if (reply.kind === 'events') {
       // Unreachable: the handler rejects a subscription unless `takesEvents` is set.
       throw new Error('the handler returned an event stream for a unary call');
-    } else if (reply.kind === 'reply' && isNothing(target.operation, reply.reply))
-      refuse({ kind: 'error', code: 'not-found', messages: [] });
-    else answer(null, method.response(reply, requestId));
-  } catch (fault) {
-    const refusal = errorReplyOf(fault);
-    if (refusal.code === 'internal') door.onFault(fault, requestId);
-    refuse(await door.onRefused({ ...readableCall(call, target), requestId, refusal }));
+    } else if (reply.kind === 'reply' && isEmptyReadResult(target.operation, reply.reply))
+      sendError({ kind: 'error', code: 'not-found', messages: [] });
+    else callback(null, method.response(reply, requestId));
+  } catch (error) {
+    const rejection = toErrorReply(error);
+    if (rejection.code === 'internal') listener.onFault(error, requestId);
+    sendError(await listener.onRefused({ ...describeRejectedCall(call, target), requestId, refusal: rejection }));
   }
 
-  function refuse(reply: ErrorReply): void {
-    answer(grpcError(reply, requestId));
+  function sendError(reply: ErrorReply): void {
+    callback(toGrpcError(reply, requestId));
   }
 }
 
-async function shutDown(server: Server, listener: GrpcListener, visitors: Visitors, graceMs: number): Promise<void> {
-  const cut = setTimeout(() => {
+async function shutDown(
+  server: Server,
+  acceptor: GrpcAcceptor,
+  connections: ConnectionTracker,
+  graceMs: number,
+): Promise<void> {
+  const forceTimer = setTimeout(() => {
     server.forceShutdown();
-    visitors.dismissAll();
+    connections.closeAll();
   }, graceMs);
-  await Promise.all([listener.close(), new Promise((resolve) => server.tryShutdown(resolve))]);
-  clearTimeout(cut);
+  await Promise.all([acceptor.close(), new Promise((resolve) => server.tryShutdown(resolve))]);
+  clearTimeout(forceTimer);
 }

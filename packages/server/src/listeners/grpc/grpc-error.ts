@@ -15,45 +15,48 @@ const fieldViolation = message({ field: text(1), description: text(2) });
 const badRequest = message({ field_violations: repeatedEmbed(1, fieldViolation) });
 
 /** Converts an error code to the UPPER_SNAKE_CASE reason that google.rpc.ErrorInfo requires. */
-export const reasonOf = (code: ErrorCode): string => code.toUpperCase().replaceAll('-', '_');
+export const toErrorInfoReason = (code: ErrorCode): string => code.toUpperCase().replaceAll('-', '_');
 
 /** Converts an error response to a gRPC status, with google.rpc error details in the trailers. */
-export function grpcError(answer: ErrorReply, requestId: string): Pick<StatusObject, 'code' | 'details' | 'metadata'> {
-  const code = status[errorTable[answer.code].grpc];
-  const details = cut(answer.messages.join('; ').toWellFormed() || answer.code);
+export function toGrpcError(
+  response: ErrorReply,
+  requestId: string,
+): Pick<StatusObject, 'code' | 'details' | 'metadata'> {
+  const code = status[errorTable[response.code].grpc];
+  const details = truncate(response.messages.join('; ').toWellFormed() || response.code);
   const metadata = new Metadata();
-  metadata.set('grpc-status-details-bin', statusDetails(answer, { code, details, requestId }));
+  metadata.set('grpc-status-details-bin', encodeStatusDetails(response, { code, details, requestId }));
   return { code, details, metadata };
 }
 
-function statusDetails(
-  answer: ErrorReply,
+function encodeStatusDetails(
+  response: ErrorReply,
   { code, details, requestId }: { readonly code: number; readonly details: string; readonly requestId: string },
 ): Buffer {
   const info = errorInfo.encode({
-    reason: reasonOf(answer.code),
+    reason: toErrorInfoReason(response.code),
     domain: 'lockstep',
     metadata: [{ key: 'request_id', value: requestId }],
   });
-  const list = [packed('ErrorInfo', info)];
-  const after = answer.retryAfterSeconds;
+  const list = [packAny('ErrorInfo', info)];
+  const after = response.retryAfterSeconds;
   if (after !== undefined) {
     const seconds = Math.floor(after);
     const delay = { seconds, nanos: Math.round((after - seconds) * 1e9) };
-    list.push(packed('RetryInfo', retryInfo.encode({ retry_delay: delay })));
+    list.push(packAny('RetryInfo', retryInfo.encode({ retry_delay: delay })));
   }
-  if (answer.field !== undefined) {
-    const violation = { field: answer.field, description: details };
-    list.push(packed('BadRequest', badRequest.encode({ field_violations: [violation] })));
+  if (response.field !== undefined) {
+    const violation = { field: response.field, description: details };
+    list.push(packAny('BadRequest', badRequest.encode({ field_violations: [violation] })));
   }
   return rpcStatus.encode({ code, message: details, details: list });
 }
 
-function packed(type: string, value: Buffer): { readonly type_url: string; readonly value: Buffer } {
+function packAny(type: string, value: Buffer): { readonly type_url: string; readonly value: Buffer } {
   return { type_url: `type.googleapis.com/google.rpc.${type}`, value };
 }
 
-function cut(text: string): string {
+function truncate(text: string): string {
   if (Buffer.byteLength(text) <= statusMessageBytesMax) return text;
   return `${Buffer.from(text)
     .subarray(0, statusMessageBytesMax)

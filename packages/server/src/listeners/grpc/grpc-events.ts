@@ -1,47 +1,53 @@
 import { once } from 'node:events';
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { DoorReply } from '../../request/door.ts';
+import type { ApiResponse } from '../../request/door.ts';
 import { eventsPingMs, slowSubscriberMs } from '../limits.ts';
-import { grpcError } from './grpc-error.ts';
-import { callContext, type Message, type Target, typedTarget } from './grpc-request.ts';
-import { cutShort, noStream, refusalOf, type StreamingDoor } from './grpc-streams.ts';
-import { pathTemplate } from './path-template.ts';
-import { Undecodable } from './strict-message.ts';
-import type { ToldEvent, Subscription } from '../../request/subscription.ts';
+import { toGrpcError } from './grpc-error.ts';
+import { parseCallContext, type GrpcMessage, type RouteRequest, createTypedRequestParser } from './grpc-request.ts';
+import { toStreamError, unexpectedResponseError, rejectCall, type GrpcStreamContext } from './grpc-streams.ts';
+import { compilePathTemplate } from './path-template.ts';
+import { UndecodableMessage } from './strict-message.ts';
+import type { PublishedEvent, Subscription } from '../../request/subscription.ts';
 
-type Stream = ServerWritableStream<Message, Message>;
+type Stream = ServerWritableStream<GrpcMessage, GrpcMessage>;
 
-const targetOf = typedTarget('read', pathTemplate('sys/events/subscribe/{event_types*}'), []);
+const parseTarget = createTypedRequestParser('read', compilePathTemplate('sys/events/subscribe/{event_types*}'), []);
 
 /**
  * Serves `EventService.Subscribe` through the same route as the WebSocket, so policies, limits and auditing are
  * identical. Never rejects.
  */
-export async function serveEvents(door: StreamingDoor, call: Stream, closing: AbortSignal): Promise<void> {
-  const requestId = door.newRequestId();
-  const gone = new AbortController();
-  call.once('cancelled', () => gone.abort());
-  let target: Target | undefined;
-  let reply: DoorReply;
+export async function serveEvents(listener: GrpcStreamContext, call: Stream, closing: AbortSignal): Promise<void> {
+  const requestId = listener.newRequestId();
+  const abortController = new AbortController();
+  call.once('cancelled', () => abortController.abort());
+  let target: RouteRequest | undefined;
+  let reply: ApiResponse;
   try {
-    const context = callContext(call, door.nowMs());
-    if (call.request instanceof Undecodable) throw call.request.refusal;
-    target = targetOf(call.request);
-    reply = await door.handle({ ...context, ...target, requestId, signal: gone.signal, takesEvents: true });
-  } catch (fault) {
-    call.emit('error', await refusalOf(door, { call, target, requestId }, fault));
+    const context = parseCallContext(call, listener.nowMs());
+    if (call.request instanceof UndecodableMessage) throw call.request.error;
+    target = parseTarget(call.request);
+    reply = await listener.handle({
+      ...context,
+      ...target,
+      requestId,
+      signal: abortController.signal,
+      takesEvents: true,
+    });
+  } catch (error) {
+    call.emit('error', await rejectCall(listener, { call, target, requestId }, error));
     return;
   }
   if (reply.kind !== 'events') {
-    call.emit('error', grpcError(reply.kind === 'error' ? reply : noStream, requestId));
+    call.emit('error', toGrpcError(reply.kind === 'error' ? reply : unexpectedResponseError, requestId));
     return;
   }
-  const reason = await send(call, reply.subscription, AbortSignal.any([gone.signal, closing])).then(
+  const reason = await send(call, reply.subscription, AbortSignal.any([abortController.signal, closing])).then(
     () => new LockstepError('unavailable', 'the node is stopping: resume on another node'),
-    (fault: unknown) => fault,
+    (error: unknown) => error,
   );
-  if (!call.cancelled) call.emit('error', cutShort(door, reason, requestId));
+  if (!call.cancelled) call.emit('error', toStreamError(listener, reason, requestId));
 }
 
 /** Streams events until `ended` aborts. Always closes the subscription. */
@@ -58,7 +64,7 @@ async function send(call: Stream, subscription: Subscription, ended: AbortSignal
     if (ended.aborted) return;
     sendPosition();
     for await (const event of subscription.events)
-      if (!call.write({ position: event.id, event: messageOf(event) })) await drained(call, ended);
+      if (!call.write({ position: event.id, event: toEventMessage(event) })) await waitForDrain(call, ended);
   } finally {
     clearInterval(timer);
     ended.removeEventListener('abort', close);
@@ -66,7 +72,7 @@ async function send(call: Stream, subscription: Subscription, ended: AbortSignal
   }
 }
 
-async function drained(call: Stream, ended: AbortSignal): Promise<void> {
+async function waitForDrain(call: Stream, ended: AbortSignal): Promise<void> {
   const slow = new AbortController();
   const timer = setTimeout(() => slow.abort(), slowSubscriberMs);
   try {
@@ -79,7 +85,7 @@ async function drained(call: Stream, ended: AbortSignal): Promise<void> {
   }
 }
 
-function messageOf(event: ToldEvent): Message {
+function toEventMessage(event: PublishedEvent): GrpcMessage {
   return {
     id: event.id,
     source: event.source,

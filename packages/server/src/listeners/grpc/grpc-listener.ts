@@ -2,11 +2,11 @@ import { constants } from 'node:crypto';
 import { createServer, type Server as NetServer, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
-import { containStreams } from '@lockstep/core/peers/contained-streams';
+import { catchGrpcStreamErrors } from '@lockstep/core/peers/contained-streams';
 import { tlsHandshakeTimeoutMs } from '../limits.ts';
-import type { Visitors } from '../visitors.ts';
+import type { ConnectionTracker } from '../visitors.ts';
 
-export interface GrpcListener {
+export interface GrpcAcceptor {
   readonly port: number;
   /** Stops accepting connections and resolves once the last one has closed. */
   readonly close: () => Promise<void>;
@@ -16,9 +16,9 @@ export interface GrpcListener {
  * Accepts connections and passes them to grpc-js after the TLS handshake. The listener built into grpc-js has no
  * connection limit and allows TLS 1.2.
  */
-export async function openGrpcListener(
+export async function startGrpcAcceptor(
   server: Server,
-  visitors: Visitors,
+  connections: ConnectionTracker,
   {
     host,
     port,
@@ -30,16 +30,16 @@ export async function openGrpcListener(
     tls?: { key: string | Buffer; cert: string | Buffer } | undefined;
     handshakeTimeoutMs?: number;
   },
-): Promise<GrpcListener> {
-  containStreams(server);
+): Promise<GrpcAcceptor> {
+  catchGrpcStreamErrors(server);
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
-  const take = (socket: Socket): void => {
+  const onConnection = (socket: Socket): void => {
     socket.on('error', () => undefined);
     injector.injectConnection(socket);
   };
   const listener: NetServer =
     tls === undefined
-      ? createServer({ noDelay: true }, take)
+      ? createServer({ noDelay: true }, onConnection)
       : createTlsServer(
           {
             ...tls,
@@ -53,11 +53,11 @@ export async function openGrpcListener(
             ALPNProtocols: ['h2'],
             noDelay: true,
           },
-          take,
+          onConnection,
         );
   // Node reports a handshake timeout, but leaves the connection open.
-  listener.on('tlsClientError', (_fault: Error, socket: Socket) => socket.destroy());
-  visitors.watch(listener);
+  listener.on('tlsClientError', (_error: Error, socket: Socket) => socket.destroy());
+  connections.watch(listener);
   await new Promise<void>((resolve, reject) => {
     listener.once('error', reject);
     listener.listen(port, host, () => {

@@ -1,39 +1,39 @@
 import type { Metadata } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
-import { callerToken, passedOn, remoteAddress } from '../credentials.ts';
-import type { DoorRequest, RefusedRequest } from '../../request/door.ts';
+import { parseClientToken, validateHeaderValue, normalizeRemoteAddress } from '../credentials.ts';
+import type { ApiRequest, RejectedRequest } from '../../request/door.ts';
 import { parseJsonObject } from '../json-body.ts';
 import { deadlineMsMax, headerValueBytesMax, idempotencyKeyBytesMax } from '../limits.ts';
-import { checkedPath } from '../request-path.ts';
+import { normalizeRequestPath } from '../request-path.ts';
 import type { PathTemplate } from './path-template.ts';
 
 /** A decoded protobuf message. Fields that were not sent are absent. */
-export type Message = { readonly [field: string]: unknown };
-export type Target = Pick<DoorRequest, 'operation' | 'path' | 'data'>;
+export type GrpcMessage = { readonly [field: string]: unknown };
+export type RouteRequest = Pick<ApiRequest, 'operation' | 'path' | 'data'>;
 
 /** Returns a function that converts a typed RPC's message to an operation, path and data. */
-export function typedTarget(
-  operation: DoorRequest['operation'],
+export function createTypedRequestParser(
+  operation: ApiRequest['operation'],
   fill: PathTemplate,
   jsonFields: readonly string[],
-): (message: Message) => Target {
+): (message: GrpcMessage) => RouteRequest {
   return (message) => {
     const { path, rest } = fill(message);
     for (const field of jsonFields) {
       const json = rest[`${field}_json`];
       delete rest[`${field}_json`];
-      if (json !== undefined) rest[field] = jsonOf(field, json);
+      if (json !== undefined) rest[field] = parseJsonField(field, json);
     }
     return { operation, path, data: rest };
   };
 }
 
-function jsonOf(field: string, json: unknown): { readonly [name: string]: unknown } {
+function parseJsonField(field: string, json: unknown): { readonly [name: string]: unknown } {
   if (!Buffer.isBuffer(json)) throw new LockstepError('invalid-input', `${field}_json must be bytes`);
   return json.length === 0 ? {} : parseJsonObject(json);
 }
 
-const operations: { readonly [name: string]: DoorRequest['operation'] } = {
+const operations: { readonly [name: string]: ApiRequest['operation'] } = {
   OPERATION_READ: 'read',
   OPERATION_WRITE: 'write',
   OPERATION_PATCH: 'patch',
@@ -43,7 +43,7 @@ const operations: { readonly [name: string]: DoorRequest['operation'] } = {
 };
 
 /** Extracts the operation, path and data from a `SysService.Call` message. */
-export function callTarget(message: Message): Target {
+export function parseGenericCall(message: GrpcMessage): RouteRequest {
   const name = message['operation'];
   // An unknown enum value is decoded as a number.
   const operation = typeof name === 'string' && Object.hasOwn(operations, name) ? operations[name] : undefined;
@@ -51,11 +51,15 @@ export function callTarget(message: Message): Target {
     throw new LockstepError('invalid-input', `operation must be one of ${Object.keys(operations).join(', ')}`);
   const path = message['path'];
   if (typeof path !== 'string' || path === '') throw new LockstepError('invalid-input', 'path is required');
-  return { operation, path: checkedPath(path), data: jsonOf('data', message['data_json'] ?? Buffer.alloc(0)) };
+  return {
+    operation,
+    path: normalizeRequestPath(path),
+    data: parseJsonField('data', message['data_json'] ?? Buffer.alloc(0)),
+  };
 }
 
 /** The metadata and connection accessors shared by unary and streaming calls. */
-export interface AnyCall {
+export interface GrpcCall {
   readonly metadata: Metadata;
   readonly getPeer: () => string;
   readonly getPath: () => string;
@@ -64,39 +68,50 @@ export interface AnyCall {
 }
 
 /** Extracts the request properties that come from a call's metadata and connection. */
-export function callContext(
-  call: AnyCall,
+export function parseCallContext(
+  call: GrpcCall,
   nowMs: number,
-): Omit<DoorRequest, 'operation' | 'path' | 'data' | 'requestId' | 'signal'> {
+): Omit<ApiRequest, 'operation' | 'path' | 'data' | 'requestId' | 'signal'> {
   const { metadata } = call;
   return {
-    token: callerToken(single(metadata, 'x-vault-token'), single(metadata, 'authorization')),
-    remoteAddress: addressOf(call.getPeer()),
+    token: parseClientToken(getFirstValue(metadata, 'x-vault-token'), getFirstValue(metadata, 'authorization')),
+    remoteAddress: parsePeerAddress(call.getPeer()),
     clientCertificate: () => call.getAuthContext().sslPeerCertificate?.raw,
-    door: 'grpc',
+    transport: 'grpc',
     headerValues: (name) => metadata.get(name).map(String),
-    namespace: passedOn('x-vault-namespace', single(metadata, 'x-vault-namespace'), headerValueBytesMax),
-    idempotencyKey: passedOn('idempotency-key', single(metadata, 'idempotency-key'), idempotencyKeyBytesMax),
-    wrapTtl: passedOn('x-vault-wrap-ttl', single(metadata, 'x-vault-wrap-ttl'), headerValueBytesMax),
-    deadlineMs: deadlineOf(call.getDeadline(), nowMs),
+    namespace: validateHeaderValue(
+      'x-vault-namespace',
+      getFirstValue(metadata, 'x-vault-namespace'),
+      headerValueBytesMax,
+    ),
+    idempotencyKey: validateHeaderValue(
+      'idempotency-key',
+      getFirstValue(metadata, 'idempotency-key'),
+      idempotencyKeyBytesMax,
+    ),
+    wrapTtl: validateHeaderValue('x-vault-wrap-ttl', getFirstValue(metadata, 'x-vault-wrap-ttl'), headerValueBytesMax),
+    deadlineMs: getRemainingMs(call.getDeadline(), nowMs),
   };
 }
 
 /** Describes a rejected call for the audit log. Uses the RPC name if no path could be built. Never throws. */
-export function readableCall(call: AnyCall, target: Target | undefined): Omit<RefusedRequest, 'requestId' | 'refusal'> {
+export function describeRejectedCall(
+  call: GrpcCall,
+  target: RouteRequest | undefined,
+): Omit<RejectedRequest, 'requestId' | 'refusal'> {
   return {
     operation: target?.operation,
     path: target?.path ?? call.getPath().replace(/^\//, ''),
-    token: readableToken(call.metadata),
-    remoteAddress: addressOf(call.getPeer()),
-    door: 'grpc',
+    token: tryParseToken(call.metadata),
+    remoteAddress: parsePeerAddress(call.getPeer()),
+    transport: 'grpc',
   };
 }
 
 /** Returns the client token, or undefined if it is missing or invalid. */
-export function readableToken(metadata: Metadata): DoorRequest['token'] {
+export function tryParseToken(metadata: Metadata): ApiRequest['token'] {
   try {
-    return callerToken(single(metadata, 'x-vault-token'), single(metadata, 'authorization'));
+    return parseClientToken(getFirstValue(metadata, 'x-vault-token'), getFirstValue(metadata, 'authorization'));
   } catch {
     // Conflicting or malformed tokens are reported when the call is parsed.
     return undefined;
@@ -104,7 +119,7 @@ export function readableToken(metadata: Metadata): DoorRequest['token'] {
 }
 
 /** Returns a metadata key's first value. Repeated values arrive already joined by commas. */
-function single(metadata: Metadata, name: string): string | undefined {
+function getFirstValue(metadata: Metadata, name: string): string | undefined {
   return metadata.get(name)[0]?.toString();
 }
 
@@ -112,7 +127,7 @@ function single(metadata: Metadata, name: string): string | undefined {
  * Returns the milliseconds until the deadline, or undefined if there is none. Throws `deadline-exceeded` if it has
  * passed.
  */
-function deadlineOf(deadline: Date | number, nowMs: number): number | undefined {
+function getRemainingMs(deadline: Date | number, nowMs: number): number | undefined {
   const at = Number(deadline);
   if (at === Number.POSITIVE_INFINITY) return undefined;
   const left = Math.floor(at - nowMs);
@@ -121,7 +136,7 @@ function deadlineOf(deadline: Date | number, nowMs: number): number | undefined 
 }
 
 /** Extracts the address from grpc-js's `address:port` peer string. */
-function addressOf(peer: string): string {
+function parsePeerAddress(peer: string): string {
   const colon = peer.lastIndexOf(':');
-  return remoteAddress(colon < 0 ? peer : peer.slice(0, colon));
+  return normalizeRemoteAddress(colon < 0 ? peer : peer.slice(0, colon));
 }

@@ -1,41 +1,41 @@
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { DoorReply, DoorRequest } from '../../request/door.ts';
+import type { ApiResponse, ApiRequest } from '../../request/door.ts';
 import { grpcMessageDataBytes } from '../limits.ts';
-import { type GrpcDoor, openGrpcDoor } from './grpc-door.ts';
-import { loadProtos, serviceOf } from './protos.ts';
+import { type GrpcListener, startGrpcListener } from './grpc-door.ts';
+import { loadProtos, getServiceDefinition } from './protos.ts';
 
-const service = serviceOf(loadProtos(), 'lockstep.sys.v1.SysService');
-let door: GrpcDoor;
+const service = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService');
+let listener: GrpcListener;
 let client: Client;
-let last: DoorRequest | undefined;
-let answer: (request: DoorRequest) => Promise<DoorReply>;
-const faults: unknown[] = [];
+let lastRequest: ApiRequest | undefined;
+let handler: (request: ApiRequest) => Promise<ApiResponse>;
+const errors: unknown[] = [];
 const refused: string[] = [];
 
 beforeAll(async () => {
-  door = await openGrpcDoor({
+  listener = await startGrpcListener({
     host: '127.0.0.1',
     port: 0,
     isServing: () => true,
     callers: { isAlive: () => true, catchUp: () => Promise.resolve() },
     nowMs: Date.now,
-    onFault: (fault) => faults.push(fault),
-    onRefused: async ({ refusal, path }) => {
+    onFault: (error) => errors.push(error),
+    onRefused: async ({ refusal: rejection, path }) => {
       refused.push(path);
-      return refusal;
+      return rejection;
     },
     handle: async (request) => {
-      last = request;
-      return await answer(request);
+      lastRequest = request;
+      return await handler(request);
     },
   });
-  client = new Client(`127.0.0.1:${door.port}`, ChannelCredentials.createInsecure());
+  client = new Client(`127.0.0.1:${listener.port}`, ChannelCredentials.createInsecure());
 });
 afterAll(async () => {
   client.close();
-  await door.close();
+  await listener.close();
 });
 
 const token = (value = 'root'): Metadata => {
@@ -61,21 +61,21 @@ function upload(messages: readonly object[], metadata = token()): Promise<{ read
       requestSerialize,
       responseDeserialize,
       metadata,
-      (fault: ServiceError | null, reply) => (fault === null ? resolve({ ...reply }) : reject(fault)),
+      (error: ServiceError | null, reply) => (error === null ? resolve({ ...reply }) : reject(error)),
     );
     for (const message of messages) call.write(message);
     call.end();
   });
 }
 
-async function bytesOf(body: AsyncIterable<Uint8Array> | undefined): Promise<number> {
+async function countBytes(body: AsyncIterable<Uint8Array> | undefined): Promise<number> {
   let bytes = 0;
   for await (const data of body ?? []) bytes += data.length;
   return bytes;
 }
 
 let closed = 0;
-const streamed = (request: DoorRequest, chunks: AsyncIterable<Uint8Array>): DoorReply => ({
+const createStreamResponse = (request: ApiRequest, chunks: AsyncIterable<Uint8Array>): ApiResponse => ({
   kind: 'stream',
   requestId: request.requestId,
   contentType: 'application/octet-stream',
@@ -84,10 +84,10 @@ const streamed = (request: DoorRequest, chunks: AsyncIterable<Uint8Array>): Door
   chunks,
   close: async () => void closed++,
 });
-const denied: DoorReply = { kind: 'error', code: 'denied', messages: ['permission denied'] };
+const denied: ApiResponse = { kind: 'error', code: 'denied', messages: ['permission denied'] };
 
 test('returns handler errors on streaming calls', async () => {
-  answer = async () => denied;
+  handler = async () => denied;
   await expect(download()).rejects.toMatchObject({ code: status.PERMISSION_DENIED, details: 'permission denied' });
   await expect(upload([{ data: Buffer.alloc(10) }])).rejects.toMatchObject({ code: status.PERMISSION_DENIED });
 });
@@ -103,8 +103,8 @@ test('rejects and reports a call with invalid metadata', async () => {
 
 test('rejects a streamed response to a unary call', async () => {
   closed = 0;
-  answer = async (request) =>
-    streamed(
+  handler = async (request) =>
+    createStreamResponse(
       request,
       (async function* () {
         yield Buffer.alloc(1);
@@ -112,17 +112,17 @@ test('rejects a streamed response to a unary call', async () => {
     );
   const { path, requestSerialize, responseDeserialize } = method('Call');
   const message = { operation: 'OPERATION_READ', path: 'sys/storage/raft/snapshot' };
-  const fault = await new Promise((resolve) => {
+  const error = await new Promise((resolve) => {
     client.makeUnaryRequest(path, requestSerialize, responseDeserialize, message, token(), resolve);
   });
-  expect(fault).toMatchObject({ code: status.UNIMPLEMENTED });
+  expect(error).toMatchObject({ code: status.UNIMPLEMENTED });
   expect(closed).toBe(1);
 });
 
 test('splits a download into messages of bounded size', async () => {
   closed = 0;
-  answer = async (request) =>
-    streamed(
+  handler = async (request) =>
+    createStreamResponse(
       request,
       (async function* () {
         yield Buffer.alloc(2 * grpcMessageDataBytes + 1);
@@ -132,13 +132,13 @@ test('splits a download into messages of bounded size', async () => {
   const sizes = await download();
   expect(sizes.slice(0, 4)).toEqual([grpcMessageDataBytes, grpcMessageDataBytes, 1, grpcMessageDataBytes]);
   expect([sizes.length, closed]).toEqual([43, 1]);
-  expect(last).toMatchObject({ operation: 'read', path: 'sys/storage/raft/snapshot', transport: 'grpc' });
+  expect(lastRequest).toMatchObject({ operation: 'read', path: 'sys/storage/raft/snapshot', transport: 'grpc' });
 });
 
 test('ends a failed download with its error', async () => {
   closed = 0;
-  answer = async (request) =>
-    streamed(
+  handler = async (request) =>
+    createStreamResponse(
       request,
       (async function* () {
         yield Buffer.alloc(10);
@@ -150,55 +150,55 @@ test('ends a failed download with its error', async () => {
 });
 
 test('streams an upload to the handler, with or without force', async () => {
-  answer = async (request) => ({
+  handler = async (request) => ({
     kind: 'reply',
     requestId: request.requestId,
-    reply: { data: { index: await bytesOf(request.body), sealed: false } },
+    reply: { data: { index: await countBytes(request.body), sealed: false } },
   });
-  const pieces = Array.from({ length: 20 }, () => ({ data: Buffer.alloc(grpcMessageDataBytes) }));
-  expect(await upload(pieces)).toMatchObject({ index: 20 * grpcMessageDataBytes });
-  expect(last?.path).toBe('sys/storage/raft/snapshot');
+  const chunks = Array.from({ length: 20 }, () => ({ data: Buffer.alloc(grpcMessageDataBytes) }));
+  expect(await upload(chunks)).toMatchObject({ index: 20 * grpcMessageDataBytes });
+  expect(lastRequest?.path).toBe('sys/storage/raft/snapshot');
   expect(await upload([{ force: true, data: Buffer.alloc(3) }, { data: Buffer.alloc(4) }])).toMatchObject({ index: 7 });
-  expect(last?.path).toBe('sys/storage/raft/snapshot-force');
+  expect(lastRequest?.path).toBe('sys/storage/raft/snapshot-force');
 });
 
 test('returns the error of an upload that is rejected midway', async () => {
-  answer = async (request) => {
+  handler = async (request) => {
     for await (const _data of request.body ?? []) throw new LockstepError('invalid-input', 'the file is no snapshot');
     return denied;
   };
-  const pieces = Array.from({ length: 20 }, () => ({ data: Buffer.alloc(grpcMessageDataBytes) }));
-  await expect(upload(pieces)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
+  const chunks = Array.from({ length: 20 }, () => ({ data: Buffer.alloc(grpcMessageDataBytes) }));
+  await expect(upload(chunks)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
 });
 
 test('treats a cancelled upload as a rejection, not an internal error', async () => {
-  faults.length = 0;
+  errors.length = 0;
   refused.length = 0;
   const { path, requestSerialize, responseDeserialize } = method('RestoreSnapshot');
   const call = client.makeClientStreamRequest(path, requestSerialize, responseDeserialize, token(), () => undefined);
-  answer = async (request) => {
+  handler = async (request) => {
     call.cancel();
-    await bytesOf(request.body);
+    await countBytes(request.body);
     return denied;
   };
   call.write({ data: Buffer.alloc(10) });
   await expect.poll(() => refused).toEqual(['sys/storage/raft/snapshot']);
-  expect(faults).toEqual([]);
+  expect(errors).toEqual([]);
 });
 
 test('rejects an undecodable chunk instead of skipping it', async () => {
-  answer = async (request) => ({
+  handler = async (request) => ({
     kind: 'reply',
     requestId: request.requestId,
-    reply: { data: { index: await bytesOf(request.body), sealed: false } },
+    reply: { data: { index: await countBytes(request.body), sealed: false } },
   });
   const { path, responseDeserialize } = method('RestoreSnapshot');
-  const asItIs = (bytes: Buffer): Buffer => bytes;
-  const fault = await new Promise((resolve) => {
-    const call = client.makeClientStreamRequest(path, asItIs, responseDeserialize, token(), resolve);
+  const identity = (bytes: Buffer): Buffer => bytes;
+  const error = await new Promise((resolve) => {
+    const call = client.makeClientStreamRequest(path, identity, responseDeserialize, token(), resolve);
     call.write(Buffer.from([0x0a, 1, 0x61]));
     call.write(Buffer.from([0x0a, 9, 0x61]));
     call.end();
   });
-  expect(fault).toMatchObject({ code: status.INVALID_ARGUMENT });
+  expect(error).toMatchObject({ code: status.INVALID_ARGUMENT });
 });

@@ -1,107 +1,116 @@
 import { once } from 'node:events';
 import type { sendUnaryData, ServerReadableStream, ServerWritableStream } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { DoorReply, DoorRequest, Handle, OnRefused } from '../../request/door.ts';
-import { errorReplyOf } from '../../request/reply-shape.ts';
-import { grpcError } from './grpc-error.ts';
-import { type AnyCall, callContext, type Message, readableCall, type Target } from './grpc-request.ts';
-import { Undecodable } from './strict-message.ts';
+import type { ApiResponse, ApiRequest, RequestHandler, RejectionHandler } from '../../request/door.ts';
+import { toErrorReply } from '../../request/reply-shape.ts';
+import { toGrpcError } from './grpc-error.ts';
+import {
+  type GrpcCall,
+  parseCallContext,
+  type GrpcMessage,
+  describeRejectedCall,
+  type RouteRequest,
+} from './grpc-request.ts';
+import { UndecodableMessage } from './strict-message.ts';
 import { grpcMessageDataBytes } from '../limits.ts';
 
 /** The listener callbacks that streaming calls use. */
-export interface StreamingDoor {
-  readonly handle: Handle;
-  readonly onRefused: OnRefused;
+export interface GrpcStreamContext {
+  readonly handle: RequestHandler;
+  readonly onRefused: RejectionHandler;
   readonly newRequestId: () => string;
   readonly nowMs: () => number;
-  readonly onFault: (fault: unknown, requestId: string) => void;
+  readonly onFault: (error: unknown, requestId: string) => void;
 }
 
-type Downloading = ServerWritableStream<Message, Message>;
-type Uploading = ServerReadableStream<Message, Message>;
+type DownloadCall = ServerWritableStream<GrpcMessage, GrpcMessage>;
+type UploadCall = ServerReadableStream<GrpcMessage, GrpcMessage>;
 
 /** Serves `SaveSnapshot`, sending the response body in the `data` field of successive messages. Never rejects. */
-export async function serveDownload(door: StreamingDoor, call: Downloading, path: string): Promise<void> {
-  const requestId = door.newRequestId();
-  const target: Target = { operation: 'read', path, data: {} };
-  let reply: DoorReply;
-  const gone = new AbortController();
-  call.once('cancelled', () => gone.abort());
+export async function serveDownload(listener: GrpcStreamContext, call: DownloadCall, path: string): Promise<void> {
+  const requestId = listener.newRequestId();
+  const target: RouteRequest = { operation: 'read', path, data: {} };
+  let reply: ApiResponse;
+  const abortController = new AbortController();
+  call.once('cancelled', () => abortController.abort());
   try {
-    const context = callContext(call, door.nowMs());
-    reply = await door.handle({ ...context, ...target, requestId, signal: gone.signal });
-  } catch (fault) {
-    call.emit('error', await refusalOf(door, { call, target, requestId }, fault));
+    const context = parseCallContext(call, listener.nowMs());
+    reply = await listener.handle({ ...context, ...target, requestId, signal: abortController.signal });
+  } catch (error) {
+    call.emit('error', await rejectCall(listener, { call, target, requestId }, error));
     return;
   }
   if (reply.kind !== 'stream') {
-    call.emit('error', grpcError(reply.kind === 'error' ? reply : noStream, requestId));
+    call.emit('error', toGrpcError(reply.kind === 'error' ? reply : unexpectedResponseError, requestId));
     return;
   }
   try {
     for await (const chunk of reply.chunks) {
       if (call.cancelled) return;
       for (let at = 0; at < chunk.length; at += grpcMessageDataBytes) {
-        const isTaken = call.write({ data: chunk.subarray(at, at + grpcMessageDataBytes) });
-        if (!isTaken) await once(call, 'drain', { signal: gone.signal });
+        const canWriteMore = call.write({ data: chunk.subarray(at, at + grpcMessageDataBytes) });
+        if (!canWriteMore) await once(call, 'drain', { signal: abortController.signal });
       }
     }
     call.end();
-  } catch (fault) {
+  } catch (error) {
     // A cancelled call cannot receive an error.
-    if (!call.cancelled) call.emit('error', cutShort(door, fault, requestId));
+    if (!call.cancelled) call.emit('error', toStreamError(listener, error, requestId));
   } finally {
     await reply.close();
   }
 }
 
-export const noStream = { kind: 'error', code: 'internal', messages: ['internal error'] } as const;
+export const unexpectedResponseError = { kind: 'error', code: 'internal', messages: ['internal error'] } as const;
 
 /**
  * Serves `RestoreSnapshot`, streaming each message's `data` field to the handler. The first message determines the
  * path. Never rejects.
  */
 export async function serveUpload(
-  door: StreamingDoor,
+  listener: GrpcStreamContext,
   upload: {
-    readonly call: Uploading;
-    readonly answer: sendUnaryData<Message>;
-    readonly path: (first: Message) => string;
+    readonly call: UploadCall;
+    readonly callback: sendUnaryData<GrpcMessage>;
+    readonly path: (first: GrpcMessage) => string;
   },
 ): Promise<void> {
-  const { call, answer } = upload;
-  const requestId = door.newRequestId();
-  const gone = new AbortController();
-  call.once('cancelled', () => gone.abort());
-  let target: Target | undefined;
+  const { call, callback } = upload;
+  const requestId = listener.newRequestId();
+  const abortController = new AbortController();
+  call.once('cancelled', () => abortController.abort());
+  let target: RouteRequest | undefined;
   try {
-    const context = callContext(call, door.nowMs());
+    const context = parseCallContext(call, listener.nowMs());
     const messages = call.iterator({ destroyOnReturn: false });
-    const first = await nextOf(call, messages);
-    const opening: Message = first.done === true ? {} : first.value;
-    target = { operation: 'write', path: upload.path(opening), data: {} };
-    const request: DoorRequest = {
+    const first = await readNextMessage(call, messages);
+    const firstMessage: GrpcMessage = first.done === true ? {} : first.value;
+    target = { operation: 'write', path: upload.path(firstMessage), data: {} };
+    const request: ApiRequest = {
       ...context,
       ...target,
-      body: dataOf(call, opening, messages),
+      body: readChunks(call, firstMessage, messages),
       requestId,
-      signal: gone.signal,
+      signal: abortController.signal,
     };
-    const reply = await door.handle(request);
-    if (reply.kind === 'reply') answer(null, { ...reply.reply.data });
-    else answer(grpcError(reply.kind === 'error' ? reply : noStream, requestId));
-  } catch (fault) {
-    answer(await refusalOf(door, { call, target, requestId }, fault));
+    const reply = await listener.handle(request);
+    if (reply.kind === 'reply') callback(null, { ...reply.reply.data });
+    else callback(toGrpcError(reply.kind === 'error' ? reply : unexpectedResponseError, requestId));
+  } catch (error) {
+    callback(await rejectCall(listener, { call, target, requestId }, error));
   }
   // Discard any data that a rejected client is still sending.
   call.resume();
 }
 
 /** Reads the next message. Throws `invalid-input` if the client cancelled the call. */
-async function nextOf(call: Uploading, messages: AsyncIterator<Message>): Promise<IteratorResult<Message>> {
+async function readNextMessage(
+  call: UploadCall,
+  messages: AsyncIterator<GrpcMessage>,
+): Promise<IteratorResult<GrpcMessage>> {
   const endedEarly = (cause?: unknown): LockstepError =>
     new LockstepError('invalid-input', 'the stream ended early', { cause });
-  let next: IteratorResult<Message>;
+  let next: IteratorResult<GrpcMessage>;
   try {
     next = await messages.next();
   } catch (cause) {
@@ -110,35 +119,46 @@ async function nextOf(call: Uploading, messages: AsyncIterator<Message>): Promis
   // A reset stream first ends normally, and is marked as cancelled slightly later.
   if (next.done === true) await new Promise((resolve) => setImmediate(resolve));
   if (call.cancelled) throw endedEarly();
-  if (next.value instanceof Undecodable) throw next.value.refusal;
+  if (next.value instanceof UndecodableMessage) throw next.value.error;
   return next;
 }
 
-async function* dataOf(call: Uploading, first: Message, rest: AsyncIterator<Message>): AsyncGenerator<Uint8Array> {
-  for (let message: Message | undefined = first; message !== undefined; ) {
+async function* readChunks(
+  call: UploadCall,
+  first: GrpcMessage,
+  rest: AsyncIterator<GrpcMessage>,
+): AsyncGenerator<Uint8Array> {
+  for (let message: GrpcMessage | undefined = first; message !== undefined; ) {
     const { data } = message;
     if (data !== undefined && !Buffer.isBuffer(data)) throw new LockstepError('invalid-input', 'data must be bytes');
     if (data !== undefined) yield data;
-    const next: IteratorResult<Message> = await nextOf(call, rest);
+    const next: IteratorResult<GrpcMessage> = await readNextMessage(call, rest);
     message = next.done === true ? undefined : next.value;
   }
 }
 
 /** Audits a call that the listener rejected and returns its gRPC status. */
-export async function refusalOf(
-  door: StreamingDoor,
-  of: { readonly call: AnyCall; readonly target: Target | undefined; readonly requestId: string },
-  fault: unknown,
-): Promise<ReturnType<typeof grpcError>> {
-  const { call, target, requestId } = of;
-  const refusal = errorReplyOf(fault);
-  if (refusal.code === 'internal') door.onFault(fault, requestId);
-  return grpcError(await door.onRefused({ ...readableCall(call, target), requestId, refusal }), requestId);
+export async function rejectCall(
+  listener: GrpcStreamContext,
+  options: { readonly call: GrpcCall; readonly target: RouteRequest | undefined; readonly requestId: string },
+  error: unknown,
+): Promise<ReturnType<typeof toGrpcError>> {
+  const { call, target, requestId } = options;
+  const rejection = toErrorReply(error);
+  if (rejection.code === 'internal') listener.onFault(error, requestId);
+  return toGrpcError(
+    await listener.onRefused({ ...describeRejectedCall(call, target), requestId, refusal: rejection }),
+    requestId,
+  );
 }
 
 /** Returns the gRPC status for an error in a response stream that has already started and been audited. */
-export function cutShort(door: StreamingDoor, fault: unknown, requestId: string): ReturnType<typeof grpcError> {
-  const refusal = errorReplyOf(fault);
-  if (refusal.code === 'internal') door.onFault(fault, requestId);
-  return grpcError(refusal, requestId);
+export function toStreamError(
+  listener: GrpcStreamContext,
+  error: unknown,
+  requestId: string,
+): ReturnType<typeof toGrpcError> {
+  const rejection = toErrorReply(error);
+  if (rejection.code === 'internal') listener.onFault(error, requestId);
+  return toGrpcError(rejection, requestId);
 }

@@ -5,12 +5,12 @@ import {
   status,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { networkOf } from '@lockstep/net/bounded-connections';
+import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { healthWatchesMax, healthWatchMs } from '../limits.ts';
-import type { Message } from './grpc-request.ts';
+import type { GrpcMessage } from './grpc-request.ts';
 
 type Status = 'SERVING' | 'NOT_SERVING' | 'SERVICE_UNKNOWN';
-type Watch = ServerWritableStream<Message, Message>;
+type Watch = ServerWritableStream<GrpcMessage, GrpcMessage>;
 
 /**
  * Implements grpc.health.v1.Health. Calls `isServing` on each check, and every `healthWatchMs` while there are watches.
@@ -28,10 +28,10 @@ export class HealthService {
 
   get implementation(): UntypedServiceImplementation {
     return {
-      Check: (call: ServerUnaryCall<Message, Message>, answer: sendUnaryData<Message>) => {
-        const now = this.#status(call.request);
-        if (now === 'SERVICE_UNKNOWN') answer({ code: status.NOT_FOUND, details: 'unknown service' });
-        else answer(null, { status: now });
+      Check: (call: ServerUnaryCall<GrpcMessage, GrpcMessage>, callback: sendUnaryData<GrpcMessage>) => {
+        const current = this.#status(call.request);
+        if (current === 'SERVICE_UNKNOWN') callback({ code: status.NOT_FOUND, details: 'unknown service' });
+        else callback(null, { status: current });
       },
       Watch: (call: Watch) => this.#watch(call),
     };
@@ -44,25 +44,25 @@ export class HealthService {
     clearInterval(this.#timer);
   }
 
-  #status(request: Message): Status {
+  #status(request: GrpcMessage): Status {
     const service = request['service'] ?? '';
     if (typeof service !== 'string' || !this.#services.has(service)) return 'SERVICE_UNKNOWN';
     return this.#isServing() ? 'SERVING' : 'NOT_SERVING';
   }
 
   #watch(call: Watch): void {
-    if (this.#watches.size >= healthWatchesMax) this.#endOne();
+    if (this.#watches.size >= healthWatchesMax) this.#evictOne();
     const first = this.#status(call.request);
     this.#watches.set(call, first);
     call.write({ status: first });
-    call.on('cancelled', () => this.#forget(call));
-    this.#timer ??= setInterval(() => this.#tell(), healthWatchMs).unref();
+    call.on('cancelled', () => this.#remove(call));
+    this.#timer ??= setInterval(() => this.#publishChanges(), healthWatchMs).unref();
   }
 
   /** Ends the oldest watch of the network that has the most, so that one client cannot take every slot. */
-  #endOne(): void {
+  #evictOne(): void {
     const byNetwork = Map.groupBy(this.#watches.keys(), (watch) =>
-      networkOf({ remoteAddress: watch.getPeer().replace(/:\d+$/, '') }),
+      getNetworkPrefix({ remoteAddress: watch.getPeer().replace(/:\d+$/, '') }),
     );
     const [most] = [...byNetwork.values()].toSorted((a, b) => b.length - a.length);
     const oldest = most?.[0];
@@ -71,19 +71,19 @@ export class HealthService {
     oldest.emit('error', { code: status.RESOURCE_EXHAUSTED, details: 'too many health watches' });
   }
 
-  #forget(call: Watch): void {
+  #remove(call: Watch): void {
     this.#watches.delete(call);
     if (this.#watches.size > 0) return;
     clearInterval(this.#timer);
     this.#timer = undefined;
   }
 
-  #tell(): void {
+  #publishChanges(): void {
     for (const [watch, before] of this.#watches) {
-      const now = this.#status(watch.request);
-      if (now === before) continue;
-      this.#watches.set(watch, now);
-      watch.write({ status: now });
+      const current = this.#status(watch.request);
+      if (current === before) continue;
+      this.#watches.set(watch, current);
+      watch.write({ status: current });
     }
   }
 }

@@ -8,19 +8,19 @@ import {
 } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import { requestBytes, requestTimeoutMs, strangerBodyBytesMax } from '../limits.ts';
-import { errorReplyOf } from '../../request/reply-shape.ts';
-import { Pieces } from '../pieces.ts';
-import type { Held, Visitors } from '../visitors.ts';
-import { grpcError } from './grpc-error.ts';
-import { readableToken } from './grpc-request.ts';
-import { shownCertificate } from './shown-certificate.ts';
+import { requestOverheadBytes, requestTimeoutMs, unauthenticatedBodyBytesMax } from '../limits.ts';
+import { toErrorReply } from '../../request/reply-shape.ts';
+import { ChunkCounter } from '../pieces.ts';
+import type { MemoryReservation, ConnectionTracker } from '../visitors.ts';
+import { toGrpcError } from './grpc-error.ts';
+import { tryParseToken } from './grpc-request.ts';
+import { getPeerAuthContext } from './shown-certificate.ts';
 
 /**
  * Creates an interceptor that charges incoming bytes to their connection, rejects large unauthenticated messages and
  * times out incomplete ones. grpc-js limits only the size of a single message.
  */
-export function messageBounds(visitors: Visitors): ServerInterceptor {
+export function createMessageLimitInterceptor(connections: ConnectionTracker): ServerInterceptor {
   return ({ requestStream }, call) => {
     const stream = 'stream' in call && call.stream instanceof Duplex ? call.stream : undefined;
     const responder = new ResponderBuilder().withStart((next) => {
@@ -28,9 +28,9 @@ export function messageBounds(visitors: Visitors): ServerInterceptor {
         const incoming =
           stream &&
           new IncomingMessage(call, stream, {
-            visitors,
-            token: readableToken(metadata),
-            isOneOfMany: requestStream,
+            connections,
+            token: tryParseToken(metadata),
+            isClientStream: requestStream,
           });
         // Do not start the handler for a call that is already rejected.
         if (incoming?.begin() === true) pass(metadata);
@@ -38,7 +38,7 @@ export function messageBounds(visitors: Visitors): ServerInterceptor {
       next(listener.build());
     });
     const intercepted = new ServerInterceptingCall(call, responder.build());
-    intercepted.getAuthContext = () => shownCertificate(stream);
+    intercepted.getAuthContext = () => getPeerAuthContext(stream);
     return intercepted;
   };
 }
@@ -46,17 +46,17 @@ export function messageBounds(visitors: Visitors): ServerInterceptor {
 class IncomingMessage {
   readonly #call: ServerInterceptingCallInterface;
   readonly #stream: Duplex;
-  readonly #visitors: Visitors;
+  readonly #connections: ConnectionTracker;
   readonly #token: Secret | undefined;
   readonly #remote: string;
-  readonly #held: Held;
+  readonly #reservation: MemoryReservation;
   /**
    * Whether the call is client-streaming. Each message is consumed before the next is read, so they do not accumulate.
    */
-  readonly #isOneOfMany: boolean;
-  readonly #late: NodeJS.Timeout;
-  readonly #pieces = new Pieces();
-  #isKnown: boolean;
+  readonly #isClientStream: boolean;
+  readonly #timeout: NodeJS.Timeout;
+  readonly #chunkCounter = new ChunkCounter();
+  #isAuthenticated: boolean;
   #bytes = 0;
   /** The network read buffer that the last chunk keeps alive. */
   #pinned: ArrayBufferLike | undefined;
@@ -64,42 +64,46 @@ class IncomingMessage {
   constructor(
     call: ServerInterceptingCallInterface,
     stream: Duplex,
-    of: { readonly visitors: Visitors; readonly token: Secret | undefined; readonly isOneOfMany: boolean },
+    options: {
+      readonly connections: ConnectionTracker;
+      readonly token: Secret | undefined;
+      readonly isClientStream: boolean;
+    },
   ) {
     this.#call = call;
     this.#stream = stream;
-    this.#visitors = of.visitors;
-    this.#token = of.token;
-    this.#isOneOfMany = of.isOneOfMany;
+    this.#connections = options.connections;
+    this.#token = options.token;
+    this.#isClientStream = options.isClientStream;
     this.#remote = call.getPeer();
-    this.#visitors.heard(this.#remote);
-    this.#isKnown = this.#visitors.recognise(this.#remote, of.token);
-    this.#held = this.#visitors.hold(this.#remote);
-    this.#late = setTimeout(
-      () => this.#refuse(new LockstepError('deadline-exceeded', 'the message was not complete in time')),
+    this.#connections.markActive(this.#remote);
+    this.#isAuthenticated = this.#connections.authenticate(this.#remote, options.token);
+    this.#reservation = this.#connections.reserve(this.#remote);
+    this.#timeout = setTimeout(
+      () => this.#reject(new LockstepError('deadline-exceeded', 'the message was not complete in time')),
       requestTimeoutMs,
     );
   }
 
   /** Starts tracking the message. Returns false, and rejects the call, if the memory limit is reached. */
   begin(): boolean {
-    this.#stream.once('end', () => clearTimeout(this.#late));
+    this.#stream.once('end', () => clearTimeout(this.#timeout));
     this.#stream.once('close', () => {
-      clearTimeout(this.#late);
-      this.#held[Symbol.dispose]();
+      clearTimeout(this.#timeout);
+      this.#reservation[Symbol.dispose]();
     });
-    this.#stream.prependListener('data', this.#take);
-    return this.#hasRoom(requestBytes);
+    this.#stream.prependListener('data', this.#onData);
+    return this.#tryReserve(requestOverheadBytes);
   }
 
-  readonly #take = (chunk: Buffer): void => {
-    if (this.#pieces.areTooMany(chunk)) {
+  readonly #onData = (chunk: Buffer): void => {
+    if (this.#chunkCounter.exceedsLimit(chunk)) {
       // Close the connection, because rejecting only the call would not stop the client from sending.
-      this.#visitors.dismiss(this.#remote);
+      this.#connections.close(this.#remote);
       return;
     }
     if (this.#bytes === 0 && chunk[0] === 1) {
-      this.#refuse(new LockstepError('unsupported-operation', 'compressed messages are not supported'));
+      this.#reject(new LockstepError('unsupported-operation', 'compressed messages are not supported'));
       return;
     }
     // A single-chunk message is freed quickly. In a longer one, each chunk retains its entire network read buffer.
@@ -107,41 +111,41 @@ class IncomingMessage {
     this.#pinned = chunk.buffer;
     this.#bytes += chunk.length;
     // A snapshot upload does not time out while it makes progress.
-    if (this.#isKnown) this.#late.refresh();
-    if (this.#isKnown && this.#isOneOfMany) return;
-    if (!this.#hasRoom(isNew ? chunk.buffer.byteLength : chunk.length)) return;
-    if (!this.#isKnown && this.#bytes > strangerBodyBytesMax) void this.#askWhoItIs();
+    if (this.#isAuthenticated) this.#timeout.refresh();
+    if (this.#isAuthenticated && this.#isClientStream) return;
+    if (!this.#tryReserve(isNew ? chunk.buffer.byteLength : chunk.length)) return;
+    if (!this.#isAuthenticated && this.#bytes > unauthenticatedBodyBytesMax) void this.#authenticate();
   };
 
-  #hasRoom(bytes: number): boolean {
+  #tryReserve(bytes: number): boolean {
     try {
-      this.#held.grow(bytes);
+      this.#reservation.grow(bytes);
       return true;
     } catch (error) {
-      this.#refuse(error);
+      this.#reject(error);
       return false;
     }
   }
 
   /** Pauses the stream until the client's token is verified. */
-  async #askWhoItIs(): Promise<void> {
+  async #authenticate(): Promise<void> {
     this.#stream.pause();
     try {
       if (this.#token === undefined) {
-        const rule = `message is larger than ${strangerBodyBytesMax} bytes, the most without a token`;
+        const rule = `message is larger than ${unauthenticatedBodyBytesMax} bytes, the most without a token`;
         throw new LockstepError('too-large', rule);
       }
-      this.#isKnown = await this.#visitors.recogniseSurely(this.#remote, this.#token);
-      if (!this.#isKnown) throw new LockstepError('denied', 'permission denied');
+      this.#isAuthenticated = await this.#connections.authenticateAfterCatchUp(this.#remote, this.#token);
+      if (!this.#isAuthenticated) throw new LockstepError('denied', 'permission denied');
       this.#stream.resume();
     } catch (error) {
-      this.#refuse(error);
+      this.#reject(error);
     }
   }
 
   /** Rejects the call before grpc-js has the whole message, so no handler sees it. */
-  #refuse(error: unknown): void {
-    this.#stream.off('data', this.#take);
-    this.#call.sendStatus(grpcError(errorReplyOf(error), ''));
+  #reject(error: unknown): void {
+    this.#stream.off('data', this.#onData);
+    this.#call.sendStatus(toGrpcError(toErrorReply(error), ''));
   }
 }

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { checkedPath } from '../request-path.ts';
+import { normalizeRequestPath } from '../request-path.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
@@ -9,42 +9,42 @@ type Fields = { readonly [name: string]: unknown };
  */
 export type PathTemplate = (fields: Fields) => { readonly path: string; readonly rest: { [name: string]: unknown } };
 
-interface Hole {
+interface Placeholder {
   readonly field: string;
   readonly kind: 'one-segment' | 'several' | 'may-be-empty';
-  readonly initial: string;
+  readonly defaultValue: string;
 }
 
 /** Compiles a path template. See `RpcRoute` in rpc-table.ts for the syntax. */
-export function pathTemplate(template: string): PathTemplate {
-  const parts: (string | Hole)[] = template
+export function compilePathTemplate(template: string): PathTemplate {
+  const parts: (string | Placeholder)[] = template
     .split(/(\{[^}]+\})/)
     .filter((part) => part !== '')
-    .map((part) => (part.startsWith('{') ? holeOf(part.slice(1, -1)) : part));
+    .map((part) => (part.startsWith('{') ? parsePlaceholder(part.slice(1, -1)) : part));
   return (fields) => {
     const rest = { ...fields };
     let path = '';
     for (const part of parts) {
       if (typeof part === 'string') path += part;
       else {
-        path += filled(part, fields[part.field]);
+        path += fillPlaceholder(part, fields[part.field]);
         delete rest[part.field];
       }
     }
-    return { path: checkedPath(path), rest };
+    return { path: normalizeRequestPath(path), rest };
   };
 }
 
-function holeOf(spelled: string): Hole {
-  const [field = '', initial] = spelled.split('=');
-  if (initial !== undefined) return { field, kind: 'several', initial };
-  if (field.endsWith('*')) return { field: field.slice(0, -1), kind: 'several', initial: '' };
-  if (field.endsWith('?')) return { field: field.slice(0, -1), kind: 'may-be-empty', initial: '' };
-  return { field, kind: 'one-segment', initial: '' };
+function parsePlaceholder(text: string): Placeholder {
+  const [field = '', defaultValue] = text.split('=');
+  if (defaultValue !== undefined) return { field, kind: 'several', defaultValue };
+  if (field.endsWith('*')) return { field: field.slice(0, -1), kind: 'several', defaultValue: '' };
+  if (field.endsWith('?')) return { field: field.slice(0, -1), kind: 'may-be-empty', defaultValue: '' };
+  return { field, kind: 'one-segment', defaultValue: '' };
 }
 
-function filled({ field, kind, initial }: Hole, sent: unknown): string {
-  const value = typeof sent === 'string' && sent !== '' ? sent : initial;
+function fillPlaceholder({ field, kind, defaultValue }: Placeholder, sent: unknown): string {
+  const value = typeof sent === 'string' && sent !== '' ? sent : defaultValue;
   if (value.replaceAll('/', '') === '' && kind !== 'may-be-empty')
     throw new LockstepError('invalid-input', `${field} is required`);
   if (kind === 'one-segment' && value.includes('/'))

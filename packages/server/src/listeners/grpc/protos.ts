@@ -24,7 +24,7 @@ export function loadProtos(): PackageDefinition {
   return loadSync(files, { includeDirs: [root], keepCase: true, longs: Number, enums: String });
 }
 
-export function serviceOf(protos: PackageDefinition, name: string): ServiceDefinition {
+export function getServiceDefinition(protos: PackageDefinition, name: string): ServiceDefinition {
   const found = protos[name];
   if (found === undefined || !isService(found)) throw new Error(`protos have no service ${name}`);
   return found;
@@ -34,13 +34,13 @@ function isService(definition: AnyDefinition): definition is ServiceDefinition {
   return !('format' in definition);
 }
 
-const ending = '_json';
+const jsonSuffix = '_json';
 
 /** Returns the names of a message's `*_json` fields, without the suffix. */
-export function jsonFieldsOf(messageType: object): readonly string[] {
+export function listJsonFields(messageType: object): readonly string[] {
   if (!('field' in messageType) || !Array.isArray(messageType.field)) throw new Error('not a message type');
   return messageType.field
     .map((field: { readonly name: string }) => field.name)
-    .filter((name) => name.endsWith(ending))
-    .map((name) => name.slice(0, -ending.length));
+    .filter((name) => name.endsWith(jsonSuffix))
+    .map((name) => name.slice(0, -jsonSuffix.length));
 }

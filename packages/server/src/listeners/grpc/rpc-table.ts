@@ -5,7 +5,7 @@ import type { Operation } from '@lockstep/contract/engine';
  * `{path*}` is one or more, `{mount=pki}` is one or more with a default, and `{path?}` may be empty. All other fields
  * are passed to the route under the same names.
  */
-export interface Rpc {
+export interface RpcRoute {
   readonly operation: Operation;
   readonly path: string;
   /**
@@ -14,13 +14,16 @@ export interface Rpc {
   readonly dataField?: string;
 }
 
-const kv = (operation: Operation, path: string): Rpc => ({ operation, path: `{mount=secret}/${path}` });
-const pki = (operation: Operation, path: string): Rpc => ({ operation, path: `{mount=pki}/${path}` });
-const login = (path: string): Rpc => ({ operation: 'write', path: `auth/${path}` });
-const database = (operation: Operation, path: string): Rpc => ({ operation, path: `{mount=database}/${path}/{role}` });
+const kv = (operation: Operation, path: string): RpcRoute => ({ operation, path: `{mount=secret}/${path}` });
+const pki = (operation: Operation, path: string): RpcRoute => ({ operation, path: `{mount=pki}/${path}` });
+const login = (path: string): RpcRoute => ({ operation: 'write', path: `auth/${path}` });
+const database = (operation: Operation, path: string): RpcRoute => ({
+  operation,
+  path: `{mount=database}/${path}/{role}`,
+});
 
 /** The route of every typed RPC. `SysService.Call`, streaming RPCs and the health service are handled separately. */
-export const rpcTable: { readonly [service: string]: { readonly [method: string]: Rpc } } = {
+export const rpcTable: { readonly [service: string]: { readonly [method: string]: RpcRoute } } = {
   'lockstep.sys.v1.SysService': {
     Health: { operation: 'read', path: 'sys/health' },
     SealStatus: { operation: 'read', path: 'sys/seal-status' },

@@ -8,7 +8,7 @@ type AuthContext = ReturnType<ServerInterceptingCallInterface['getAuthContext']>
  * Returns the certificate that the client presented, regardless of its issuer; the auth method verifies it. grpc-js
  * itself exposes only certificates signed by the system's CAs.
  */
-export function shownCertificate(stream: Duplex | undefined): AuthContext {
+export function getPeerAuthContext(stream: Duplex | undefined): AuthContext {
   try {
     const session = stream !== undefined && 'session' in stream ? stream.session : undefined;
     const socket = session instanceof Object && 'socket' in session ? session.socket : undefined;

@@ -1,42 +1,42 @@
 import { connect as connectHttp2 } from 'node:http2';
 import { ChannelCredentials, Client, type ServiceError, setLogger, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { DoorRequest } from '../../request/door.ts';
-import { type GrpcDoor, openGrpcDoor } from './grpc-door.ts';
+import type { ApiRequest } from '../../request/door.ts';
+import { type GrpcListener, startGrpcListener } from './grpc-door.ts';
 
-let door: GrpcDoor;
+let listener: GrpcListener;
 let client: Client;
-const handled: DoorRequest[] = [];
+const handled: ApiRequest[] = [];
 const refused: string[] = [];
 
 beforeAll(async () => {
-  door = await openGrpcDoor({
+  listener = await startGrpcListener({
     host: '127.0.0.1',
     port: 0,
     isServing: () => true,
     nowMs: () => Date.now(),
-    onFault: (fault) => expect.unreachable(String(fault)),
-    onRefused: async ({ refusal }) => {
-      refused.push(refusal.code);
-      return refusal;
+    onFault: (error) => expect.unreachable(String(error)),
+    onRefused: async ({ refusal: rejection }) => {
+      refused.push(rejection.code);
+      return rejection;
     },
     handle: async (request) => {
       handled.push(request);
       return { kind: 'error', code: 'invalid-input', messages: Object.keys(request.data) };
     },
   });
-  client = new Client(`127.0.0.1:${door.port}`, ChannelCredentials.createInsecure());
+  client = new Client(`127.0.0.1:${listener.port}`, ChannelCredentials.createInsecure());
 });
 afterAll(async () => {
   client.close();
-  await door.close();
+  await listener.close();
 });
 
 /** Sends raw message bytes and resolves with the call's error. */
 function call(path: string, bytes: Buffer): Promise<ServiceError> {
   return new Promise((resolve) => {
-    const asItIs = (value: Buffer): Buffer => value;
-    client.makeUnaryRequest(path, asItIs, asItIs, bytes, (error) => resolve(error ?? expect.unreachable()));
+    const identity = (value: Buffer): Buffer => value;
+    client.makeUnaryRequest(path, identity, identity, bytes, (error) => resolve(error ?? expect.unreachable()));
   });
 }
 const text = (field: number, bytes: Buffer): Buffer =>
@@ -71,9 +71,9 @@ test('sends an error message that contains a lone surrogate', async () => {
 
 test('does not log unparsable headers, which may contain a token', async () => {
   const printed: unknown[] = [];
-  const print = (...words: unknown[]): void => void printed.push(words);
+  const print = (...args: unknown[]): void => void printed.push(args);
   setLogger({ error: print, info: print, debug: print });
-  const session = connectHttp2(`http://127.0.0.1:${door.port}`);
+  const session = connectHttp2(`http://127.0.0.1:${listener.port}`);
   const headers = { ':method': 'POST', ':path': put, 'content-type': 'application/grpc', 'x-vault-token': 'hvs.\x80' };
   await new Promise((resolve) => session.request(headers, { endStream: true }).on('response', resolve));
   session.destroy();

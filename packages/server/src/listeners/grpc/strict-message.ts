@@ -1,26 +1,26 @@
 import type { ServiceDefinition } from '@grpc/proto-loader';
 import { LockstepError } from '@lockstep/contract/errors';
 import { message } from '@lockstep/contract/wire';
-import type { Message } from './grpc-request.ts';
+import type { GrpcMessage } from './grpc-request.ts';
 
 /** A message without known fields. Decoding skips every field, which verifies that none is truncated. */
 const anyMessage = message({});
 
 /** Replaces a message that failed to decode, so that the error is audited and returned like any other. */
-export class Undecodable {
-  readonly refusal: LockstepError;
+export class UndecodableMessage {
+  readonly error: LockstepError;
 
-  constructor(refusal: LockstepError) {
-    this.refusal = refusal;
+  constructor(error: LockstepError) {
+    this.error = error;
   }
 }
 
 /** Returns a copy of the service that decodes requests strictly. */
-export function strictService(service: ServiceDefinition): ServiceDefinition {
+export function withStrictDecoding(service: ServiceDefinition): ServiceDefinition {
   return Object.fromEntries(
     Object.entries(service).map(([name, method]) => [
       name,
-      { ...method, requestDeserialize: strictly(method.requestDeserialize) },
+      { ...method, requestDeserialize: createStrictDecoder(method.requestDeserialize) },
     ]),
   );
 }
@@ -29,31 +29,31 @@ export function strictService(service: ServiceDefinition): ServiceDefinition {
  * Wraps a decoder to reject invalid UTF-8 and unsafe integers. protobufjs would substitute U+FFFD, making distinct
  * names collide, and would round the integers.
  */
-function strictly(decode: (bytes: Buffer) => object): (bytes: Buffer) => Message | Undecodable {
+function createStrictDecoder(decode: (bytes: Buffer) => object): (bytes: Buffer) => GrpcMessage | UndecodableMessage {
   return (bytes) => {
     try {
       // protobufjs accepts a string that is shorter than its declared length.
       anyMessage.decode(bytes);
-      const decoded: Message = { ...decode(bytes) };
-      for (const [field, value] of Object.entries(decoded)) check(field, value);
+      const decoded: GrpcMessage = { ...decode(bytes) };
+      for (const [field, value] of Object.entries(decoded)) validateField(field, value);
       return decoded;
     } catch (cause) {
-      if (cause instanceof LockstepError) return new Undecodable(cause);
-      return new Undecodable(new LockstepError('invalid-input', 'the message can not be decoded', { cause }));
+      if (cause instanceof LockstepError) return new UndecodableMessage(cause);
+      return new UndecodableMessage(new LockstepError('invalid-input', 'the message can not be decoded', { cause }));
     }
   };
 }
 
-function check(field: string, value: unknown): void {
+function validateField(field: string, value: unknown): void {
   if (typeof value === 'string') {
-    if (value.includes('\ufffd')) refuse(field, 'must be UTF-8, without the replacement character U+FFFD');
+    if (value.includes('\ufffd')) throwInvalidField(field, 'must be UTF-8, without the replacement character U+FFFD');
   } else if (typeof value === 'number') {
-    if (!Number.isSafeInteger(value)) refuse(field, 'must be an integer below 2^53');
-  } else if (Array.isArray(value)) for (const element of value) check(field, element);
+    if (!Number.isSafeInteger(value)) throwInvalidField(field, 'must be an integer below 2^53');
+  } else if (Array.isArray(value)) for (const element of value) validateField(field, element);
   else if (typeof value === 'object' && value !== null && !Buffer.isBuffer(value))
-    for (const [inner, member] of Object.entries(value)) check(`${field}.${inner}`, member);
+    for (const [inner, member] of Object.entries(value)) validateField(`${field}.${inner}`, member);
 }
 
-function refuse(field: string, rule: string): never {
+function throwInvalidField(field: string, rule: string): never {
   throw new LockstepError('invalid-input', `${field} ${rule}`, { field });
 }

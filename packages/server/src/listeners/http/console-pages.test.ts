@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { consolePages } from './console-pages.ts';
+import { createConsoleHandler } from './console-pages.ts';
 
 let folder = '';
 let server: Server;
@@ -14,7 +14,7 @@ beforeAll(async () => {
   mkdirSync(join(folder, 'assets'));
   writeFileSync(join(folder, 'index.html'), '<h1>console</h1>');
   writeFileSync(join(folder, 'assets', 'a-1.js'), 'start()');
-  const pages = consolePages(folder);
+  const pages = createConsoleHandler(folder);
   server = createServer((request, response) => {
     if (!pages(request, response)) response.writeHead(418).end();
   });
@@ -50,8 +50,8 @@ it.each([
   ['/ui/vault/secrets/kv/show/team/app', '/ui/#/secrets/kv/team/app'],
   ['/ui/vault/auth?with=token', '/ui/'],
 ])('redirects %s to %s', async (from, to) => {
-  const answer = await get(from);
-  expect([answer.status, answer.headers.get('location')]).toEqual([307, to]);
+  const response = await get(from);
+  expect([response.status, response.headers.get('location')]).toEqual([307, to]);
 });
 
 it('serves the console at the OIDC callback path', async () => {
@@ -66,5 +66,5 @@ it('serves only the built files and ignores other paths', async () => {
 });
 
 it('starts without a built console', () => {
-  expect(() => consolePages(join(folder, 'none'))).not.toThrow();
+  expect(() => createConsoleHandler(join(folder, 'none'))).not.toThrow();
 });

@@ -7,13 +7,13 @@ interface Page {
   readonly type: string;
   readonly body: Buffer;
   /** Whether the file name includes a content hash, so that the file can be cached indefinitely. */
-  readonly isForEver: boolean;
+  readonly isImmutable: boolean;
 }
 
 /** Serves a console request. Returns false if the request is not for the console. */
-export type ConsolePages = (request: IncomingMessage, response: ServerResponse) => boolean;
+export type ConsoleHandler = (request: IncomingMessage, response: ServerResponse) => boolean;
 
-const types: { readonly [extension: string]: string } = {
+const contentTypes: { readonly [extension: string]: string } = {
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
@@ -33,7 +33,7 @@ const policy = [
   "form-action 'none'",
   "frame-ancestors 'none'",
 ].join('; ');
-const safety: readonly (readonly [string, string])[] = [
+const securityHeaders: readonly (readonly [string, string])[] = [
   ['Content-Security-Policy', policy],
   ['Referrer-Policy', 'no-referrer'],
   ['X-Content-Type-Options', 'nosniff'],
@@ -41,28 +41,28 @@ const safety: readonly (readonly [string, string])[] = [
 ];
 
 /** Prevents a page that opened the console from navigating it afterwards. */
-const alone: readonly [string, string] = ['Cross-Origin-Opener-Policy', 'same-origin-allow-popups'];
+const openerPolicyHeader: readonly [string, string] = ['Cross-Origin-Opener-Policy', 'same-origin-allow-popups'];
 
 /**
  * Loads the console's files into memory and returns their handler. If the console is not built, the 404 page explains
  * how to build it.
  */
-export function consolePages(folder: string): ConsolePages {
+export function createConsoleHandler(folder: string): ConsoleHandler {
   const pages = readPages(folder);
   return (request, response) => {
     const [path = '', query] = (request.url ?? '').split('?', 2);
     if (path !== '/' && path !== '/ui' && !path.startsWith('/ui/')) return false;
     if (request.method !== 'GET' && request.method !== 'HEAD') return false;
-    const moved = movedTo(path);
-    if (moved !== undefined) {
-      response.writeHead(307, { Location: moved, 'Content-Length': 0 }).end();
+    const redirect = getRedirect(path);
+    if (redirect !== undefined) {
+      response.writeHead(307, { Location: redirect, 'Content-Length': 0 }).end();
       return true;
     }
     // An OIDC provider redirects to the callback path, with the result in the query.
-    const isReturn = path.endsWith('/oidc/callback') && query !== undefined;
-    const page = pages.get(path === '/ui/' || isReturn ? '/ui/index.html' : path);
+    const isOidcCallback = path.endsWith('/oidc/callback') && query !== undefined;
+    const page = pages.get(path === '/ui/' || isOidcCallback ? '/ui/index.html' : path);
     // The callback popup must keep its opener, or the browser does not let it close itself.
-    if (!isReturn) response.setHeader(...alone);
+    if (!isOidcCallback) response.setHeader(...openerPolicyHeader);
     send(request, response, page);
     return true;
   };
@@ -75,13 +75,13 @@ function readPages(folder: string): ReadonlyMap<string, Page> {
     files.map(({ parentPath, name }) => {
       const file = join(parentPath, name);
       const path = `/ui${file.slice(folder.length).replaceAll('\\', '/')}`;
-      const type = types[extname(name)] ?? 'application/octet-stream';
-      return [path, { type, body: readFileSync(file), isForEver: path.startsWith('/ui/assets/') }];
+      const type = contentTypes[extname(name)] ?? 'application/octet-stream';
+      return [path, { type, body: readFileSync(file), isImmutable: path.startsWith('/ui/assets/') }];
     }),
   );
 }
 
-function movedTo(path: string): string | undefined {
+function getRedirect(path: string): string | undefined {
   if (path === '/' || path === '/ui') return '/ui/';
   // Other tools link to secrets with the URLs of Vault's UI.
   const secret = /^\/ui\/vault\/secrets\/([^/]+)\/(?:kv|show|edit|list)\/(.*)$/.exec(path);
@@ -90,18 +90,18 @@ function movedTo(path: string): string | undefined {
 }
 
 function send(request: IncomingMessage, response: ServerResponse, page: Page | undefined): void {
-  const { type, body, isForEver } = page ?? missing;
-  for (const [name, value] of safety) response.setHeader(name, value);
+  const { type, body, isImmutable } = page ?? notFoundPage;
+  for (const [name, value] of securityHeaders) response.setHeader(name, value);
   response.writeHead(page === undefined ? 404 : 200, {
     'Content-Type': type,
     'Content-Length': body.byteLength,
-    'Cache-Control': isForEver ? 'public, max-age=31536000, immutable' : 'no-cache',
+    'Cache-Control': isImmutable ? 'public, max-age=31536000, immutable' : 'no-cache',
   });
   response.end(request.method === 'HEAD' ? undefined : body);
 }
 
-const missing: Page = {
+const notFoundPage: Page = {
   type: 'text/plain; charset=utf-8',
   body: Buffer.from('No such page. The console is at /ui/; in a checkout, `npm run setup` builds it.\n'),
-  isForEver: false,
+  isImmutable: false,
 };

@@ -2,11 +2,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { LockstepError } from '@lockstep/contract/errors';
-import { cloudEvent } from '../../features/events/told-event.ts';
-import type { DoorReply } from '../../request/door.ts';
+import { toCloudEvent } from '../../features/events/told-event.ts';
+import type { ApiResponse } from '../../request/door.ts';
 import {
   closeReasonBytesMax,
-  eventBytesWaitingMax,
+  eventBufferBytesMax,
   eventsPingMs,
   slowSubscriberMs,
   subscriberBytesMax,
@@ -14,7 +14,7 @@ import {
 } from '../limits.ts';
 import { hasBody } from './http-body.ts';
 
-type EventsReply = Extract<DoorReply, { kind: 'events' }>;
+type EventsReply = Extract<ApiResponse, { kind: 'events' }>;
 
 const eventsTarget = '/v1/sys/events/subscribe/';
 
@@ -22,13 +22,13 @@ const eventsTarget = '/v1/sys/events/subscribe/';
  * Returns whether the request is a WebSocket upgrade for events. Other `Upgrade` headers are ignored, as RFC 9110
  * allows.
  */
-export function asksForEvents(request: IncomingMessage): boolean {
+export function isEventUpgradeRequest(request: IncomingMessage): boolean {
   const { method, url = '', headers } = request;
   const isWebSocket = headers.upgrade?.toLowerCase() === 'websocket';
   return isWebSocket && method === 'GET' && url.startsWith(eventsTarget) && !hasBody(request);
 }
 
-interface Awaited {
+interface PendingUpgrade {
   readonly socket: Duplex;
   /** Bytes that the client sent before the upgrade was accepted. */
   readonly head: Buffer;
@@ -38,7 +38,7 @@ interface Awaited {
  * Manages a listener's event WebSockets. A connection is upgraded only after its request is authorized, and accepts no
  * client messages.
  */
-export class EventSockets {
+export class EventWebSocketServer {
   readonly #server = new WebSocketServer({
     noServer: true,
     maxPayload: subscriberMessageBytesMax,
@@ -46,27 +46,27 @@ export class EventSockets {
     // Automatic pongs would accumulate for a client that pings but never reads.
     autoPong: false,
   });
-  readonly #awaited = new WeakMap<ServerResponse, Awaited>();
-  readonly #beginnings = new WeakMap<IncomingMessage, string>();
-  readonly #onFault: (fault: unknown, requestId: string) => void;
-  readonly #heard: (request: IncomingMessage) => void;
+  readonly #pendingUpgrades = new WeakMap<ServerResponse, PendingUpgrade>();
+  readonly #startPositions = new WeakMap<IncomingMessage, string>();
+  readonly #onFault: (error: unknown, requestId: string) => void;
+  readonly #onActivity: (request: IncomingMessage) => void;
 
   constructor(parts: {
-    readonly onFault: (fault: unknown, requestId: string) => void;
+    readonly onFault: (error: unknown, requestId: string) => void;
     /** Called when a client responds to a ping. */
-    readonly heard: (request: IncomingMessage) => void;
+    readonly onActivity: (request: IncomingMessage) => void;
   }) {
     this.#onFault = parts.onFault;
-    this.#heard = parts.heard;
+    this.#onActivity = parts.onActivity;
     // Send the start position, so that a client disconnected before its first event can resume.
     this.#server.on('headers', (headers, request) =>
-      headers.push(`X-Lockstep-Events-After: ${this.#beginnings.get(request) ?? ''}`),
+      headers.push(`X-Lockstep-Events-After: ${this.#startPositions.get(request) ?? ''}`),
     );
   }
 
   /** Attaches the response that can refuse an upgrade. Returns false if it had to close the connection instead. */
-  await(response: ServerResponse, awaited: Awaited): boolean {
-    const { socket } = awaited;
+  prepareUpgrade(response: ServerResponse, upgrade: PendingUpgrade): boolean {
+    const { socket } = upgrade;
     // Node no longer handles this socket's errors.
     socket.on('error', () => socket.destroy());
     try {
@@ -79,90 +79,90 @@ export class EventSockets {
     }
     response.shouldKeepAlive = false;
     response.once('finish', () => socket.end(() => socket.destroy()));
-    this.#awaited.set(response, awaited);
+    this.#pendingUpgrades.set(response, upgrade);
     return true;
   }
 
-  isAwaited(response: ServerResponse): boolean {
-    return this.#awaited.has(response);
+  isUpgradePending(response: ServerResponse): boolean {
+    return this.#pendingUpgrades.has(response);
   }
 
-  open(response: ServerResponse, answer: EventsReply): void {
-    const awaited = this.#awaited.get(response);
-    if (awaited === undefined) throw new Error('the handler returned an event stream for a request without an upgrade');
-    const { socket, head } = awaited;
-    const { subscription, requestId } = answer;
+  open(response: ServerResponse, apiResponse: EventsReply): void {
+    const upgrade = this.#pendingUpgrades.get(response);
+    if (upgrade === undefined) throw new Error('the handler returned an event stream for a request without an upgrade');
+    const { socket, head } = upgrade;
+    const { subscription, requestId } = apiResponse;
     // If the handshake fails, `ws` rejects it and closes the connection.
     socket.once('close', () => void subscription.close());
     if (socket.destroyed) return void subscription.close();
     response.detachSocket(socket as Parameters<ServerResponse['detachSocket']>[0]);
-    this.#beginnings.set(response.req, subscription.position());
-    this.#server.handleUpgrade(response.req, socket, head, (opened) => {
-      this.#keep(opened, response.req, subscription.position);
-      tell(opened, answer).catch((fault: unknown) => {
-        this.#onFault(fault, requestId);
-        opened.terminate();
+    this.#startPositions.set(response.req, subscription.position());
+    this.#server.handleUpgrade(response.req, socket, head, (webSocket) => {
+      this.#keepAlive(webSocket, response.req, subscription.position);
+      sendEvents(webSocket, apiResponse).catch((error: unknown) => {
+        this.#onFault(error, requestId);
+        webSocket.terminate();
       });
     });
   }
 
   /** Closes all WebSockets. Clients can resume from their last position on another node. */
   close(): void {
-    for (const opened of this.#server.clients) {
-      opened.close(1001, 'the node is stopping');
-      setTimeout(() => opened.terminate(), 1_000).unref();
+    for (const webSocket of this.#server.clients) {
+      webSocket.close(1001, 'the node is stopping');
+      setTimeout(() => webSocket.terminate(), 1_000).unref();
     }
   }
 
-  #keep(opened: WebSocket, request: IncomingMessage, position: () => string): void {
-    let isThere = true;
+  #keepAlive(webSocket: WebSocket, request: IncomingMessage, position: () => string): void {
+    let isAlive = true;
     let receivedBytes = 0;
     request.socket.on('data', (data: Buffer) => {
       receivedBytes += data.length;
-      if (receivedBytes > subscriberBytesMax) opened.terminate();
+      if (receivedBytes > subscriberBytesMax) webSocket.terminate();
     });
     const timer = setInterval(() => {
-      if (!isThere) return opened.terminate();
-      isThere = false;
+      if (!isAlive) return webSocket.terminate();
+      isAlive = false;
       receivedBytes = 0;
       // The ping carries the current position, which advances even if no event matched.
-      opened.ping(position());
+      webSocket.ping(position());
     }, eventsPingMs);
-    opened.on('pong', () => {
-      isThere = true;
-      this.#heard(request);
+    webSocket.on('pong', () => {
+      isAlive = true;
+      this.#onActivity(request);
     });
-    opened.on('ping', (data) => {
-      if (opened.bufferedAmount < eventBytesWaitingMax) opened.pong(data);
+    webSocket.on('ping', (data) => {
+      if (webSocket.bufferedAmount < eventBufferBytesMax) webSocket.pong(data);
     });
     // The stream is one-way, so any client message is an error.
-    opened.on('message', () => opened.close(1003, 'client messages are not supported'));
+    webSocket.on('message', () => webSocket.close(1003, 'client messages are not supported'));
     // `ws` closes the connection on protocol errors, with the matching close code.
-    opened.on('error', () => undefined);
-    opened.on('close', () => clearInterval(timer));
+    webSocket.on('error', () => undefined);
+    webSocket.on('close', () => clearInterval(timer));
   }
 }
 
-async function tell(opened: WebSocket, { subscription }: EventsReply): Promise<void> {
+async function sendEvents(webSocket: WebSocket, { subscription }: EventsReply): Promise<void> {
   try {
     for await (const event of subscription.events) {
-      opened.send(JSON.stringify(cloudEvent(event)));
-      await room(opened);
-      if (opened.readyState !== opened.OPEN) return;
+      webSocket.send(JSON.stringify(toCloudEvent(event)));
+      await waitForDrain(webSocket);
+      if (webSocket.readyState !== webSocket.OPEN) return;
     }
-  } catch (fault) {
-    if (!(fault instanceof LockstepError)) throw fault;
-    opened.close(closeCodeOf(fault), reasonOf(fault, subscription.position()));
+  } catch (error) {
+    if (!(error instanceof LockstepError)) throw error;
+    webSocket.close(getCloseCode(error), formatCloseReason(error, subscription.position()));
   } finally {
     await subscription.close();
   }
 }
 
 /** Waits until the send buffer has drained or the socket has closed. Throws `rate-limited` after `slowSubscriberMs`. */
-async function room(opened: WebSocket): Promise<void> {
-  const begun = performance.now();
-  while (opened.bufferedAmount > eventBytesWaitingMax && opened.readyState === opened.OPEN) {
-    if (performance.now() - begun > slowSubscriberMs) throw new LockstepError('rate-limited', 'too slow');
+async function waitForDrain(webSocket: WebSocket): Promise<void> {
+  const startMs = performance.now();
+  while (webSocket.bufferedAmount > eventBufferBytesMax && webSocket.readyState === webSocket.OPEN) {
+    if (performance.now() - startMs > slowSubscriberMs) throw new LockstepError('rate-limited', 'too slow');
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
@@ -171,12 +171,12 @@ async function room(opened: WebSocket): Promise<void> {
  * Returns close code 1008 (policy violation, RFC 6455 section 7.4.1) for permanent errors, otherwise 1013 (try again
  * later).
  */
-function closeCodeOf({ code }: LockstepError): number {
+function getCloseCode({ code }: LockstepError): number {
   return code === 'denied' || code === 'failed-precondition' ? 1008 : 1013;
 }
 
 /** Formats a close reason from the error message and the position to resume from. */
-function reasonOf({ message }: LockstepError, position: string): string {
-  const place = `; after=${position}`;
-  return `${message.slice(0, closeReasonBytesMax - place.length)}${place}`;
+function formatCloseReason({ message }: LockstepError, position: string): string {
+  const suffix = `; after=${position}`;
+  return `${message.slice(0, closeReasonBytesMax - suffix.length)}${suffix}`;
 }

@@ -1,54 +1,54 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyDrainBytesMax } from '../limits.ts';
-import { Pieces } from '../pieces.ts';
-import type { Held } from '../visitors.ts';
+import { ChunkCounter } from '../pieces.ts';
+import type { MemoryReservation } from '../visitors.ts';
 
-const nothing = Buffer.alloc(0);
+const emptyBuffer = Buffer.alloc(0);
 
 /** A request body's size limit, the memory reservation to charge, and the error for an oversized body. */
-export interface BodyBound {
+export interface BodyLimit {
   readonly bytesMax: number;
-  readonly held: Held;
-  readonly refusal: () => LockstepError;
+  readonly held: MemoryReservation;
+  readonly createError: () => LockstepError;
 }
 
 /**
  * Reads the whole body, sending "100 Continue" if the client expects it. Rejects as soon as the body is known to be too
  * large, then drains it (up to a limit) so that the client can read the error.
  */
-export function readBody(request: IncomingMessage, response: ServerResponse, bound: BodyBound): Promise<Buffer> {
-  if (!hasBody(request)) return Promise.resolve(nothing);
-  const { bytesMax, held, refusal } = bound;
-  const declared = declaredBytes(request);
+export function readBody(request: IncomingMessage, response: ServerResponse, limit: BodyLimit): Promise<Buffer> {
+  if (!hasBody(request)) return Promise.resolve(emptyBuffer);
+  const { bytesMax, held: reservation, createError } = limit;
+  const declared = getContentLength(request);
   if (declared !== undefined && declared > bytesMax) {
-    drain(request);
-    return Promise.reject(refusal());
+    drainBody(request);
+    return Promise.reject(createError());
   }
-  if (waitsToSend(request)) response.writeContinue();
+  if (expectsContinue(request)) response.writeContinue();
   return new Promise((resolve, reject) => {
-    const body = new GrowingBody(declared ?? bytesMax, held);
-    const pieces = new Pieces();
-    const take = (chunk: Buffer): void => {
+    const body = new BodyBuffer(declared ?? bytesMax, reservation);
+    const chunkCounter = new ChunkCounter();
+    const onData = (chunk: Buffer): void => {
       try {
-        if (pieces.areTooMany(chunk)) {
+        if (chunkCounter.exceedsLimit(chunk)) {
           request.socket.destroy();
           throw new LockstepError('too-large', 'request body has too many chunks');
         }
-        if (body.size + chunk.length > bytesMax) throw refusal();
+        if (body.size + chunk.length > bytesMax) throw createError();
         body.add(chunk);
       } catch (error) {
-        request.off('data', take);
-        drain(request);
+        request.off('data', onData);
+        drainBody(request);
         reject(error);
       }
     };
-    request.on('data', take);
+    request.on('data', onData);
     const endedEarly = (): void => {
       // 'close' also fires after a normal end.
       if (!request.readableEnded) reject(new LockstepError('invalid-input', 'request body ended early'));
     };
-    request.once('end', () => resolve(body.whole));
+    request.once('end', () => resolve(body.contents));
     request.once('close', endedEarly);
     request.once('error', endedEarly);
   });
@@ -60,25 +60,25 @@ const growthBytesMin = 4096;
 /**
  * Copies a body's chunks into one buffer, because even a one-byte chunk would retain its entire network read buffer.
  */
-class GrowingBody {
+class BodyBuffer {
   readonly #bytesMax: number;
-  readonly #held: Held;
-  #bytes: Buffer = nothing;
+  readonly #reservation: MemoryReservation;
+  #bytes: Buffer = emptyBuffer;
   size = 0;
 
-  constructor(bytesMax: number, held: Held) {
+  constructor(bytesMax: number, reservation: MemoryReservation) {
     this.#bytesMax = bytesMax;
-    this.#held = held;
+    this.#reservation = reservation;
   }
 
-  get whole(): Buffer {
+  get contents(): Buffer {
     return this.#bytes.subarray(0, this.size);
   }
 
   add(chunk: Buffer): void {
     const size = this.size + chunk.length;
     if (this.size === 0 && size === this.#bytesMax) {
-      this.#held.grow(size);
+      this.#reservation.grow(size);
       this.#bytes = chunk;
     } else {
       if (size > this.#bytes.length) this.#growTo(size);
@@ -89,7 +89,7 @@ class GrowingBody {
 
   #growTo(size: number): void {
     const bytes = Math.min(this.#bytesMax, Math.max(size, 2 * this.#bytes.length, growthBytesMin));
-    this.#held.grow(bytes - this.#bytes.length);
+    this.#reservation.grow(bytes - this.#bytes.length);
     const grown = Buffer.allocUnsafeSlow(bytes);
     this.#bytes.copy(grown, 0, 0, this.size);
     this.#bytes = grown;
@@ -97,13 +97,13 @@ class GrowingBody {
 }
 
 /** Returns the Content-Length, or undefined if the header is absent, as for a chunked body. */
-export function declaredBytes({ headers }: IncomingMessage): number | undefined {
+export function getContentLength({ headers }: IncomingMessage): number | undefined {
   const declared = headers['content-length'];
   return declared === undefined ? undefined : Number(declared);
 }
 
 /** Returns whether the client waits for "100 Continue". HTTP/1.0 clients never do (RFC 9110, section 10.1.1). */
-export function waitsToSend({ headers, httpVersion }: IncomingMessage): boolean {
+export function expectsContinue({ headers, httpVersion }: IncomingMessage): boolean {
   return headers.expect !== undefined && httpVersion === '1.1';
 }
 
@@ -113,12 +113,12 @@ export function hasBody({ headers }: IncomingMessage): boolean {
 }
 
 /** Discards the rest of the body. Closing immediately would reset the connection before the client reads the error. */
-export function drain(request: IncomingMessage): void {
+export function drainBody(request: IncomingMessage): void {
   let left = bodyDrainBytesMax;
-  const pieces = new Pieces();
+  const chunkCounter = new ChunkCounter();
   request.on('data', (chunk: Buffer) => {
     left -= chunk.length;
-    if (left < 0 || pieces.areTooMany(chunk)) request.socket.destroy();
+    if (left < 0 || chunkCounter.exceedsLimit(chunk)) request.socket.destroy();
   });
   request.resume();
 }

@@ -1,36 +1,36 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { DoorReply, DoorRequest } from '../../request/door.ts';
+import type { ApiResponse, ApiRequest } from '../../request/door.ts';
 import { headerBytesMax, targetBytesMax, tokenBytesMax } from '../limits.ts';
-import { type HttpDoor, openHttpDoor } from './http-door.ts';
+import { type HttpListener, startHttpListener } from './http-door.ts';
 
-let door: HttpDoor;
-let last: DoorRequest | undefined;
-let answer: (request: DoorRequest) => DoorReply | Promise<DoorReply>;
-const faults: unknown[] = [];
-const echo = (request: DoorRequest): DoorReply => ({
+let listener: HttpListener;
+let lastRequest: ApiRequest | undefined;
+let handler: (request: ApiRequest) => ApiResponse | Promise<ApiResponse>;
+const errors: unknown[] = [];
+const echo = (request: ApiRequest): ApiResponse => ({
   kind: 'reply',
   requestId: request.requestId,
   reply: { data: { operation: request.operation, path: request.path } },
 });
 
 beforeAll(async () => {
-  door = await openHttpDoor({
+  listener = await startHttpListener({
     host: '127.0.0.1',
     port: 0,
     limits: { bodyBytesMax: 1000, headersTimeoutMs: 1500, requestTimeoutMs: 1500 },
     newRequestId: () => '5f2b0c1e-0000-4000-8000-000000000000',
-    onFault: (fault) => faults.push(fault),
-    onRefused: async ({ refusal }) => refusal,
+    onFault: (error) => errors.push(error),
+    onRefused: async ({ refusal: rejection }) => rejection,
     handle: async (request) => {
-      last = request;
-      return await answer(request);
+      lastRequest = request;
+      return await handler(request);
     },
   });
 });
-afterAll(() => door.close());
+afterAll(() => listener.close());
 
-interface Got {
+interface RawResponse {
   readonly status: number;
   readonly head: string;
   readonly body: string;
@@ -39,17 +39,17 @@ interface Got {
 /** Sends raw bytes and returns everything received until the server closes the connection. */
 function exchange(...packets: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    const socket = connect(door.port, '127.0.0.1');
+    const socket = connect(listener.port, '127.0.0.1');
     socket.setNoDelay(true);
-    let got = '';
-    socket.on('data', (chunk) => (got += chunk.toString('latin1')));
-    socket.on('close', () => resolve(got));
+    let received = '';
+    socket.on('data', (chunk) => (received += chunk.toString('latin1')));
+    socket.on('close', () => resolve(received));
     socket.on('error', reject);
     for (const packet of packets) socket.write(packet, 'latin1');
   });
 }
 
-function parse(text: string): Got {
+function parse(text: string): RawResponse {
   const at = text.indexOf('\r\n\r\n');
   return { status: Number(text.slice(9, 12)), head: text.slice(0, at).toLowerCase(), body: text.slice(at + 4) };
 }
@@ -61,10 +61,10 @@ async function send(
     body = '',
     headers = {},
     reply = echo,
-  }: { body?: string; headers?: Record<string, string>; reply?: typeof answer } = {},
-): Promise<Got> {
-  answer = reply;
-  last = undefined;
+  }: { body?: string; headers?: Record<string, string>; reply?: typeof handler } = {},
+): Promise<RawResponse> {
+  handler = reply;
+  lastRequest = undefined;
   const length =
     body === '' && !('Content-Length' in headers) ? {} : { 'Content-Length': String(Buffer.byteLength(body)) };
   const lines = Object.entries({ Host: 'x', Connection: 'close', ...length, ...headers }).map(([k, v]) => `${k}: ${v}`);
@@ -75,7 +75,7 @@ async function send(
   );
 }
 
-const errorsOf = (got: Got): unknown => JSON.parse(got.body);
+const parseErrors = (received: RawResponse): unknown => JSON.parse(received.body);
 
 describe('invalid requests', () => {
   test.each<[string, string, Record<string, string>, string, number, string]>([
@@ -129,17 +129,21 @@ describe('invalid requests', () => {
     ['GET', '/v1/a', { 'X-Lockstep-Timeout': '5' }, '', 400, 'header x-lockstep-timeout must be like 1500ms or 5s'],
     ['POST', '/v1/a', {}, `{"a":"${'x'.repeat(1000)}"}`, 413, 'request body is larger than 1000 bytes'],
   ])('%s %s %o %s: %i', async (method, target, headers, body, status, message) => {
-    const got = await send(method, target, { headers, body });
-    expect(got.status).toBe(status);
-    if (method !== 'HEAD') expect(errorsOf(got)).toEqual({ errors: [message] });
-    expect(got.head).toContain('content-type: application/json\r\n');
-    expect(got.head).toContain('cache-control: no-store');
-    if (status === 405) expect(got.head).toContain('allow: get, head, list, scan, post, put, patch, delete');
-    expect(last).toBeUndefined();
+    const received = await send(method, target, { headers, body });
+    expect(received.status).toBe(status);
+    if (method !== 'HEAD') expect(parseErrors(received)).toEqual({ errors: [message] });
+    expect(received.head).toContain('content-type: application/json\r\n');
+    expect(received.head).toContain('cache-control: no-store');
+    if (status === 405) expect(received.head).toContain('allow: get, head, list, scan, post, put, patch, delete');
+    expect(lastRequest).toBeUndefined();
   });
 
   test.each([
-    ['duplicate Host headers', 'GET /v1/a HTTP/1.1\r\nHost: a\r\nHost: b\r\nConnection: close\r\n\r\n', 'duplicate host header'],
+    [
+      'duplicate Host headers',
+      'GET /v1/a HTTP/1.1\r\nHost: a\r\nHost: b\r\nConnection: close\r\n\r\n',
+      'duplicate host header',
+    ],
     [
       'duplicate Authorization headers',
       'GET /v1/a HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer a\r\nAuthorization: Bearer b\r\nConnection: close\r\n\r\n',
@@ -169,51 +173,51 @@ describe('invalid requests', () => {
     ['bytes that are not HTTP', '\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03', 'malformed request'],
     ['a peer frame', '\x00\x00\x00\x10garbagegarbage!!', 'malformed request'],
   ])('%s', async (_name, bytes, message) => {
-    const got = parse(await exchange(bytes));
-    expect(got.status).toBe(400);
-    expect(errorsOf(got)).toEqual({ errors: [message] });
+    const received = parse(await exchange(bytes));
+    expect(received.status).toBe(400);
+    expect(parseErrors(received)).toEqual({ errors: [message] });
   });
 
   test('rejects oversized headers', async () => {
-    const got = await send('GET', '/v1/a', { headers: { 'X-Long': 'x'.repeat(headerBytesMax) } });
-    expect(got.status).toBe(431);
+    const received = await send('GET', '/v1/a', { headers: { 'X-Long': 'x'.repeat(headerBytesMax) } });
+    expect(received.status).toBe(431);
     expect((await send('GET', '/v1/a', { headers: { 'X-Long': 'x'.repeat(20 * 1024) } })).status).toBe(200);
   });
 
   test('times out incomplete headers and bodies', async () => {
-    answer = echo;
+    handler = echo;
     const [head, body] = await Promise.all([
       exchange('GET /v1/a HTTP/1.1\r\nHost: a\r\nX-'),
       exchange('POST /v1/a HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\n{'),
     ]);
-    expect(errorsOf(parse(head))).toEqual({ errors: ['request was not complete in time'] });
+    expect(parseErrors(parse(head))).toEqual({ errors: ['request was not complete in time'] });
     expect(parse(body).status).toBe(408);
   });
 
-  test('returns Vault\'s empty 404 for a path outside /v1/', async () => {
-    const got = await send('GET', '/ui/vault');
-    expect(got.status).toBe(404);
-    expect(errorsOf(got)).toEqual({ errors: [] });
+  test("returns Vault's empty 404 for a path outside /v1/", async () => {
+    const received = await send('GET', '/ui/vault');
+    expect(received.status).toBe(404);
+    expect(parseErrors(received)).toEqual({ errors: [] });
   });
 
   test('returns 413 for an oversized chunked body', async () => {
     const chunk = `3e8\r\n${'x'.repeat(1000)}\r\n`;
     const head = 'POST /v1/a HTTP/1.1\r\nHost: a\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n';
-    const got = parse(await exchange(head, chunk, chunk, chunk, '0\r\n\r\n'));
-    expect(got.status).toBe(413);
+    const received = parse(await exchange(head, chunk, chunk, chunk, '0\r\n\r\n'));
+    expect(received.status).toBe(413);
   });
 
   test('returns 413 instead of 100 Continue for an oversized body', async () => {
-    const got = await exchange(
+    const received = await exchange(
       'POST /v1/a HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 1001\r\n\r\n',
     );
-    expect(got).toMatch(/^HTTP\/1\.1 413 /);
-    expect(got.toLowerCase()).toContain('connection: close');
+    expect(received).toMatch(/^HTTP\/1\.1 413 /);
+    expect(received.toLowerCase()).toContain('connection: close');
   });
 
   test('keeps serving after invalid requests', async () => {
     expect((await send('GET', '/v1/a')).status).toBe(200);
-    expect(faults).toEqual([]);
+    expect(errors).toEqual([]);
   });
 });
 
@@ -281,9 +285,9 @@ describe('request parsing', () => {
       },
     ],
   ])('%s %s %o %s', async (method, target, headers, body, expected) => {
-    const got = await send(method, target, { headers, body });
-    expect(got.status).toBe(200);
-    expect(last).toMatchObject(expected);
+    const received = await send(method, target, { headers, body });
+    expect(received.status).toBe(200);
+    expect(lastRequest).toMatchObject(expected);
   });
 
   test.each([
@@ -293,7 +297,7 @@ describe('request parsing', () => {
     { 'X-Vault-Token': 'hvs.abc', Authorization: 'Basic eDp5' },
   ] as const)('extracts the token from %o', async (headers) => {
     await send('GET', '/v1/a', { headers: { ...headers } });
-    expect(last?.token?.revealText()).toBe('hvs.abc');
+    expect(lastRequest?.token?.revealText()).toBe('hvs.abc');
   });
 
   test('the namespace is echoed', async () => {
@@ -305,7 +309,7 @@ describe('request parsing', () => {
   test('aborts the request when the client disconnects', async () => {
     let aborted: (reason: string) => void;
     const seen = new Promise<string>((resolve) => (aborted = resolve));
-    answer = (request) =>
+    handler = (request) =>
       new Promise((resolve) => {
         request.signal.addEventListener('abort', () => {
           aborted('aborted');
@@ -313,21 +317,21 @@ describe('request parsing', () => {
         });
         socket.destroy();
       });
-    const socket = connect(door.port, '127.0.0.1', () => socket.write('GET /v1/a HTTP/1.1\r\nHost: a\r\n\r\n'));
+    const socket = connect(listener.port, '127.0.0.1', () => socket.write('GET /v1/a HTTP/1.1\r\nHost: a\r\n\r\n'));
     expect(await seen).toBe('aborted');
   });
 });
 
 describe('replies', () => {
   const reply =
-    (parts: Partial<Extract<DoorReply, { kind: 'reply' }>>): typeof answer =>
+    (parts: Partial<Extract<ApiResponse, { kind: 'reply' }>>): typeof handler =>
     (request) => ({
       kind: 'reply',
       requestId: request.requestId,
       reply: {},
       ...parts,
     });
-  const blank = {
+  const emptyEnvelope = {
     request_id: '5f2b0c1e-0000-4000-8000-000000000000',
     lease_id: '',
     renewable: false,
@@ -339,28 +343,33 @@ describe('replies', () => {
   };
 
   test('returns data in a complete envelope with the exact content type', async () => {
-    const got = await send('GET', '/v1/a', {
+    const received = await send('GET', '/v1/a', {
       reply: reply({ reply: { data: { a: 1 }, lease: { id: 'x/1', isRenewable: true, ttlSeconds: 60 } } }),
     });
-    expect(JSON.parse(got.body)).toEqual({
-      ...blank,
+    expect(JSON.parse(received.body)).toEqual({
+      ...emptyEnvelope,
       data: { a: 1 },
       lease_id: 'x/1',
       renewable: true,
       lease_duration: 60,
     });
-    expect(Object.keys(JSON.parse(got.body))).toEqual(Object.keys(blank));
-    expect(got.head).toContain('content-type: application/json\r\n');
-    expect(got.head).toContain('cache-control: no-store');
+    expect(Object.keys(JSON.parse(received.body))).toEqual(Object.keys(emptyEnvelope));
+    expect(received.head).toContain('content-type: application/json\r\n');
+    expect(received.head).toContain('cache-control: no-store');
   });
 
   test('returns a lease without data, as for a renewal', async () => {
     const lease = { id: 'x/1', isRenewable: true, ttlSeconds: 60 };
-    const got = await send('PUT', '/v1/sys/leases/renew', { reply: reply({ reply: { lease } }) });
-    expect(JSON.parse(got.body)).toEqual({ ...blank, lease_id: 'x/1', renewable: true, lease_duration: 60 });
+    const received = await send('PUT', '/v1/sys/leases/renew', { reply: reply({ reply: { lease } }) });
+    expect(JSON.parse(received.body)).toEqual({
+      ...emptyEnvelope,
+      lease_id: 'x/1',
+      renewable: true,
+      lease_duration: 60,
+    });
   });
 
-  test('returns auth in Vault\'s format', async () => {
+  test("returns auth in Vault's format", async () => {
     const auth = {
       clientToken: 't',
       accessor: 'a',
@@ -372,9 +381,9 @@ describe('replies', () => {
       tokenType: 'service' as const,
       numUses: 0,
     };
-    const got = await send('POST', '/v1/a', { reply: reply({ reply: { auth } }) });
-    expect(JSON.parse(got.body)).toEqual({
-      ...blank,
+    const received = await send('POST', '/v1/a', { reply: reply({ reply: { auth } }) });
+    expect(JSON.parse(received.body)).toEqual({
+      ...emptyEnvelope,
       auth: {
         client_token: 't',
         accessor: 'a',
@@ -394,10 +403,10 @@ describe('replies', () => {
 
   test('returns 204 for an empty reply, with the content type that Vault Proxy needs to detect a revocation', async () => {
     for (const method of ['POST', 'DELETE']) {
-      const got = await send(method, '/v1/a', { reply: reply({}) });
-      expect(got).toMatchObject({ status: 204, body: '' });
-      expect(got.head).toContain('content-type: application/json');
-      expect(got.head).not.toContain('content-length');
+      const received = await send(method, '/v1/a', { reply: reply({}) });
+      expect(received).toMatchObject({ status: 204, body: '' });
+      expect(received.head).toContain('content-type: application/json');
+      expect(received.head).not.toContain('content-length');
     }
   });
 
@@ -406,50 +415,55 @@ describe('replies', () => {
     ['LIST', {}],
     ['LIST', { data: { keys: [] } }],
   ])('returns 404 for an empty %s result (%o)', async (method, parts) => {
-    const got = await send(method, '/v1/a', { reply: reply({ reply: parts }) });
-    expect(got.status).toBe(404);
-    expect(JSON.parse(got.body)).toEqual({ errors: [] });
+    const received = await send(method, '/v1/a', { reply: reply({ reply: parts }) });
+    expect(received.status).toBe(404);
+    expect(JSON.parse(received.body)).toEqual({ errors: [] });
   });
 
   test('returns a reply that has only warnings', async () => {
-    const got = await send('POST', '/v1/a', { reply: reply({ reply: { warnings: ['w'] } }) });
-    expect(JSON.parse(got.body)).toEqual({ ...blank, warnings: ['w'] });
+    const received = await send('POST', '/v1/a', { reply: reply({ reply: { warnings: ['w'] } }) });
+    expect(JSON.parse(received.body)).toEqual({ ...emptyEnvelope, warnings: ['w'] });
   });
 
   test('sends a raw reply unchanged', async () => {
-    const got = await send('GET', '/v1/pki/crl', {
+    const received = await send('GET', '/v1/pki/crl', {
       reply: reply({ reply: { raw: { contentType: 'application/pkix-crl', body: Buffer.from([0x30, 0xff]) } } }),
     });
-    expect(got.head).toContain('content-type: application/pkix-crl\r\n');
-    expect(got.body).toBe('0\xff');
+    expect(received.head).toContain('content-type: application/pkix-crl\r\n');
+    expect(received.body).toBe('0\xff');
   });
 
   test('sends a flat reply with its own status and no envelope', async () => {
-    const got = await send('GET', '/v1/sys/health', {
+    const received = await send('GET', '/v1/sys/health', {
       reply: () => ({ kind: 'flat', status: 503, body: { sealed: true } }),
     });
-    expect(got).toMatchObject({ status: 503, body: '{"sealed":true}' });
+    expect(received).toMatchObject({ status: 503, body: '{"sealed":true}' });
   });
 
   test.each(['sys/mounts', 'sys/mounts/kv', 'sys/auth', 'sys/policy/x', 'sys/capabilities-self', 'sys/audit'])(
     '%s repeats its data at the top level',
     async (path) => {
-      const got = await send('GET', `/v1/${path}`, { reply: reply({ reply: { data: { 'kv/': 1, data: 'hidden' } } }) });
-      expect(JSON.parse(got.body)).toEqual({ ...blank, 'kv/': 1, data: { 'kv/': 1, data: 'hidden' } });
+      const received = await send('GET', `/v1/${path}`, {
+        reply: reply({ reply: { data: { 'kv/': 1, data: 'hidden' } } }),
+      });
+      expect(JSON.parse(received.body)).toEqual({ ...emptyEnvelope, 'kv/': 1, data: { 'kv/': 1, data: 'hidden' } });
     },
   );
 
-  test.each(['sys/policies/acl/x', 'kv/sys/mounts', 'sys/mountsx', 'sys/leases'])('%s does not repeat its data at the top level', async (path) => {
-    const got = await send('GET', `/v1/${path}`, { reply: reply({ reply: { data: { a: 1 } } }) });
-    expect(JSON.parse(got.body)).toEqual({ ...blank, data: { a: 1 } });
-  });
+  test.each(['sys/policies/acl/x', 'kv/sys/mounts', 'sys/mountsx', 'sys/leases'])(
+    '%s does not repeat its data at the top level',
+    async (path) => {
+      const received = await send('GET', `/v1/${path}`, { reply: reply({ reply: { data: { a: 1 } } }) });
+      expect(JSON.parse(received.body)).toEqual({ ...emptyEnvelope, data: { a: 1 } });
+    },
+  );
 
   test('an error can include data and Retry-After', async () => {
     const deleted = await send('GET', '/v1/a', {
       reply: () => ({ kind: 'error', code: 'not-found', messages: [], body: { data: null } }),
     });
     expect(deleted.status).toBe(404);
-    expect(JSON.parse(deleted.body)).toEqual({ ...blank, request_id: '', data: { data: null } });
+    expect(JSON.parse(deleted.body)).toEqual({ ...emptyEnvelope, request_id: '', data: { data: null } });
     const limited = await send('GET', '/v1/a', {
       reply: () => ({ kind: 'error', code: 'rate-limited', messages: ['slow down'], retryAfterSeconds: 1.2 }),
     });
@@ -457,39 +471,39 @@ describe('replies', () => {
   });
 
   test('logs an unexpected error and returns only "internal error"', async () => {
-    faults.length = 0;
-    const fault = new Error('secret detail');
-    const got = await send('GET', '/v1/a', { reply: () => Promise.reject(fault) });
-    expect(got).toMatchObject({ status: 500, body: '{"errors":["internal error"]}' });
-    expect(faults).toEqual([fault]);
+    errors.length = 0;
+    const error = new Error('secret detail');
+    const received = await send('GET', '/v1/a', { reply: () => Promise.reject(error) });
+    expect(received).toMatchObject({ status: 500, body: '{"errors":["internal error"]}' });
+    expect(errors).toEqual([error]);
   });
 });
 
 test('a closing listener completes requests in flight, then closes their connections', async () => {
   let release: () => void = () => {};
-  const closing = await openHttpDoor({
+  const closing = await startHttpListener({
     host: '127.0.0.1',
     port: 0,
     onFault: () => {},
-    onRefused: async ({ refusal }) => refusal,
+    onRefused: async ({ refusal: rejection }) => rejection,
     handle: (request) => new Promise((resolve) => (release = () => resolve(echo(request)))),
   });
   const socket = connect(closing.port, '127.0.0.1');
-  let got = '';
-  socket.on('data', (chunk) => (got += chunk.toString()));
+  let received = '';
+  socket.on('data', (chunk) => (received += chunk.toString()));
   const closed = new Promise((resolve) => socket.once('close', resolve));
   const started = new Promise<void>((resolve) => {
     const before = release;
-    const look = (): void => {
-      if (release === before) setImmediate(look);
+    const poll = (): void => {
+      if (release === before) setImmediate(poll);
       else resolve();
     };
-    socket.write('GET /v1/a HTTP/1.1\r\nHost: a\r\n\r\n', look);
+    socket.write('GET /v1/a HTTP/1.1\r\nHost: a\r\n\r\n', poll);
   });
   await started;
   const done = closing.close();
   release();
   await Promise.all([done, closed]);
-  expect(got).toContain('200 OK');
-  expect(got).toContain('Connection: close');
+  expect(received).toContain('200 OK');
+  expect(received).toContain('Connection: close');
 });

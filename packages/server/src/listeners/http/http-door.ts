@@ -4,12 +4,12 @@ import { createServer, type IncomingMessage, type Server, ServerResponse } from 
 import { createServer as createTlsServer } from 'node:https';
 import { Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
-import { isReading } from '@lockstep/contract/operation';
+import { isReadOperation } from '@lockstep/contract/operation';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import { remoteOf } from '@lockstep/net/bounded-connections';
-import { contained } from '@lockstep/core/peers/contained';
-import type { DoorReply, Handle, OnRefused } from '../../request/door.ts';
+import { formatRemoteAddress } from '@lockstep/net/bounded-connections';
+import { withErrorHandler } from '@lockstep/core/peers/contained';
+import type { ApiResponse, RequestHandler, RejectionHandler } from '../../request/door.ts';
 import {
   bodyBytesMax,
   closeGraceMs,
@@ -18,36 +18,48 @@ import {
   headerBytesMax,
   headersTimeoutMs,
   keepAliveTimeoutMs,
-  requestBytes,
+  requestOverheadBytes,
   requestsPerConnectionMax,
   requestTimeoutMs,
   socketIdleMs,
-  strangerBodyBytesMax,
-  strangerConnectionsMax,
+  unauthenticatedBodyBytesMax,
+  unauthenticatedConnectionsMax,
   tlsHandshakeTimeoutMs,
 } from '../limits.ts';
-import { errorReplyOf } from '../../request/reply-shape.ts';
-import { type Callers, noCallers, Visitors } from '../visitors.ts';
-import { type BodyBound, declaredBytes, drain, hasBody, readBody } from './http-body.ts';
-import { asksForEvents, EventSockets } from './event-sockets.ts';
-import { type HttpReply, httpReply } from './http-reply.ts';
-import type { ConsolePages } from './console-pages.ts';
-import { bodyFields, methodsServed, readableHead, type RequestHead, requestHead } from './http-request.ts';
-import { isUpload, sendStream, Uploads } from './http-streams.ts';
-import { listBytesOf, ListSocket, moveToListSocket, networkSocket, noteRequest } from './list-verb.ts';
-import { refuseConnection } from './refused-connection.ts';
-import { heldToIndex, spelledIndex, type StateIndex } from './state-index.ts';
+import { toErrorReply } from '../../request/reply-shape.ts';
+import { type TokenChecker, rejectAllTokens, ConnectionTracker } from '../visitors.ts';
+import { type BodyLimit, getContentLength, drainBody, hasBody, readBody } from './http-body.ts';
+import { isEventUpgradeRequest, EventWebSocketServer } from './event-sockets.ts';
+import { type HttpReply, toHttpReply } from './http-reply.ts';
+import type { ConsoleHandler } from './console-pages.ts';
+import {
+  parseRequestFields,
+  allowedMethods,
+  describeRejectedRequest,
+  type RequestHead,
+  parseRequestHead,
+} from './http-request.ts';
+import { isUpload, sendStream, UploadTracker } from './http-streams.ts';
+import {
+  recoverCustomVerbBytes,
+  CustomVerbSocket,
+  moveToCustomVerbSocket,
+  getNetworkSocket,
+  trackRequestStart,
+} from './list-verb.ts';
+import { rejectConnection } from './refused-connection.ts';
+import { enforceStateIndex, formatStateIndex, type StateIndex } from './state-index.ts';
 
 export interface HttpLimits {
   readonly bodyBytesMax: number;
   readonly connectionsMax: number;
-  readonly strangersMax: number;
+  readonly unauthenticatedMax: number;
   readonly headersTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly closeGraceMs: number;
 }
 
-export interface HttpDoorOptions {
+export interface HttpListenerOptions {
   readonly host: string;
   /** Port to listen on. 0 selects a free port. */
   readonly port: number;
@@ -60,21 +72,21 @@ export interface HttpDoorOptions {
   readonly requiresTls13?: boolean | undefined;
   /** Returns the TLS context for an SNI server name, or undefined to use the default certificate. */
   readonly contextFor?: (serverName: string) => Promise<SecureContext | undefined>;
-  readonly handle: Handle;
-  readonly onRefused: OnRefused;
+  readonly handle: RequestHandler;
+  readonly onRefused: RejectionHandler;
   /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
-  readonly callers?: Callers;
+  readonly callers?: TokenChecker;
   readonly limits?: Partial<HttpLimits>;
   /** Handler for the web console. If omitted, only the API is served. */
-  readonly pages?: ConsolePages | undefined;
+  readonly pages?: ConsoleHandler | undefined;
   /** Source of `X-Vault-Index`. If omitted, the header is neither sent nor checked. */
   readonly stateIndex?: StateIndex;
   readonly newRequestId?: () => string;
   /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */
-  readonly onFault: (fault: unknown, requestId: string) => void;
+  readonly onFault: (error: unknown, requestId: string) => void;
 }
 
-export interface HttpDoor {
+export interface HttpListener {
   readonly port: number;
   /**
    * Stops accepting connections, waits up to `closeGraceMs` for requests in flight, then closes the remaining
@@ -84,21 +96,21 @@ export interface HttpDoor {
 }
 
 /** Starts the HTTP listener and resolves once it accepts connections. */
-export async function openHttpDoor(options: HttpDoorOptions): Promise<HttpDoor> {
+export async function startHttpListener(options: HttpListenerOptions): Promise<HttpListener> {
   const limits: HttpLimits = {
     bodyBytesMax,
     connectionsMax,
-    strangersMax: strangerConnectionsMax,
+    unauthenticatedMax: unauthenticatedConnectionsMax,
     headersTimeoutMs,
     requestTimeoutMs,
     closeGraceMs,
     ...options.limits,
   };
-  const server = createServerFor(options, limits);
-  const visitors = new Visitors(options.callers ?? noCallers, limits);
-  visitors.watch(server);
-  const uploads = new Uploads();
-  const door: OpenDoor = {
+  const server = createHttpServer(options, limits);
+  const connections = new ConnectionTracker(options.callers ?? rejectAllTokens, limits);
+  connections.watch(server);
+  const uploads = new UploadTracker();
+  const listener: ListenerContext = {
     handle: options.handle,
     onRefused: options.onRefused,
     bodyBytesMax: limits.bodyBytesMax,
@@ -107,17 +119,17 @@ export async function openHttpDoor(options: HttpDoorOptions): Promise<HttpDoor> 
     newRequestId: options.newRequestId ?? randomUUID,
     onFault: options.onFault,
     uploads,
-    sockets: new EventSockets({
+    sockets: new EventWebSocketServer({
       onFault: options.onFault,
-      heard: (request) => visitors.heard(remoteOf(networkSocket(request))),
+      onActivity: (request) => connections.markActive(formatRemoteAddress(getNetworkSocket(request))),
     }),
-    visitors,
+    connections,
     isClosing: false,
   };
-  const onRequest = contained(
-    (request: IncomingMessage, response: ServerResponse) => serve(door, request, response),
-    (fault, { socket }) => {
-      options.onFault(fault, '');
+  const onRequest = withErrorHandler(
+    (request: IncomingMessage, response: ServerResponse) => serve(listener, request, response),
+    (error, { socket }) => {
+      options.onFault(error, '');
       socket.destroy();
     },
   );
@@ -127,137 +139,150 @@ export async function openHttpDoor(options: HttpDoorOptions): Promise<HttpDoor> 
   // Only event subscriptions get here: see `isEventUpgradeRequest`.
   server.on('upgrade', (request, socket, head) => {
     const response = new ServerResponse(request);
-    if (door.sockets.await(response, { socket, head })) onRequest(request, response);
+    if (listener.sockets.prepareUpgrade(response, { socket, head })) onRequest(request, response);
   });
-  acceptLists(server, uploads);
+  enableCustomVerbs(server, uploads);
   await listen(server, options);
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('the HTTP listener has no port');
   return {
     port: address.port,
     close: async () => {
-      door.isClosing = true;
-      door.sockets.close();
-      await closeServer(server, visitors, limits.closeGraceMs);
+      listener.isClosing = true;
+      listener.sockets.close();
+      await closeServer(server, connections, limits.closeGraceMs);
     },
   };
 }
 
-interface OpenDoor {
-  readonly handle: Handle;
-  readonly onRefused: OnRefused;
+interface ListenerContext {
+  readonly handle: RequestHandler;
+  readonly onRefused: RejectionHandler;
   readonly bodyBytesMax: number;
-  readonly pages: ConsolePages | undefined;
+  readonly pages: ConsoleHandler | undefined;
   readonly stateIndex: StateIndex | undefined;
   readonly newRequestId: () => string;
-  readonly onFault: (fault: unknown, requestId: string) => void;
-  readonly uploads: Uploads;
-  readonly sockets: EventSockets;
-  readonly visitors: Visitors;
+  readonly onFault: (error: unknown, requestId: string) => void;
+  readonly uploads: UploadTracker;
+  readonly sockets: EventWebSocketServer;
+  readonly connections: ConnectionTracker;
   isClosing: boolean;
 }
 
 const noBody = Buffer.alloc(0);
 
 /** Serves one request. Rejects only if no response can be sent. */
-async function serve(door: OpenDoor, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  noteRequest(request, response);
-  if (door.pages?.(request, response) === true) return;
-  const { visitors } = door;
-  const remote = remoteOf(networkSocket(request));
-  visitors.heard(remote);
-  using held = visitors.hold(remote);
-  const requestId = door.newRequestId();
+async function serve(listener: ListenerContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  trackRequestStart(request, response);
+  if (listener.pages?.(request, response) === true) return;
+  const { connections } = listener;
+  const remote = formatRemoteAddress(getNetworkSocket(request));
+  connections.markActive(remote);
+  using reservation = connections.reserve(remote);
+  const requestId = listener.newRequestId();
   let known: RequestHead['known'] | undefined;
-  let answer: DoorReply;
-  const gone = new AbortController();
+  let apiResponse: ApiResponse;
+  const abortController = new AbortController();
   response.once('close', () => {
-    if (!response.writableFinished) gone.abort();
+    if (!response.writableFinished) abortController.abort();
   });
   try {
     // Charge a fixed cost per request, because a pipelining client can have many in flight.
-    held.grow(requestBytes);
-    const head = requestHead(request);
+    reservation.grow(requestOverheadBytes);
+    const head = parseRequestHead(request);
     ({ known } = head);
     if (isUpload(request)) {
-      using body = door.uploads.open(request, response);
-      answer = await door.handle({ ...head.known, data: {}, body, requestId, signal: gone.signal });
+      using body = listener.uploads.open(request, response);
+      apiResponse = await listener.handle({ ...head.known, data: {}, body, requestId, signal: abortController.signal });
     } else {
       const body = head.takesBody
         ? await readBody(request, response, {
-            held,
-            ...(await bodyBound(door, request, { remote, token: known.token })),
+            held: reservation,
+            ...(await getBodyLimit(listener, request, { remote, token: known.token })),
           })
         : noBody;
-      if (!head.takesBody && hasBody(request)) drain(request);
+      if (!head.takesBody && hasBody(request)) drainBody(request);
       const raw = head.isRaw ? { rawBody: body } : {};
-      const data = bodyFields(head, body);
-      const takesEvents = door.sockets.isAwaited(response);
-      answer = await door.handle({ ...head.known, data, ...raw, requestId, signal: gone.signal, takesEvents });
+      const data = parseRequestFields(head, body);
+      const takesEvents = listener.sockets.isUpgradePending(response);
+      apiResponse = await listener.handle({
+        ...head.known,
+        data,
+        ...raw,
+        requestId,
+        signal: abortController.signal,
+        takesEvents,
+      });
     }
-    visitors.recognise(remote, known.token);
-  } catch (fault) {
-    const refusal = errorReplyOf(fault);
-    if (refusal.code === 'internal') door.onFault(fault, requestId);
-    if (!request.complete) drain(request);
-    answer = await door.onRefused({ ...(known ?? readableHead(request)), requestId, refusal });
+    connections.authenticate(remote, known.token);
+  } catch (error) {
+    const rejection = toErrorReply(error);
+    if (rejection.code === 'internal') listener.onFault(error, requestId);
+    if (!request.complete) drainBody(request);
+    apiResponse = await listener.onRefused({
+      ...(known ?? describeRejectedRequest(request)),
+      requestId,
+      refusal: rejection,
+    });
   }
-  if (answer.kind === 'stream') {
-    await sendStream(response, answer, (fault) => door.onFault(fault, requestId));
+  if (apiResponse.kind === 'stream') {
+    await sendStream(response, apiResponse, (error) => listener.onFault(error, requestId));
     return;
   }
-  if (answer.kind === 'events') {
-    door.sockets.open(response, answer);
+  if (apiResponse.kind === 'events') {
+    listener.sockets.open(response, apiResponse);
     return;
   }
   if (response.destroyed) return;
   const operation = known?.operation ?? 'read';
-  const isRead = isReading(operation);
-  const { stateIndex } = door;
-  const told = isRead && stateIndex !== undefined ? heldToIndex(answer, stateIndex, request) : answer;
-  const reply = httpReply(operation, known?.path ?? '', told);
+  const isRead = isReadOperation(operation);
+  const { stateIndex } = listener;
+  const checkedResponse =
+    isRead && stateIndex !== undefined ? enforceStateIndex(apiResponse, stateIndex, request) : apiResponse;
+  const reply = toHttpReply(operation, known?.path ?? '', checkedResponse);
   // Only writes return an index, which clients use to read their own writes.
-  const isWritten = !isRead && answer.kind === 'reply';
-  const index = isWritten && stateIndex !== undefined ? ['X-Vault-Index', spelledIndex(stateIndex)] : [];
-  send(door, response, { ...reply, headers: [...reply.headers, ...index] });
+  const isWritten = !isRead && apiResponse.kind === 'reply';
+  const index = isWritten && stateIndex !== undefined ? ['X-Vault-Index', formatStateIndex(stateIndex)] : [];
+  send(listener, response, { ...reply, headers: [...reply.headers, ...index] });
 }
 
 /** Returns the body size limit for a request. Large bodies require a valid token. */
-async function bodyBound(
-  door: OpenDoor,
+async function getBodyLimit(
+  listener: ListenerContext,
   request: IncomingMessage,
   { remote, token }: { readonly remote: string; readonly token: Secret | undefined },
-): Promise<Omit<BodyBound, 'held'>> {
-  const tooLarge = (bytesMax: number, unless = ''): Omit<BodyBound, 'held'> => ({
+): Promise<Omit<BodyLimit, 'held'>> {
+  const tooLarge = (bytesMax: number, suffix = ''): Omit<BodyLimit, 'held'> => ({
     bytesMax,
-    refusal: () => new LockstepError('too-large', `request body is larger than ${bytesMax} bytes${unless}`),
+    createError: () => new LockstepError('too-large', `request body is larger than ${bytesMax} bytes${suffix}`),
   });
-  const declared = declaredBytes(request) ?? door.bodyBytesMax;
-  if (declared <= strangerBodyBytesMax || declared > door.bodyBytesMax) return tooLarge(door.bodyBytesMax);
-  if (await door.visitors.recogniseSurely(remote, token)) return tooLarge(door.bodyBytesMax);
-  if (token === undefined) return tooLarge(strangerBodyBytesMax, ', the most without a token');
-  return { bytesMax: strangerBodyBytesMax, refusal: () => new LockstepError('denied', 'permission denied') };
+  const declared = getContentLength(request) ?? listener.bodyBytesMax;
+  if (declared <= unauthenticatedBodyBytesMax || declared > listener.bodyBytesMax)
+    return tooLarge(listener.bodyBytesMax);
+  if (await listener.connections.authenticateAfterCatchUp(remote, token)) return tooLarge(listener.bodyBytesMax);
+  if (token === undefined) return tooLarge(unauthenticatedBodyBytesMax, ', the most without a token');
+  return { bytesMax: unauthenticatedBodyBytesMax, createError: () => new LockstepError('denied', 'permission denied') };
 }
 
-function send(door: OpenDoor, response: ServerResponse, reply: HttpReply): void {
+function send(listener: ListenerContext, response: ServerResponse, reply: HttpReply): void {
   const headers: (string | number)[] = ['Cache-Control', 'no-store'];
   // Vault Agent and Proxy notice a revocation only if its 204 has the JSON type. Otherwise they keep serving the revoked secret.
   if (reply.body !== undefined || reply.status === 204) headers.push('Content-Type', reply.contentType);
   if (reply.body !== undefined) headers.push('Content-Length', Buffer.byteLength(reply.body));
   headers.push(...reply.headers);
-  if (reply.status === 405) headers.push('Allow', methodsServed);
+  if (reply.status === 405) headers.push('Allow', allowedMethods);
   const namespace = response.req.headers['x-vault-namespace'];
   if (typeof namespace === 'string' && /^[\u0020-\u007e]{1,512}$/.test(namespace))
     headers.push('X-Vault-Namespace', namespace);
   // If a client that expects "100 Continue" is rejected, its body may still arrive and be mistaken for the next
   // request.
-  if (door.isClosing || (response.req.headers.expect !== undefined && !response.req.complete))
+  if (listener.isClosing || (response.req.headers.expect !== undefined && !response.req.complete))
     headers.push('Connection', 'close');
   response.writeHead(reply.status, headers);
   response.end(reply.body);
 }
 
-function createServerFor(options: HttpDoorOptions, limits: HttpLimits): Server {
+function createHttpServer(options: HttpListenerOptions, limits: HttpLimits): Server {
   const common = {
     maxHeaderSize: headerBytesMax,
     headersTimeout: limits.headersTimeoutMs,
@@ -265,7 +290,7 @@ function createServerFor(options: HttpDoorOptions, limits: HttpLimits): Server {
     keepAliveTimeout: keepAliveTimeoutMs,
     connectionsCheckingInterval: connectionsCheckMs,
     noDelay: true,
-    shouldUpgradeCallback: asksForEvents,
+    shouldUpgradeCallback: isEventUpgradeRequest,
   };
   const { contextFor } = options;
   const server =
@@ -286,7 +311,7 @@ function createServerFor(options: HttpDoorOptions, limits: HttpLimits): Server {
           rejectUnauthorized: false,
           handshakeTimeout: tlsHandshakeTimeoutMs,
           ALPNProtocols: ['http/1.1'],
-          ...(contextFor === undefined ? {} : { SNICallback: serverNames(contextFor) }),
+          ...(contextFor === undefined ? {} : { SNICallback: createSniCallback(contextFor) }),
         });
   server.timeout = socketIdleMs;
   server.maxRequestsPerSocket = requestsPerConnectionMax;
@@ -301,8 +326,8 @@ function createServerFor(options: HttpDoorOptions, limits: HttpLimits): Server {
 }
 
 /** Adapts `contextFor` to Node's SNICallback. Node uses the default certificate if the context is undefined. */
-function serverNames(
-  contextFor: NonNullable<HttpDoorOptions['contextFor']>,
+function createSniCallback(
+  contextFor: NonNullable<HttpListenerOptions['contextFor']>,
 ): (name: string, done: (error: Error | null, context?: SecureContext) => void) => void {
   return (name, done) => {
     contextFor(name).then(
@@ -313,24 +338,24 @@ function serverNames(
 }
 
 /** Handles parse errors: moves a connection that sent LIST or SCAN to a new parser, and rejects all others. */
-function acceptLists(server: Server, uploads: Uploads): void {
+function enableCustomVerbs(server: Server, uploads: UploadTracker): void {
   const moved = new WeakSet<object>();
   const accepted = server instanceof Object && 'setSecureContext' in server ? 'secureConnection' : 'connection';
-  server.on('clientError', (fault, socket) => {
+  server.on('clientError', (error, socket) => {
     // The original parser of a moved connection still reports its request as incomplete.
-    if (moved.has(socket) || uploads.mayTakeLonger(fault, socket)) return;
-    const bytes = socket instanceof Socket && socket.writable ? listBytesOf(fault, socket) : undefined;
+    if (moved.has(socket) || uploads.isUploadTimeout(error, socket)) return;
+    const bytes = socket instanceof Socket && socket.writable ? recoverCustomVerbBytes(error, socket) : undefined;
     if (bytes === undefined || !(socket instanceof Socket)) {
-      refuseConnection(fault, socket);
+      rejectConnection(error, socket);
       return;
     }
     moved.add(socket);
-    const through: ListSocket = moveToListSocket(socket, bytes);
-    server.emit(accepted, through);
+    const verbSocket: CustomVerbSocket = moveToCustomVerbSocket(socket, bytes);
+    server.emit(accepted, verbSocket);
   });
 }
 
-async function listen(server: Server, { host, port }: HttpDoorOptions): Promise<void> {
+async function listen(server: Server, { host, port }: HttpListenerOptions): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
     server.listen(port, host, () => {
@@ -340,11 +365,11 @@ async function listen(server: Server, { host, port }: HttpDoorOptions): Promise<
   });
 }
 
-async function closeServer(server: Server, visitors: Visitors, graceMs: number): Promise<void> {
+async function closeServer(server: Server, connections: ConnectionTracker, graceMs: number): Promise<void> {
   await new Promise<void>((resolve) => {
-    const cut = setTimeout(() => visitors.dismissAll(), graceMs);
+    const forceTimer = setTimeout(() => connections.closeAll(), graceMs);
     server.close(() => {
-      clearTimeout(cut);
+      clearTimeout(forceTimer);
       resolve();
     });
     server.closeIdleConnections();

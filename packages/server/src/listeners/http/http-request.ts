@@ -2,20 +2,20 @@ import type { IncomingMessage } from 'node:http';
 import type { Operation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseBoolean } from '@lockstep/contract/fields';
-import { callerToken, passedOn, remoteAddress } from '../credentials.ts';
-import type { DoorRequest, RefusedRequest } from '../../request/door.ts';
+import { parseClientToken, validateHeaderValue, normalizeRemoteAddress } from '../credentials.ts';
+import type { ApiRequest, RejectedRequest } from '../../request/door.ts';
 import { parseJsonObject } from '../json-body.ts';
 import { deadlineMsMax, headerValueBytesMax, idempotencyKeyBytesMax, targetBytesMax } from '../limits.ts';
 import { parseQuery } from '../query.ts';
-import { pathOfTarget } from '../request-path.ts';
-import { clientChain } from './client-chain.ts';
-import { methodOf, networkSocket } from './list-verb.ts';
+import { parseRequestPath } from '../request-path.ts';
+import { getClientCertificateChain } from './client-chain.ts';
+import { getRequestMethod, getNetworkSocket } from './list-verb.ts';
 import { pathBytesMax } from '../../limits.ts';
 
 /** The parsed request line and headers. */
 export interface RequestHead {
   /** The properties of the `ApiRequest` that do not depend on the body. */
-  readonly known: Omit<DoorRequest, 'data' | 'requestId' | 'signal'>;
+  readonly known: Omit<ApiRequest, 'data' | 'requestId' | 'signal'>;
   readonly query: { readonly [name: string]: string | readonly string[] };
   /** Whether the fields come from the body. As in Vault, reads, lists and deletes use the query and ignore the body. */
   readonly takesBody: boolean;
@@ -27,19 +27,19 @@ export interface RequestHead {
 /** Content types whose bodies are not JSON: OCSP (RFC 6960, appendix A). */
 const rawTypes: ReadonlySet<string> = new Set(['application/ocsp-request']);
 
-export const methodsServed = 'GET, HEAD, LIST, SCAN, POST, PUT, PATCH, DELETE';
+export const allowedMethods = 'GET, HEAD, LIST, SCAN, POST, PUT, PATCH, DELETE';
 
 /** Parses and validates the request line and headers. Throws a `LockstepError` to return to the client. */
-export function requestHead(request: IncomingMessage): RequestHead {
+export function parseRequestHead(request: IncomingMessage): RequestHead {
   const target = request.url ?? '';
   checkTarget(target);
   checkRepeatedHeaders(request.rawHeaders);
-  const sentPath = pathOfTarget(target);
+  const sentPath = parseRequestPath(target);
   if (sentPath === undefined) throw new LockstepError('not-found', '');
   const at = target.indexOf('?');
   const parameters = at < 0 ? {} : parseQuery(target.slice(at + 1));
-  const { path, operation, query } = operationOf(methodOf(request), sentPath, parameters);
-  refuseUnserved(request.headers);
+  const { path, operation, query } = parseOperation(getRequestMethod(request), sentPath, parameters);
+  rejectUnsupportedHeaders(request.headers);
   const takesBody = operation === 'write' || operation === 'patch';
   if (takesBody && Object.keys(query).length > 0)
     throw new LockstepError('invalid-input', 'a write does not accept query parameters; send them in the body');
@@ -47,40 +47,44 @@ export function requestHead(request: IncomingMessage): RequestHead {
     known: {
       operation,
       path,
-      token: callerToken(header(request, 'x-vault-token'), request.headers.authorization),
-      remoteAddress: remoteAddress(networkSocket(request).remoteAddress),
-      clientCertificate: () => clientChain(networkSocket(request))[0],
-      clientAuthorities: () => clientChain(networkSocket(request)).slice(1),
-      door: 'http',
+      token: parseClientToken(header(request, 'x-vault-token'), request.headers.authorization),
+      remoteAddress: normalizeRemoteAddress(getNetworkSocket(request).remoteAddress),
+      clientCertificate: () => getClientCertificateChain(getNetworkSocket(request))[0],
+      clientIntermediates: () => getClientCertificateChain(getNetworkSocket(request)).slice(1),
+      transport: 'http',
       headerValues: (name) => request.headersDistinct[name] ?? [],
-      namespace: passedOn('x-vault-namespace', header(request, 'x-vault-namespace'), headerValueBytesMax),
-      idempotencyKey: passedOn('idempotency-key', header(request, 'idempotency-key'), idempotencyKeyBytesMax),
-      wrapTtl: passedOn('x-vault-wrap-ttl', header(request, 'x-vault-wrap-ttl'), headerValueBytesMax),
-      deadlineMs: deadlineOf(request.headers['x-lockstep-timeout']),
+      namespace: validateHeaderValue('x-vault-namespace', header(request, 'x-vault-namespace'), headerValueBytesMax),
+      idempotencyKey: validateHeaderValue(
+        'idempotency-key',
+        header(request, 'idempotency-key'),
+        idempotencyKeyBytesMax,
+      ),
+      wrapTtl: validateHeaderValue('x-vault-wrap-ttl', header(request, 'x-vault-wrap-ttl'), headerValueBytesMax),
+      deadlineMs: parseTimeoutMs(request.headers['x-lockstep-timeout']),
     },
     query,
     takesBody,
     isForm: takesBody && checkContentType(operation, request.headers['content-type']),
-    isRaw: takesBody && rawTypes.has(contentType(request.headers['content-type'])),
+    isRaw: takesBody && rawTypes.has(parseMediaType(request.headers['content-type'])),
   };
 }
 
 /** Describes a request with an invalid request line or headers, for the audit log. Never throws. */
-export function readableHead(request: IncomingMessage): Omit<RefusedRequest, 'requestId' | 'refusal'> {
+export function describeRejectedRequest(request: IncomingMessage): Omit<RejectedRequest, 'requestId' | 'refusal'> {
   const [sent = ''] = (request.url ?? '').split('?', 1);
-  const operation = operationsByMethod[methodOf(request)];
+  const operation = operationsByMethod[getRequestMethod(request)];
   return {
     operation,
     path: (sent.startsWith('/v1/') ? sent.slice('/v1/'.length) : sent).slice(0, pathBytesMax),
-    token: readableToken(request),
-    remoteAddress: remoteAddress(networkSocket(request).remoteAddress),
-    door: 'http',
+    token: tryParseToken(request),
+    remoteAddress: normalizeRemoteAddress(getNetworkSocket(request).remoteAddress),
+    transport: 'http',
   };
 }
 
-function readableToken(request: IncomingMessage): DoorRequest['token'] {
+function tryParseToken(request: IncomingMessage): ApiRequest['token'] {
   try {
-    return callerToken(header(request, 'x-vault-token'), request.headers.authorization);
+    return parseClientToken(header(request, 'x-vault-token'), request.headers.authorization);
   } catch {
     // Conflicting or malformed tokens are reported by `parseRequestHead`.
     return undefined;
@@ -101,7 +105,7 @@ const operationsByMethod: { readonly [method: string]: Operation | undefined } =
  * Returns the request's fields. JSON is detected by its first byte, because Go's client sends no content type and curl
  * sends that of a form.
  */
-export function bodyFields(head: RequestHead, body: Buffer): { readonly [name: string]: unknown } {
+export function parseRequestFields(head: RequestHead, body: Buffer): { readonly [name: string]: unknown } {
   if (!head.takesBody) return head.query;
   if (head.isRaw) return {};
   const first = firstByte(body);
@@ -138,26 +142,26 @@ function checkRepeatedHeaders(rawHeaders: readonly string[]): void {
 
 type Parameters = RequestHead['query'];
 
-interface Asked {
+interface ParsedOperation {
   readonly path: string;
   readonly operation: Operation;
   readonly query: Parameters;
 }
 
-function operationOf(method: string, path: string, query: Parameters): Asked {
+function parseOperation(method: string, path: string, query: Parameters): ParsedOperation {
   switch (method) {
     case 'GET':
       if (Object.hasOwn(query, 'help') && parseBoolean('help', query['help'] === '' ? 'true' : query['help']))
         return { path: `sys/internal/help/${path}`, operation: 'read', query: {} };
-      return { path, ...readOrList(query) };
+      return { path, ...parseGetOperation(query) };
     case 'HEAD':
       // Only health checks and ACME clients use HEAD. The response body is omitted.
       if (path === 'sys/health' || path.endsWith('/acme/new-nonce')) return { path, operation: 'read', query };
       break;
     case 'LIST':
-      return { path, operation: 'list', query: without(query, 'list') };
+      return { path, operation: 'list', query: omitParameter(query, 'list') };
     case 'SCAN':
-      return { path, operation: 'scan', query: without(query, 'scan') };
+      return { path, operation: 'scan', query: omitParameter(query, 'scan') };
     case 'POST':
     case 'PUT':
       return { path, operation: 'write', query };
@@ -169,23 +173,26 @@ function operationOf(method: string, path: string, query: Parameters): Asked {
   throw new LockstepError('unsupported-operation', 'unsupported operation');
 }
 
-function readOrList(query: Parameters): { operation: Operation; query: Parameters } {
-  const isAsked = (name: string): boolean => Object.hasOwn(query, name) && parseBoolean(name, query[name]);
-  const [isList, isScan] = [isAsked('list'), isAsked('scan')];
+function parseGetOperation(query: Parameters): { operation: Operation; query: Parameters } {
+  const isSet = (name: string): boolean => Object.hasOwn(query, name) && parseBoolean(name, query[name]);
+  const [isList, isScan] = [isSet('list'), isSet('scan')];
   if (isList && isScan) throw new LockstepError('invalid-input', 'list and scan are mutually exclusive');
-  return { operation: isList ? 'list' : isScan ? 'scan' : 'read', query: without(without(query, 'list'), 'scan') };
+  return {
+    operation: isList ? 'list' : isScan ? 'scan' : 'read',
+    query: omitParameter(omitParameter(query, 'list'), 'scan'),
+  };
 }
 
-function without(query: Parameters, name: string): Parameters {
+function omitParameter(query: Parameters, name: string): Parameters {
   if (!Object.hasOwn(query, name)) return query;
   return Object.fromEntries(Object.entries(query).filter(([key]) => key !== name));
 }
 
 /** Unsupported Vault headers. They change a request's meaning, so they are rejected instead of ignored. */
-const unservedHeaders = ['x-vault-mfa', 'x-vault-wrap-format', 'x-vault-policy-override'] as const;
+const unsupportedHeaders = ['x-vault-mfa', 'x-vault-wrap-format', 'x-vault-policy-override'] as const;
 
-function refuseUnserved(headers: IncomingMessage['headers']): void {
-  for (const name of unservedHeaders)
+function rejectUnsupportedHeaders(headers: IncomingMessage['headers']): void {
+  for (const name of unsupportedHeaders)
     if (headers[name] !== undefined) throw new LockstepError('invalid-input', `header ${name} is not supported`);
   const encoding = headers['content-encoding'];
   if (encoding !== undefined && encoding !== 'identity')
@@ -193,10 +200,13 @@ function refuseUnserved(headers: IncomingMessage['headers']): void {
 }
 
 /** Returns the lower-case media type of a Content-Type header, without parameters. */
-const contentType = (header: string | undefined): string => header?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
+const parseMediaType = (header: string | undefined): string => header?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
 
-/** Returns whether the body may be a form. As in Vault, a patch must be a merge patch (RFC 7396). */ function checkContentType(operation: Operation, header: string | undefined): boolean {
-  const type = contentType(header);
+/** Returns whether the body may be a form. As in Vault, a patch must be a merge patch (RFC 7396). */ function checkContentType(
+  operation: Operation,
+  header: string | undefined,
+): boolean {
+  const type = parseMediaType(header);
   if (operation === 'patch' && type !== 'application/merge-patch+json')
     throw new LockstepError('unsupported-media-type', 'a patch needs content type application/merge-patch+json');
   return type === 'application/x-www-form-urlencoded';
@@ -208,7 +218,7 @@ function header(request: IncomingMessage, name: string): string | undefined {
 }
 
 /** Parses `X-Lockstep-Timeout`, such as `1500ms` or `5s`, into milliseconds. */
-function deadlineOf(value: string | readonly string[] | undefined): number | undefined {
+function parseTimeoutMs(value: string | readonly string[] | undefined): number | undefined {
   if (value === undefined) return undefined;
   const found = typeof value === 'string' ? /^(\d{1,7})(ms|s)$/.exec(value) : null;
   const ms = found === null ? 0 : Number(found[1]) * (found[2] === 's' ? 1000 : 1);

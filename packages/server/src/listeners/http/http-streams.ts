@@ -1,23 +1,23 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type DoorReply, streamedWrites } from '../../request/door.ts';
-import { uploadAnswerMs } from '../limits.ts';
-import { pathOfTarget } from '../request-path.ts';
-import { drain, waitsToSend } from './http-body.ts';
+import { type ApiResponse, streamedWritePaths } from '../../request/door.ts';
+import { uploadResponseTimeoutMs } from '../limits.ts';
+import { parseRequestPath } from '../request-path.ts';
+import { drainBody, expectsContinue } from './http-body.ts';
 
 /** Returns whether the request's body is streamed to the handler. */
 export function isUpload(request: IncomingMessage): boolean {
   if (request.method !== 'POST' && request.method !== 'PUT') return false;
-  const path = pathOfTarget(request.url ?? '');
-  return path !== undefined && streamedWrites.has(path);
+  const path = parseRequestPath(request.url ?? '');
+  return path !== undefined && streamedWritePaths.has(path);
 }
 
 /**
  * Tracks a listener's uploads in flight. They are exempt from the request timeout, but not from the socket's idle
  * timeout.
  */
-export class Uploads {
+export class UploadTracker {
   readonly #sockets = new WeakSet<object>();
 
   /** Returns the request's body. Disposing of it discards the unread rest, so that the connection can be reused. */
@@ -28,7 +28,7 @@ export class Uploads {
       [Symbol.dispose]: () => {
         // An abandoned iterator keeps the stream paused. Not awaited, because a pending read may wait for the client.
         chunks.return(undefined).catch(() => request.destroy());
-        drain(request);
+        drainBody(request);
       },
     };
   }
@@ -38,7 +38,7 @@ export class Uploads {
     const { socket } = request;
     this.#sockets.add(socket);
     try {
-      if (waitsToSend(request)) response.writeContinue();
+      if (expectsContinue(request)) response.writeContinue();
       // Keep the stream open if the reader stops early, so that the error response can be sent.
       yield* request.iterator({ destroyOnReturn: false });
     } catch (cause) {
@@ -46,13 +46,13 @@ export class Uploads {
     } finally {
       this.#sockets.delete(socket);
       // The socket is idle while the upload is processed, so extend its timeout. Node resets it for the next request.
-      socket.setTimeout(uploadAnswerMs);
+      socket.setTimeout(uploadResponseTimeoutMs);
     }
   }
 
   /** Returns whether the error is the request timeout of an upload in flight. Node reports it once per request. */
-  mayTakeLonger(fault: Error, socket: object): boolean {
-    return 'code' in fault && fault.code === 'ERR_HTTP_REQUEST_TIMEOUT' && this.#sockets.has(socket);
+  isUploadTimeout(error: Error, socket: object): boolean {
+    return 'code' in error && error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && this.#sockets.has(socket);
   }
 }
 
@@ -62,8 +62,8 @@ export class Uploads {
  */
 export async function sendStream(
   response: ServerResponse,
-  reply: Extract<DoorReply, { kind: 'stream' }>,
-  onFault: (fault: unknown) => void,
+  reply: Extract<ApiResponse, { kind: 'stream' }>,
+  onFault: (error: unknown) => void,
 ): Promise<void> {
   if (response.destroyed || response.req.method === 'HEAD') {
     await reply.close();
@@ -78,15 +78,15 @@ export async function sendStream(
   });
   try {
     await pipeline(reply.chunks, response);
-  } catch (fault) {
+  } catch (error) {
     // A client disconnect is not a server error.
-    if (!isPrematureClose(fault)) onFault(fault);
+    if (!isPrematureClose(error)) onFault(error);
     response.destroy();
   } finally {
     await reply.close();
   }
 }
 
-function isPrematureClose(fault: unknown): boolean {
-  return fault instanceof Error && 'code' in fault && fault.code === 'ERR_STREAM_PREMATURE_CLOSE';
+function isPrematureClose(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ERR_STREAM_PREMATURE_CLOSE';
 }

@@ -3,37 +3,37 @@ import { request as httpsRequest } from 'node:https';
 import { Agent, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { RefusedRequest } from '../../request/door.ts';
-import { type HttpDoor, openHttpDoor } from './http-door.ts';
+import type { RejectedRequest } from '../../request/door.ts';
+import { type HttpListener, startHttpListener } from './http-door.ts';
 import { testCertificate } from '../test-certificate.fixture.ts';
 
 const options = {
   host: '127.0.0.1',
   port: 0,
-  onFault: (fault: unknown) => {
-    throw fault;
+  onFault: (error: unknown) => {
+    throw error;
   },
-  onRefused: async ({ refusal }: RefusedRequest) => refusal,
-  handle: async (r: Parameters<Parameters<typeof openHttpDoor>[0]['handle']>[0]) => ({
+  onRefused: async ({ refusal: rejection }: RejectedRequest) => rejection,
+  handle: async (r: Parameters<Parameters<typeof startHttpListener>[0]['handle']>[0]) => ({
     kind: 'reply' as const,
     requestId: r.requestId,
     reply: { data: { said: `${r.operation} ${r.path} ${JSON.stringify(r.data)}` } },
   }),
 };
-let plain: HttpDoor;
-let tls: HttpDoor;
+let plain: HttpListener;
+let tls: HttpListener;
 beforeAll(async () => {
-  plain = await openHttpDoor(options);
-  tls = await openHttpDoor({ ...options, tls: testCertificate, requiresTls13: true });
+  plain = await startHttpListener(options);
+  tls = await startHttpListener({ ...options, tls: testCertificate, requiresTls13: true });
 });
 afterAll(async () => {
   await Promise.all([plain.close(), tls.close()]);
 });
 
 /** A raw connection that waits for each response before it sends the next request. */
-class Talk {
+class RawConnection {
   readonly #socket: Socket;
-  #got = '';
+  #received = '';
   #wake: () => void = () => {};
   #isClosed = false;
 
@@ -41,7 +41,7 @@ class Talk {
     this.#socket = connect(port, '127.0.0.1');
     this.#socket.setNoDelay(true);
     this.#socket.on('data', (chunk) => {
-      this.#got += chunk.toString('latin1');
+      this.#received += chunk.toString('latin1');
       this.#wake();
     });
     this.#socket.on('close', () => {
@@ -52,17 +52,18 @@ class Talk {
 
   /** Sends each string as a separate packet, yielding to the event loop in between, and returns the response. */
   async send(...packets: readonly string[]): Promise<string> {
-    const due = this.answers.length + 1;
+    const expectedCount = this.responses.length + 1;
     for (const packet of packets) {
       await new Promise((resolve) => this.#socket.write(packet, 'latin1', resolve));
       for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
     }
-    while (this.answers.length < due && !this.#isClosed) await new Promise<void>((resolve) => (this.#wake = resolve));
-    return this.answers[due - 1] ?? 'closed';
+    while (this.responses.length < expectedCount && !this.#isClosed)
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+    return this.responses[expectedCount - 1] ?? 'closed';
   }
 
-  get answers(): readonly string[] {
-    return [...this.#got.matchAll(/"said":"((?:[^"\\]|\\.)*)"|HTTP\/1\.1 (4\d\d)/g)].map(
+  get responses(): readonly string[] {
+    return [...this.#received.matchAll(/"said":"((?:[^"\\]|\\.)*)"|HTTP\/1\.1 (4\d\d)/g)].map(
       (m) => m[1]?.replaceAll('\\"', '"') ?? `${m[2]}`,
     );
   }
@@ -73,25 +74,25 @@ class Talk {
 }
 
 test('LIST and other verbs share a connection', async () => {
-  const talk = new Talk(plain.port);
+  const connection = new RawConnection(plain.port);
   const head = ' HTTP/1.1\r\nHost: a\r\n';
-  expect(await talk.send(`GET /v1/a${head}\r\n`)).toBe('read a {}');
-  expect(await talk.send(`LIST /v1/b${head}\r\n`)).toBe('list b {}');
-  expect(await talk.send(`LIST /v1/c${head}\r\n`)).toBe('list c {}');
-  expect(await talk.send('LI', `ST /v1/d${head}\r\n`)).toBe('list d {}');
-  expect(await talk.send(`POST /v1/e${head}Content-Length: 26\r\n\r\n{"a":"`, 'LIST not a verb at"}')).toBe(
+  expect(await connection.send(`GET /v1/a${head}\r\n`)).toBe('read a {}');
+  expect(await connection.send(`LIST /v1/b${head}\r\n`)).toBe('list b {}');
+  expect(await connection.send(`LIST /v1/c${head}\r\n`)).toBe('list c {}');
+  expect(await connection.send('LI', `ST /v1/d${head}\r\n`)).toBe('list d {}');
+  expect(await connection.send(`POST /v1/e${head}Content-Length: 26\r\n\r\n{"a":"`, 'LIST not a verb at"}')).toBe(
     'write e {"a":"LIST not a verb at"}',
   );
-  expect(await talk.send(`GET /v1/f?x=${head.trimEnd()}\r\nX-A: `.replace('?x=', ''), 'LIST v\r\n\r\n')).toBe(
+  expect(await connection.send(`GET /v1/f?x=${head.trimEnd()}\r\nX-A: `.replace('?x=', ''), 'LIST v\r\n\r\n')).toBe(
     'read f {}',
   );
-  expect(await talk.send(`LIST /v1/g${head}Content-Length: 2\r\n\r\n`, '{}')).toBe('list g {}');
-  expect(await talk.send(`GET /v1/h${head}\r\n`)).toBe('read h {}');
-  expect(await talk.send(`LINK /v1/i${head}\r\n`)).toBe('list i {}');
-  expect(await talk.send(`SCAN /v1/k${head}\r\n`)).toBe('scan k {}');
-  expect(await talk.send('SC', `AN /v1/l${head}\r\n`)).toBe('scan l {}');
-  expect(await talk.send(`FOO /v1/j${head}\r\n`)).toBe('405');
-  talk.end();
+  expect(await connection.send(`LIST /v1/g${head}Content-Length: 2\r\n\r\n`, '{}')).toBe('list g {}');
+  expect(await connection.send(`GET /v1/h${head}\r\n`)).toBe('read h {}');
+  expect(await connection.send(`LINK /v1/i${head}\r\n`)).toBe('list i {}');
+  expect(await connection.send(`SCAN /v1/k${head}\r\n`)).toBe('scan k {}');
+  expect(await connection.send('SC', `AN /v1/l${head}\r\n`)).toBe('scan l {}');
+  expect(await connection.send(`FOO /v1/j${head}\r\n`)).toBe('405');
+  connection.end();
 });
 
 test.each([
@@ -102,9 +103,9 @@ test.each([
   ['LIST /v1', '/a'],
   ['L', 'I', 'S', 'T', ' ', '/v1/a'],
 ])('accepts a first LIST split as %s|%s', async (...parts) => {
-  const talk = new Talk(plain.port);
-  expect(await talk.send(...parts.slice(0, -1), `${parts.at(-1)} HTTP/1.1\r\nHost: a\r\n\r\n`)).toBe('list a {}');
-  talk.end();
+  const connection = new RawConnection(plain.port);
+  expect(await connection.send(...parts.slice(0, -1), `${parts.at(-1)} HTTP/1.1\r\nHost: a\r\n\r\n`)).toBe('list a {}');
+  connection.end();
 });
 
 test.each([
@@ -115,10 +116,10 @@ test.each([
   ['SCAN', ' /v1/a'],
   ['S', 'C', 'A', 'N', ' ', '/v1/a'],
 ])('accepts a first SCAN split as %s|%s', async (...parts) => {
-  const talk = new Talk(plain.port);
-  expect(await talk.send(...parts.slice(0, -1), `${parts.at(-1)} HTTP/1.1\r\nHost: a\r\n\r\n`)).toBe('scan a {}');
-  expect(await talk.send('LIST /v1/b HTTP/1.1\r\nHost: a\r\n\r\n')).toBe('list b {}');
-  talk.end();
+  const connection = new RawConnection(plain.port);
+  expect(await connection.send(...parts.slice(0, -1), `${parts.at(-1)} HTTP/1.1\r\nHost: a\r\n\r\n`)).toBe('scan a {}');
+  expect(await connection.send('LIST /v1/b HTTP/1.1\r\nHost: a\r\n\r\n')).toBe('list b {}');
+  connection.end();
 });
 
 test.each([
@@ -134,9 +135,9 @@ test.each([
   'list /v1/a',
   'LIS /v1/a',
 ])('rejects %s', async (line) => {
-  const talk = new Talk(plain.port);
-  expect(await talk.send(`${line} HTTP/1.1\r\nHost: a\r\n\r\n`)).toMatch(/^4/);
-  talk.end();
+  const connection = new RawConnection(plain.port);
+  expect(await connection.send(`${line} HTTP/1.1\r\nHost: a\r\n\r\n`)).toMatch(/^4/);
+  connection.end();
 });
 
 test('serves LIST over TLS, and rejects TLS 1.2 if the listener requires 1.3', async () => {
@@ -152,9 +153,9 @@ test('serves LIST over TLS, and rejects TLS 1.2 if the listener requires 1.3', a
           maxVersion,
           agent: false,
         },
-        (got) => {
-          got.resume();
-          got.on('end', () => resolve(`${got.statusCode}`));
+        (received) => {
+          received.resume();
+          received.on('end', () => resolve(`${received.statusCode}`));
         },
       );
       sent.on('error', reject);
@@ -164,18 +165,18 @@ test('serves LIST over TLS, and rejects TLS 1.2 if the listener requires 1.3', a
   expect(await list('TLSv1.3')).toBe('200');
   await expect(list('TLSv1.2')).rejects.toThrow(/protocol version|alert/i);
   const { connect: connectTls } = await import('node:tls');
-  const said = await new Promise<string>((resolve, reject) => {
+  const responseText = await new Promise<string>((resolve, reject) => {
     const socket = connectTls({ host: '127.0.0.1', port: tls.port, ca: testCertificate.cert });
-    let got = '';
+    let received = '';
     socket.on('data', (chunk) => {
-      got += chunk.toString();
-      if (got.endsWith('}')) socket.end();
+      received += chunk.toString();
+      if (received.endsWith('}')) socket.end();
     });
-    socket.on('close', () => resolve(got));
+    socket.on('close', () => resolve(received));
     socket.on('error', reject);
     socket.write('LIST /v1/a HTTP/1.1\r\nHost: a\r\n\r\n');
   });
-  expect(said).toContain('list a');
+  expect(responseText).toContain('list a');
 });
 
 test('serves thousands of LIST requests on a few connections', async () => {
@@ -197,9 +198,9 @@ test('serves thousands of LIST requests on a few connections', async () => {
 });
 
 function connectAndSend(agent: Agent, method: string, done: (status: number) => void): ReturnType<typeof request> {
-  const sent = request({ host: '127.0.0.1', port: plain.port, method, path: '/v1/x', agent }, (got) => {
-    got.resume();
-    got.on('end', () => done(got.statusCode ?? 0));
+  const sent = request({ host: '127.0.0.1', port: plain.port, method, path: '/v1/x', agent }, (received) => {
+    received.resume();
+    received.on('end', () => done(received.statusCode ?? 0));
   });
   sent.end();
   return sent;

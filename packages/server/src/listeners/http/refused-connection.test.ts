@@ -1,17 +1,17 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { refuseConnection } from './refused-connection.ts';
+import { rejectConnection } from './refused-connection.ts';
 
 test.each([
   ['HPE_INVALID_URL', /^HTTP\/1\.1 400 /],
   // If the handshake completed late, the client would mistake an error written now for the response to its request.
   ['ERR_TLS_HANDSHAKE_TIMEOUT', /^$/],
-])('responds to %s with %s', async (code, answer) => {
+])('responds to %s with %s', async (code, response) => {
   const socket = new PassThrough();
-  let got = '';
-  socket.on('data', (chunk) => (got += chunk));
+  let received = '';
+  socket.on('data', (chunk) => (received += chunk));
   const closed = new Promise((resolve) => socket.once('close', resolve));
-  refuseConnection(Object.assign(new Error(code), { code }), socket);
+  rejectConnection(Object.assign(new Error(code), { code }), socket);
   await closed;
-  expect(got).toMatch(answer);
+  expect(received).toMatch(response);
 });

@@ -1,18 +1,18 @@
 import type { Duplex } from 'node:stream';
-import { methodsServed } from './http-request.ts';
+import { allowedMethods } from './http-request.ts';
 
 /**
  * Sends a JSON error for a connection-level failure (parse error, timeout or failed handshake) and closes the
  * connection.
  */
-export function refuseConnection(fault: Error, socket: Duplex): void {
+export function rejectConnection(error: Error, socket: Duplex): void {
   // Data written now would be mistaken for a response if the TLS handshake completed later.
-  const hasNoTls = 'code' in fault && fault.code === 'ERR_TLS_HANDSHAKE_TIMEOUT';
+  const hasNoTls = 'code' in error && error.code === 'ERR_TLS_HANDSHAKE_TIMEOUT';
   if (hasNoTls || !socket.writable) {
     socket.destroy();
     return;
   }
-  const { status, reason, message, allow } = refusalFor(fault);
+  const { status, reason, message, allow } = classifyError(error);
   const body = JSON.stringify({ errors: [message] });
   const head = [
     `HTTP/1.1 ${status} ${reason}`,
@@ -20,21 +20,21 @@ export function refuseConnection(fault: Error, socket: Duplex): void {
     'Cache-Control: no-store',
     `Content-Length: ${Buffer.byteLength(body)}`,
     'Connection: close',
-    ...(allow ? [`Allow: ${methodsServed}`] : []),
+    ...(allow ? [`Allow: ${allowedMethods}`] : []),
   ];
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`, () => socket.destroy());
 }
 
-interface Refusal {
+interface ConnectionError {
   readonly status: number;
   readonly reason: string;
   readonly message: string;
   readonly allow: boolean;
 }
 
-function refusalFor(fault: Error): Refusal {
-  const code = 'code' in fault ? String(fault.code) : '';
-  const refusal = (status: number, reason: string, message: string, allow = false): Refusal => ({
+function classifyError(error: Error): ConnectionError {
+  const code = 'code' in error ? String(error.code) : '';
+  const createError = (status: number, reason: string, message: string, allow = false): ConnectionError => ({
     status,
     reason,
     message,
@@ -42,24 +42,24 @@ function refusalFor(fault: Error): Refusal {
   });
   switch (code) {
     case 'HPE_HEADER_OVERFLOW':
-      return refusal(431, 'Request Header Fields Too Large', 'request headers are too large');
+      return createError(431, 'Request Header Fields Too Large', 'request headers are too large');
     case 'ERR_HTTP_REQUEST_TIMEOUT':
-      return refusal(408, 'Request Timeout', 'request was not complete in time');
+      return createError(408, 'Request Timeout', 'request was not complete in time');
     case 'HPE_INVALID_METHOD':
       // Distinguish an unknown method from data that is not HTTP.
-      if (hasRequestLine(fault)) return refusal(405, 'Method Not Allowed', 'unsupported operation', true);
-      return refusal(400, 'Bad Request', 'malformed request');
+      if (hasRequestLine(error)) return createError(405, 'Method Not Allowed', 'unsupported operation', true);
+      return createError(400, 'Bad Request', 'malformed request');
     case 'HPE_INVALID_CONTENT_LENGTH':
     case 'HPE_UNEXPECTED_CONTENT_LENGTH':
-      return refusal(400, 'Bad Request', 'conflicting message length');
+      return createError(400, 'Bad Request', 'conflicting message length');
     case 'HPE_INVALID_TRANSFER_ENCODING':
-      return refusal(400, 'Bad Request', 'transfer-encoding is unsupported or conflicts with content-length');
+      return createError(400, 'Bad Request', 'transfer-encoding is unsupported or conflicts with content-length');
     default:
-      return refusal(400, 'Bad Request', 'malformed request');
+      return createError(400, 'Bad Request', 'malformed request');
   }
 }
 
-function hasRequestLine(fault: Error): boolean {
-  if (!('rawPacket' in fault) || !Buffer.isBuffer(fault.rawPacket)) return false;
-  return /^[A-Z]{1,20} \S+ HTTP\/1\.[01]\r?\n/.test(fault.rawPacket.toString('latin1', 0, 9000));
+function hasRequestLine(error: Error): boolean {
+  if (!('rawPacket' in error) || !Buffer.isBuffer(error.rawPacket)) return false;
+  return /^[A-Z]{1,20} \S+ HTTP\/1\.[01]\r?\n/.test(error.rawPacket.toString('latin1', 0, 9000));
 }

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { WholeReply } from '../../request/door.ts';
+import type { UnaryResponse } from '../../request/door.ts';
 
 /**
  * The source of the `X-Vault-Index` header, which Vault clients echo to read their own writes on any node. Reads here
@@ -18,7 +18,7 @@ const valuesMax = 8;
  * Returns `v1:CLUSTER:INDEX:0:` in base64. Vault's trailing MAC is omitted, because a forged index affects only its
  * sender.
  */
-export function spelledIndex({ clusterId, applied }: StateIndex): string {
+export function formatStateIndex({ clusterId, applied }: StateIndex): string {
   return Buffer.from(`v1:${clusterId}:${applied()}:0:`).toString('base64');
 }
 
@@ -27,14 +27,15 @@ export function spelledIndex({ clusterId, applied }: StateIndex): string {
  * reads are linearizable, such an index was never acknowledged. Node status responses, and those that issue a lease or
  * token, are returned unchanged.
  */
-export function heldToIndex(answer: WholeReply, state: StateIndex, request: IncomingMessage): WholeReply {
-  if (answer.kind !== 'reply' || answer.reply.lease !== undefined || answer.reply.auth !== undefined) return answer;
+export function enforceStateIndex(response: UnaryResponse, state: StateIndex, request: IncomingMessage): UnaryResponse {
+  if (response.kind !== 'reply' || response.reply.lease !== undefined || response.reply.auth !== undefined)
+    return response;
   const sent = (request.headersDistinct[header] ?? []).flatMap((value) => value.split(',')).slice(0, valuesMax);
-  if (sent.every((value) => indexIn(value, state.clusterId) <= state.applied())) return answer;
+  if (sent.every((value) => parseIndex(value, state.clusterId) <= state.applied())) return response;
   return { kind: 'error', code: 'state-behind', messages: ['required index state not present'] };
 }
 
-function indexIn(value: string, clusterId: string): number {
+function parseIndex(value: string, clusterId: string): number {
   const [version, cluster, index = ''] = Buffer.from(value.trim(), 'base64').toString('latin1').split(':');
   return version === 'v1' && cluster === clusterId && /^\d{1,15}$/.test(index) ? Number(index) : 0;
 }

@@ -2,26 +2,26 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { testCertificate } from '../test-certificate.fixture.ts';
-import { type HttpDoor, openHttpDoor } from './http-door.ts';
+import { type HttpListener, startHttpListener } from './http-door.ts';
 
-const faults: unknown[] = [];
-let plain: HttpDoor;
-let tls: HttpDoor;
+const errors: unknown[] = [];
+let plain: HttpListener;
+let tls: HttpListener;
 
 beforeAll(async () => {
-  const options: Parameters<typeof openHttpDoor>[0] = {
+  const options: Parameters<typeof startHttpListener>[0] = {
     host: '127.0.0.1',
     port: 0,
-    onFault: (fault) => faults.push(fault),
-    onRefused: async ({ refusal }) => refusal,
+    onFault: (error) => errors.push(error),
+    onRefused: async ({ refusal: rejection }) => rejection,
     handle: async ({ path, requestId }) => {
       // An unsendable response is a bug, but must not crash the process.
       if (path === 'unsendable') return { kind: 'flat', status: 99_999, body: {} };
       return { kind: 'reply', requestId, reply: { data: { path } } };
     },
   };
-  plain = await openHttpDoor(options);
-  tls = await openHttpDoor({ ...options, tls: testCertificate });
+  plain = await startHttpListener(options);
+  tls = await startHttpListener({ ...options, tls: testCertificate });
 });
 afterAll(async () => {
   await Promise.all([plain.close(), tls.close()]);
@@ -43,27 +43,27 @@ function open(kind: 'plain' | 'TLS'): Caller {
 /** Sends `bytes`, reads until `upTo` matches or the server closes, then resets the connection. */
 function sendAndReset({ socket, reset }: Caller, bytes: string, upTo: RegExp): Promise<string> {
   return new Promise((resolve) => {
-    let got = '';
+    let received = '';
     socket.on('data', (chunk) => {
-      got += chunk.toString('latin1');
-      if (upTo.test(got)) reset();
+      received += chunk.toString('latin1');
+      if (upTo.test(received)) reset();
     });
     socket.on('error', () => undefined);
-    socket.on('close', () => resolve(got));
+    socket.on('close', () => resolve(received));
     socket.write(bytes, 'latin1');
   });
 }
 
 /** Returns whether both listeners respond on a new connection. By then they have processed all earlier input. */
 async function isServing(): Promise<boolean> {
-  const asked = (['plain', 'TLS'] as const).map((kind) =>
+  const responses = (['plain', 'TLS'] as const).map((kind) =>
     sendAndReset(open(kind), 'GET /v1/a HTTP/1.1\r\nHost: a\r\n\r\n', /"path":"a"/),
   );
-  return (await Promise.all(asked)).every((got) => got.startsWith('HTTP/1.1 200'));
+  return (await Promise.all(responses)).every((received) => received.startsWith('HTTP/1.1 200'));
 }
 
 const host = 'HTTP/1.1\r\nHost: a\r\n';
-const strays: readonly (readonly [name: string, bytes: string, upTo: RegExp])[] = [
+const cases: readonly (readonly [name: string, bytes: string, upTo: RegExp])[] = [
   [
     'a path with invalid UTF-8 and Expect: 100-continue',
     `POST /v1/%ff ${host}Expect: 100-continue\r\nContent-Length: 1\r\n\r\n`,
@@ -78,7 +78,7 @@ const strays: readonly (readonly [name: string, bytes: string, upTo: RegExp])[] 
 
 // An uncaught exception, which would crash a node, fails the test run.
 test.each(
-  strays.flatMap(([name, bytes, upTo]) =>
+  cases.flatMap(([name, bytes, upTo]) =>
     (['plain', 'TLS'] as const).flatMap((kind) => [
       { name, bytes, upTo, kind, first: '' },
       { name, bytes, upTo, kind, first: `LIST /v1/a ${host}\r\n` },

@@ -2,19 +2,19 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
-import { pinOf } from '@lockstep/core/peers/peer-pin';
+import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import { pem } from '@lockstep/x509/pem';
-import { type KeptNodeConfig, type ConfigSource, readStart } from '../config.ts';
-import { issueNodeCertificate, makeAuthority, newNodeKey } from '../../features/cluster/authority.ts';
-import { hostsOf } from '../../features/cluster/hosts.ts';
-import { IdentityFolder, type NodeIdentity } from './node-identity.ts';
-import { newNodeId } from '../../features/cluster/node-id.ts';
+import { type DynamicNodeConfig, type ConfigSource, readStartConfig } from '../config.ts';
+import { issueNodeCertificate, generateClusterCa, generateNodeKey } from '../../features/cluster/authority.ts';
+import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
+import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
+import { generateNodeId } from '../../features/cluster/node-id.ts';
 
-export interface Founded {
+export interface BootstrapResult {
   readonly clusterId: string;
   readonly node: NodeId;
   readonly dataDirectory: string;
-  readonly advertised: KeptNodeConfig['advertised'];
+  readonly advertised: DynamicNodeConfig['advertised'];
 }
 
 /**
@@ -23,11 +23,11 @@ export interface Founded {
  *
  * @throws {LockstepError} `failed-precondition` if the data directory is not empty or the configuration lists members.
  */
-export async function foundCluster(
+export async function bootstrapCluster(
   source: ConfigSource,
   { nowMs, isDryRun }: { readonly nowMs: number; readonly isDryRun: boolean },
-): Promise<Founded> {
-  const start = readStart(source);
+): Promise<BootstrapResult> {
+  const start = readStartConfig(source);
   const configFile = typeof source === 'string' ? source : source.file;
   if (start.kind === 'configured')
     throw new LockstepError(
@@ -40,25 +40,25 @@ export async function foundCluster(
       'failed-precondition',
       `data directory ${dataDirectory} is not empty: a cluster can be bootstrapped only once`,
     );
-  const clusterId = newClusterId();
-  const node = isDryRun ? newNodeId() : (await foundOnDisk(start.config, { clusterId, nowMs })).node;
+  const clusterId = generateClusterId();
+  const node = isDryRun ? generateNodeId() : (await createBootstrapIdentity(start.config, { clusterId, nowMs })).node;
   return { clusterId, node, dataDirectory, advertised };
 }
 
 /** Generates the cluster CA and the first node's identity, and writes both durably to the data directory. */
-export async function foundOnDisk(
-  { dataDirectory, name, advertised }: KeptNodeConfig,
+export async function createBootstrapIdentity(
+  { dataDirectory, name, advertised }: DynamicNodeConfig,
   { clusterId, nowMs }: { readonly clusterId: string; readonly nowMs: number },
 ): Promise<NodeIdentity> {
-  const folder = new IdentityFolder(dataDirectory);
+  const folder = new NodeIdentityStore(dataDirectory);
   const random = (size: number): Buffer => randomBytes(size);
-  const authority = await makeAuthority({ clusterId, random, nowMs });
-  const key = await newNodeKey(random);
-  const claim = { node: newNodeId(), incarnation: newIncarnation() };
-  const certificate = issueNodeCertificate(authority, {
+  const ca = await generateClusterCa({ clusterId, random, nowMs });
+  const key = await generateNodeKey(random);
+  const claim = { node: generateNodeId(), incarnation: generateIncarnation() };
+  const certificate = issueNodeCertificate(ca, {
     publicKey: key.publicKey,
     name,
-    hosts: hostsOf(advertised),
+    hosts: listAdvertisedHosts(advertised),
     nowMs,
     random,
   });
@@ -66,24 +66,24 @@ export async function foundOnDisk(
     id: claim.node,
     name,
     peerAddress: advertised.peer,
-    pin: pinOf(certificate),
+    pin: computeKeyPin(certificate),
     apiAddress: advertised.api,
     grpcAddress: advertised.grpc,
   };
-  await folder.claim(claim, pem('PRIVATE KEY', key.pkcs8));
-  await folder.write('authority.key', pem('PRIVATE KEY', authority.pkcs8));
+  await folder.writeClaim(claim, pem('PRIVATE KEY', key.pkcs8));
+  await folder.write('authority.key', pem('PRIVATE KEY', ca.pkcs8));
   const identity = { clusterId, ...claim, isFounder: true, members: [self] };
-  await folder.settle(identity, {
+  await folder.writeIdentity(identity, {
     certificatePem: pem('CERTIFICATE', certificate),
-    authorityPem: pem('CERTIFICATE', authority.certificate),
+    authorityPem: pem('CERTIFICATE', ca.certificate),
   });
   return identity;
 }
 
-export function newClusterId(): string {
+export function generateClusterId(): string {
   return randomBytes(16).toString('hex');
 }
 
-export function newIncarnation(): number {
+export function generateIncarnation(): number {
   return randomInt(1, 2 ** 47);
 }

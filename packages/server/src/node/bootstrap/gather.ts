@@ -1,36 +1,36 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { KeptNodeConfig } from '../config.ts';
-import type { Log } from '../../telemetry/log.ts';
-import { foundOnDisk, newClusterId } from './found-cluster.ts';
-import { claimOn, joinCluster } from './join-cluster.ts';
+import type { DynamicNodeConfig } from '../config.ts';
+import type { Logger } from '../../telemetry/log.ts';
+import { createBootstrapIdentity, generateClusterId } from './found-cluster.ts';
+import { loadOrCreateNodeClaim, joinCluster } from './join-cluster.ts';
 import type { JoinToken } from '../../features/cluster/join-token.ts';
-import { gatherAgainMs } from '../../features/cluster/limits.ts';
-import { IdentityFolder, type NodeIdentity } from './node-identity.ts';
+import { autoJoinPollIntervalMs } from '../../features/cluster/limits.ts';
+import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
 import { pause } from '../../features/cluster/pause.ts';
-import { sealedPost } from '../../features/cluster/pinned-request.ts';
+import { postWithoutTlsVerification } from '../../features/cluster/pinned-request.ts';
 import {
-  type Answer,
-  type Gathering,
-  invitationOf,
-  openAnswer,
-  sealQuestion,
+  type AutoJoinResponse,
+  type AutoJoinConfig,
+  deriveInvitation,
+  openAutoJoinResponse,
+  sealAutoJoinRequest,
 } from '../../features/cluster/auto-join/gathering.ts';
 
-interface Gatherer {
-  readonly config: KeptNodeConfig;
-  readonly gathering: Gathering;
-  readonly log: Log;
+interface AutoJoinOptions {
+  readonly config: DynamicNodeConfig;
+  readonly autoJoin: AutoJoinConfig;
+  readonly log: Logger;
   readonly wallMs: () => number;
   readonly signal: AbortSignal;
 }
 
-interface Heard {
+interface ProbeResult {
   readonly address: string;
-  readonly answer: Answer | 'silent';
+  readonly answer: AutoJoinResponse | 'silent';
   /** Explanation for an unusable response, if the node responded at all. */
-  readonly why?: string;
+  readonly reason?: string;
 }
 
 /**
@@ -39,33 +39,33 @@ interface Heard {
  * If any node is a member, this node joins its cluster. The first node in the list bootstraps only after all others
  * report that they have no cluster, so a node that lost its disk does not create a second one.
  */
-export async function gather(of: Gatherer): Promise<NodeIdentity> {
-  const { config, gathering, log, signal } = of;
-  const folder = new IdentityFolder(config.dataDirectory);
-  requireFresh(config.dataDirectory);
-  const { claim } = await claimOn(folder, config.name);
+export async function runAutoJoin(options: AutoJoinOptions): Promise<NodeIdentity> {
+  const { config, autoJoin, log, signal } = options;
+  const folder = new NodeIdentityStore(config.dataDirectory);
+  requireUnusedDirectory(config.dataDirectory);
+  const { claim } = await loadOrCreateNodeClaim(folder, config.name);
   const nonce = randomBytes(16).toString('hex');
-  const others = gathering.nodes.filter((address) => address !== config.advertised.api);
-  const isFirst = gathering.nodes[0] === config.advertised.api;
-  const question = { nonce, node: claim.node, address: config.advertised.api };
-  for (let told = ''; ; await pause(gatherAgainMs)) {
+  const others = autoJoin.nodes.filter((address) => address !== config.advertised.api);
+  const isFirst = autoJoin.nodes[0] === config.advertised.api;
+  const request = { nonce, node: claim.node, address: config.advertised.api };
+  for (let lastLogged = ''; ; await pause(autoJoinPollIntervalMs)) {
     signal.throwIfAborted();
-    const heard = await Promise.all(others.map((address) => ask(address, gathering, question)));
-    const member = heard.find(({ answer }) => answer !== 'silent' && answer.is === 'member');
-    if (member !== undefined) return await joinCluster(tokenFrom(gathering, nonce, heard), of);
-    const silent = heard.filter(({ answer }) => answer === 'silent');
-    if (isFirst && silent.length === 0) {
-      log.info('founding', { nodes: gathering.nodes.length });
-      return await foundOnDisk(config, { clusterId: newClusterId(), nowMs: of.wallMs() });
+    const results = await Promise.all(others.map((address) => probeNode(address, autoJoin, request)));
+    const member = results.find(({ answer: response }) => response !== 'silent' && response.is === 'member');
+    if (member !== undefined) return await joinCluster(buildJoinToken(autoJoin, nonce, results), options);
+    const unreachable = results.filter(({ answer: response }) => response === 'silent');
+    if (isFirst && unreachable.length === 0) {
+      log.info('founding', { nodes: autoJoin.nodes.length });
+      return await createBootstrapIdentity(config, { clusterId: generateClusterId(), nowMs: options.wallMs() });
     }
-    const now = silent.map(({ address, why = '' }) => `${address}${why}`).join(', ');
-    if (now !== told) log.info('gathering', { founder: gathering.nodes[0] ?? '', silent: now });
-    told = now;
+    const summary = unreachable.map(({ address, reason = '' }) => `${address}${reason}`).join(', ');
+    if (summary !== lastLogged) log.info('gathering', { founder: autoJoin.nodes[0] ?? '', silent: summary });
+    lastLogged = summary;
   }
 }
 
 /** Throws if the directory holds data of an earlier node, which must not bootstrap or join under a new identity. */
-function requireFresh(dataDirectory: string): void {
+function requireUnusedDirectory(dataDirectory: string): void {
   let names: readonly string[] = [];
   try {
     names = readdirSync(dataDirectory);
@@ -81,21 +81,25 @@ function requireFresh(dataDirectory: string): void {
 }
 
 /** Sends an auto-join request to one node. A missing or undecryptable response counts as `silent`. */
-async function ask(
+async function probeNode(
   address: string,
-  { keys }: Gathering,
-  question: { readonly nonce: string; readonly node: number; readonly address: string },
-): Promise<Heard> {
+  { keys }: AutoJoinConfig,
+  request: { readonly nonce: string; readonly node: number; readonly address: string },
+): Promise<ProbeResult> {
   try {
-    const letter = sealQuestion(keys, question, randomBytes);
-    const { status, body } = await sealedPost({ address, path: 'sys/cluster/gather' }, { question: letter });
+    const ciphertext = sealAutoJoinRequest(keys, request, randomBytes);
+    const { status, body } = await postWithoutTlsVerification(
+      { address, path: 'sys/cluster/gather' },
+      { question: ciphertext },
+    );
     const data = body['data'];
     const sealed = typeof data === 'object' && data !== null && 'answer' in data ? data.answer : undefined;
-    const answer = status === 200 && typeof sealed === 'string' ? openAnswer(keys, question.nonce, sealed) : undefined;
-    if (answer?.is === 'waiting' && answer.address !== address)
-      return { address, answer: 'silent', why: ` (answers as ${answer.address})` };
-    if (answer !== undefined) return { address, answer };
-    return { address, answer: 'silent', why: ` (${whyOf(status, body)})` };
+    const response =
+      status === 200 && typeof sealed === 'string' ? openAutoJoinResponse(keys, request.nonce, sealed) : undefined;
+    if (response?.is === 'waiting' && response.address !== address)
+      return { address, answer: 'silent', reason: ` (answers as ${response.address})` };
+    if (response !== undefined) return { address, answer: response };
+    return { address, answer: 'silent', reason: ` (${describeFailure(status, body)})` };
   } catch (error) {
     if (error instanceof LockstepError) return { address, answer: 'silent' };
     throw error;
@@ -103,20 +107,20 @@ async function ask(
 }
 
 /** Formats an error response for the log. The text is unauthenticated, so it is truncated and used only for display. */
-function whyOf(status: number, { errors }: { readonly [name: string]: unknown }): string {
-  const said = Array.isArray(errors) ? errors.map(String).join('; ') : '';
-  return said === '' ? `status ${status}` : said.slice(0, 300);
+function describeFailure(status: number, { errors }: { readonly [name: string]: unknown }): string {
+  const message = Array.isArray(errors) ? errors.map(String).join('; ') : '';
+  return message === '' ? `status ${status}` : message.slice(0, 300);
 }
 
 /** Builds a join token from the derived invitation and the addresses of the members that responded. */
-function tokenFrom(gathering: Gathering, nonce: string, heard: readonly Heard[]): JoinToken {
-  const members = heard.flatMap(({ address, answer }) =>
-    answer !== 'silent' && answer.is === 'member' ? [{ address, ...answer }] : [],
+function buildJoinToken(autoJoin: AutoJoinConfig, nonce: string, results: readonly ProbeResult[]): JoinToken {
+  const members = results.flatMap(({ address, answer: response }) =>
+    response !== 'silent' && response.is === 'member' ? [{ address, ...response }] : [],
   );
   const [first] = members;
   if (first === undefined) throw new LockstepError('unavailable', 'no member answered');
   const { clusterId, pin, expiresMs } = first;
-  const { id: inviteId, secret } = invitationOf(gathering.keys, nonce);
-  const addresses = members.filter((one) => one.clusterId === clusterId).map(({ address }) => address);
+  const { id: inviteId, secret } = deriveInvitation(autoJoin.keys, nonce);
+  const addresses = members.filter((member) => member.clusterId === clusterId).map(({ address }) => address);
   return { clusterId, pin, inviteId, secret, addresses, expiresMs };
 }

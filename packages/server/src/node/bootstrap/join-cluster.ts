@@ -4,16 +4,16 @@ import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import { pem } from '@lockstep/x509/pem';
-import type { KeptNodeConfig, MemberConfig } from '../config.ts';
-import type { Log } from '../../telemetry/log.ts';
-import { newNodeKey, nodeRequest } from '../../features/cluster/authority.ts';
-import { newIncarnation } from './found-cluster.ts';
-import { type JoinClaim, joinKey, joinProof, type JoinToken } from '../../features/cluster/join-token.ts';
-import { joinAgainMsMax, joinAgainMsMin } from '../../features/cluster/limits.ts';
-import { IdentityFolder, type NodeIdentity } from './node-identity.ts';
+import type { DynamicNodeConfig, MemberConfig } from '../config.ts';
+import type { Logger } from '../../telemetry/log.ts';
+import { generateNodeKey, createNodeCsr } from '../../features/cluster/authority.ts';
+import { generateIncarnation } from './found-cluster.ts';
+import { type JoinClaim, deriveJoinKey, computeJoinProof, type JoinToken } from '../../features/cluster/join-token.ts';
+import { joinRetryMsMax, joinRetryMsMin } from '../../features/cluster/limits.ts';
+import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
 import { pause } from '../../features/cluster/pause.ts';
-import { type PinnedAnswer, pinnedPost } from '../../features/cluster/pinned-request.ts';
-import { newNodeId } from '../../features/cluster/node-id.ts';
+import { type JoinHttpResponse, postWithPinnedCa } from '../../features/cluster/pinned-request.ts';
+import { generateNodeId } from '../../features/cluster/node-id.ts';
 
 /**
  * Joins a cluster with a join token. Generates the node key, tries each member until one admits this node, and durably
@@ -24,17 +24,17 @@ import { newNodeId } from '../../features/cluster/node-id.ts';
  */
 export async function joinCluster(
   token: JoinToken,
-  of: {
-    readonly config: KeptNodeConfig;
+  options: {
+    readonly config: DynamicNodeConfig;
     readonly signal: AbortSignal;
-    readonly log: Log;
+    readonly log: Logger;
     readonly wallMs: () => number;
   },
 ): Promise<NodeIdentity> {
-  const { config, log, wallMs } = of;
-  const folder = new IdentityFolder(config.dataDirectory);
-  const { claim, csr } = await claimOn(folder, config.name);
-  const said: JoinClaim = {
+  const { config, log, wallMs } = options;
+  const folder = new NodeIdentityStore(config.dataDirectory);
+  const { claim, csr } = await loadOrCreateNodeClaim(folder, config.name);
+  const joinClaim: JoinClaim = {
     inviteId: token.inviteId,
     csr,
     ...claim,
@@ -43,16 +43,16 @@ export async function joinCluster(
     apiAddress: config.advertised.api,
     grpcAddress: config.advertised.grpc,
   };
-  for (let waitMs = joinAgainMsMin; ; waitMs = Math.min(joinAgainMsMax, 2 * waitMs)) {
+  for (let waitMs = joinRetryMsMin; ; waitMs = Math.min(joinRetryMsMax, 2 * waitMs)) {
     for (const address of token.addresses) {
       try {
-        const admitted = await ask(address, token, said);
-        const identity = { clusterId: token.clusterId, ...claim, isFounder: false, members: admitted.members };
-        await folder.settle(identity, admitted);
+        const admission = await requestAdmission(address, token, joinClaim);
+        const identity = { clusterId: token.clusterId, ...claim, isFounder: false, members: admission.members };
+        await folder.writeIdentity(identity, admission);
         log.info('joined', { by: address, id: claim.node });
         return identity;
       } catch (error) {
-        if (!(error instanceof LockstepError) || !isPassing(error)) throw error;
+        if (!(error instanceof LockstepError) || !isRetryable(error)) throw error;
         log.info('join-refused', { by: address, reason: error.message });
       }
     }
@@ -62,12 +62,12 @@ export async function joinCluster(
         'the join token expired before any member could be reached: create a new one',
       );
     await pause(waitMs);
-    of.signal.throwIfAborted();
+    options.signal.throwIfAborted();
   }
 }
 
 /** Returns true if the join may succeed with another member or on a later attempt. */
-function isPassing({ code }: LockstepError): boolean {
+function isRetryable({ code }: LockstepError): boolean {
   return code === 'unavailable';
 }
 
@@ -75,20 +75,21 @@ function isPassing({ code }: LockstepError): boolean {
  * Returns the node's id and CSR, generating the id and key on first use. Retries must reuse both, because an invitation
  * is bound to one node.
  */
-export async function claimOn(
-  folder: IdentityFolder,
+export async function loadOrCreateNodeClaim(
+  folder: NodeIdentityStore,
   name: string,
 ): Promise<{ readonly claim: { readonly node: NodeId; readonly incarnation: number }; readonly csr: Buffer }> {
-  const known = folder.readClaim();
+  const storedClaim = folder.readClaim();
   const keyPem = folder.readKey();
-  if (known !== undefined && keyPem !== undefined) return { claim: known, csr: nodeRequest(keyOf(keyPem), name) };
-  const key = await newNodeKey((size) => randomBytes(size));
-  const claim = { node: newNodeId(), incarnation: newIncarnation() };
-  await folder.claim(claim, pem('PRIVATE KEY', key.pkcs8));
-  return { claim, csr: nodeRequest({ spki: key.publicKey.spki, pkcs8: key.pkcs8 }, name) };
+  if (storedClaim !== undefined && keyPem !== undefined)
+    return { claim: storedClaim, csr: createNodeCsr(parseKeyPair(keyPem), name) };
+  const key = await generateNodeKey((size) => randomBytes(size));
+  const claim = { node: generateNodeId(), incarnation: generateIncarnation() };
+  await folder.writeClaim(claim, pem('PRIVATE KEY', key.pkcs8));
+  return { claim, csr: createNodeCsr({ spki: key.publicKey.spki, pkcs8: key.pkcs8 }, name) };
 }
 
-function keyOf(keyPem: string): { readonly spki: Buffer; readonly pkcs8: Buffer } {
+function parseKeyPair(keyPem: string): { readonly spki: Buffer; readonly pkcs8: Buffer } {
   const key = createPrivateKey(keyPem);
   return {
     spki: createPublicKey(key).export({ type: 'spki', format: 'der' }),
@@ -96,15 +97,15 @@ function keyOf(keyPem: string): { readonly spki: Buffer; readonly pkcs8: Buffer 
   };
 }
 
-interface Admitted {
+interface Admission {
   readonly certificatePem: string;
   readonly authorityPem: string;
   readonly members: readonly MemberConfig[];
 }
 
-async function ask(address: string, token: JoinToken, claim: JoinClaim): Promise<Admitted> {
-  const proof = joinProof(joinKey(token.secret), token.clusterId, claim);
-  const answer = await pinnedPost(
+async function requestAdmission(address: string, token: JoinToken, claim: JoinClaim): Promise<Admission> {
+  const proof = computeJoinProof(deriveJoinKey(token.secret), token.clusterId, claim);
+  const response = await postWithPinnedCa(
     { address, pin: token.pin, path: 'sys/cluster/admit' },
     {
       invite: claim.inviteId,
@@ -119,15 +120,16 @@ async function ask(address: string, token: JoinToken, claim: JoinClaim): Promise
       fact_version: newestFactVersion,
     },
   );
-  if (answer.status !== 200) throw refusalOf(address, answer);
-  const { data } = answer.body;
-  if (!isObject(data)) throw unreadable(address);
+  if (response.status !== 200) throw toJoinError(address, response);
+  const { data } = response.body;
+  if (!isObject(data)) throw invalidResponseError(address);
   const { certificate, ca, members } = data;
-  if (typeof certificate !== 'string' || typeof ca !== 'string' || !Array.isArray(members)) throw unreadable(address);
+  if (typeof certificate !== 'string' || typeof ca !== 'string' || !Array.isArray(members))
+    throw invalidResponseError(address);
   return {
     certificatePem: certificate,
     authorityPem: ca,
-    members: members.map((member: unknown) => memberOf(member, address)),
+    members: members.map((member: unknown) => parseMember(member, address)),
   };
 }
 
@@ -135,22 +137,25 @@ async function ask(address: string, token: JoinToken, claim: JoinClaim): Promise
  * Converts a failed response to an error. Statuses 400, 403, 404 and 405 are final. Others, including an unknown
  * outcome, are safe for the same node to retry.
  */
-function refusalOf(address: string, { status, body }: PinnedAnswer): LockstepError {
+function toJoinError(address: string, { status, body }: JoinHttpResponse): LockstepError {
   const errors: unknown = body['errors'];
   const text = Array.isArray(errors) ? errors.map(String).join('; ') : `status ${status}`;
   const isFinal = status === 400 || status === 403 || status === 404 || status === 405;
-  return new LockstepError(isFinal ? 'denied' : 'unavailable', `the member at ${address} rejected the join request: ${text}`);
+  return new LockstepError(
+    isFinal ? 'denied' : 'unavailable',
+    `the member at ${address} rejected the join request: ${text}`,
+  );
 }
 
-function memberOf(value: unknown, address: string): MemberConfig {
-  if (!isObject(value)) throw unreadable(address);
+function parseMember(value: unknown, address: string): MemberConfig {
+  if (!isObject(value)) throw invalidResponseError(address);
   const text = (name: string): string => {
-    const given = value[name];
-    if (typeof given !== 'string') throw unreadable(address);
-    return given;
+    const input = value[name];
+    if (typeof input !== 'string') throw invalidResponseError(address);
+    return input;
   };
   const id = value['id'];
-  if (typeof id !== 'number' || !Number.isSafeInteger(id) || id < 1) throw unreadable(address);
+  if (typeof id !== 'number' || !Number.isSafeInteger(id) || id < 1) throw invalidResponseError(address);
   return {
     id: NodeId(id),
     name: text('name'),
@@ -161,6 +166,6 @@ function memberOf(value: unknown, address: string): MemberConfig {
   };
 }
 
-function unreadable(address: string): LockstepError {
+function invalidResponseError(address: string): LockstepError {
   return new LockstepError('unavailable', `the member at ${address} returned an invalid join response`);
 }

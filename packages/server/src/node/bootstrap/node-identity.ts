@@ -37,7 +37,7 @@ export interface NodeKeys {
 }
 
 /** Reads and writes the node's identity files in the data directory. */
-export class IdentityFolder {
+export class NodeIdentityStore {
   readonly path: string;
 
   constructor(dataDirectory: string) {
@@ -47,16 +47,16 @@ export class IdentityFolder {
   /** Returns the identity, or undefined if the node has not bootstrapped or joined a cluster yet. */
   read(): NodeIdentity | undefined {
     const text = this.#read('node.json');
-    return text === undefined ? undefined : identityOf(JSON.parse(text), this.path);
+    return text === undefined ? undefined : parseIdentity(JSON.parse(text), this.path);
   }
 
   readClaim(): NodeClaim | undefined {
     const text = this.#read('claim.json');
     if (text === undefined) return undefined;
-    const fields = fieldsOf(JSON.parse(text), this.path);
+    const fields = requireObject(JSON.parse(text), this.path);
     return {
-      node: NodeId(numberOf(fields['node'], this.path)),
-      incarnation: numberOf(fields['incarnation'], this.path),
+      node: NodeId(requirePositiveInteger(fields['node'], this.path)),
+      incarnation: requirePositiveInteger(fields['incarnation'], this.path),
     };
   }
 
@@ -65,7 +65,7 @@ export class IdentityFolder {
   }
 
   /** Returns the cluster CA's PEM key, if this node bootstrapped the cluster and still has the key on disk. */
-  readAuthorityKey(): string | undefined {
+  readCaKey(): string | undefined {
     return this.#read('authority.key');
   }
 
@@ -81,34 +81,34 @@ export class IdentityFolder {
   }
 
   /** Durably stores the node's id and key, so that a joining node keeps them after a crash. */
-  async claim(claim: NodeClaim, keyPem: string): Promise<void> {
+  async writeClaim(claim: NodeClaim, keyPem: string): Promise<void> {
     await mkdir(this.path, { recursive: true, mode: 0o700 });
-    await this.write('node.key', asFile(keyPem));
+    await this.write('node.key', withTrailingNewline(keyPem));
     await this.write('claim.json', `${JSON.stringify(claim)}\n`);
   }
 
-  async settle(identity: NodeIdentity, keys: Omit<NodeKeys, 'keyPem'>): Promise<void> {
-    await this.write('node.pem', asFile(keys.certificatePem));
-    await this.write('ca.pem', asFile(keys.authorityPem));
+  async writeIdentity(identity: NodeIdentity, keys: Omit<NodeKeys, 'keyPem'>): Promise<void> {
+    await this.write('node.pem', withTrailingNewline(keys.certificatePem));
+    await this.write('ca.pem', withTrailingNewline(keys.authorityPem));
     await this.write('node.json', `${JSON.stringify(identity, undefined, 2)}\n`);
   }
 
   /** Writes a file atomically and durably. */
   async write(name: string, text: string): Promise<void> {
     await mkdir(this.path, { recursive: true, mode: 0o700 });
-    const unfinished = join(this.path, `${name}.new`);
-    const file = await open(unfinished, 'w', 0o600);
+    const tempPath = join(this.path, `${name}.new`);
+    const file = await open(tempPath, 'w', 0o600);
     try {
       await file.writeFile(text);
       await file.sync();
     } finally {
       await file.close();
     }
-    await rename(unfinished, join(this.path, name));
+    await rename(tempPath, join(this.path, name));
     await syncDirectory(this.path);
   }
 
-  async forgetAuthorityKey(): Promise<void> {
+  async deleteCaKey(): Promise<void> {
     await rm(join(this.path, 'authority.key'), { force: true });
   }
 
@@ -119,33 +119,33 @@ export class IdentityFolder {
 }
 
 /** Ends PEM text with a newline, so that files can be concatenated into a chain. */
-function asFile(pem: string): string {
+function withTrailingNewline(pem: string): string {
   return `${pem.trimEnd()}\n`;
 }
 
-function identityOf(value: unknown, where: string): NodeIdentity {
-  const fields = fieldsOf(value, where);
-  const { members, clusterId, isFounder } = fields;
-  if (!Array.isArray(members) || typeof clusterId !== 'string' || typeof isFounder !== 'boolean')
-    throw unreadable(where);
+function parseIdentity(value: unknown, path: string): NodeIdentity {
+  const fields = requireObject(value, path);
+  const { members, clusterId, isFounder: isBootstrapNode } = fields;
+  if (!Array.isArray(members) || typeof clusterId !== 'string' || typeof isBootstrapNode !== 'boolean')
+    throw corruptIdentityError(path);
   return {
     clusterId,
-    node: NodeId(numberOf(fields['node'], where)),
-    incarnation: numberOf(fields['incarnation'], where),
-    isFounder,
-    members: members.map((member: unknown) => memberOf(member, where)),
+    node: NodeId(requirePositiveInteger(fields['node'], path)),
+    incarnation: requirePositiveInteger(fields['incarnation'], path),
+    isFounder: isBootstrapNode,
+    members: members.map((member: unknown) => parseMember(member, path)),
   };
 }
 
-function memberOf(value: unknown, where: string): MemberConfig {
-  const fields = fieldsOf(value, where);
+function parseMember(value: unknown, path: string): MemberConfig {
+  const fields = requireObject(value, path);
   const text = (name: string): string => {
-    const given = fields[name];
-    if (typeof given !== 'string') throw unreadable(where);
-    return given;
+    const input = fields[name];
+    if (typeof input !== 'string') throw corruptIdentityError(path);
+    return input;
   };
   return {
-    id: NodeId(numberOf(fields['id'], where)),
+    id: NodeId(requirePositiveInteger(fields['id'], path)),
     name: text('name'),
     peerAddress: text('peerAddress'),
     pin: text('pin'),
@@ -154,16 +154,16 @@ function memberOf(value: unknown, where: string): MemberConfig {
   };
 }
 
-function fieldsOf(value: unknown, where: string): { readonly [name: string]: unknown } {
-  if (!isObject(value)) throw unreadable(where);
+function requireObject(value: unknown, path: string): { readonly [name: string]: unknown } {
+  if (!isObject(value)) throw corruptIdentityError(path);
   return value;
 }
 
-function numberOf(value: unknown, where: string): number {
-  if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 1) throw unreadable(where);
+function requirePositiveInteger(value: unknown, path: string): number {
+  if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 1) throw corruptIdentityError(path);
   return value;
 }
 
-function unreadable(where: string): LockstepError {
-  return new LockstepError('damaged', `the node identity in ${where} is corrupt: restore the original files`);
+function corruptIdentityError(path: string): LockstepError {
+  return new LockstepError('damaged', `the node identity in ${path} is corrupt: restore the original files`);
 }

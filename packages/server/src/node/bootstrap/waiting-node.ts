@@ -3,29 +3,29 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { pem } from '@lockstep/x509/pem';
-import type { KeptListener, KeptNodeConfig } from '../config.ts';
-import type { DoorReply, DoorRequest } from '../../request/door.ts';
-import { openGrpcDoor } from '../../listeners/grpc/grpc-door.ts';
-import { openHttpDoor } from '../../listeners/http/http-door.ts';
-import { errorReplyOf } from '../../request/reply-shape.ts';
-import { faultFields, type Log } from '../../telemetry/log.ts';
-import { apiLevel, version } from '../../version.ts';
-import { newNodeKey, selfSignedCertificate } from '../../features/cluster/authority.ts';
-import { questionField } from '../../features/cluster/auto-join/answer-gatherer.ts';
-import { openQuestion, sealAnswer } from '../../features/cluster/auto-join/gathering.ts';
-import { hostsOf } from '../../features/cluster/hosts.ts';
+import type { DynamicListenerConfig, DynamicNodeConfig } from '../config.ts';
+import type { ApiResponse, ApiRequest } from '../../request/door.ts';
+import { startGrpcListener } from '../../listeners/grpc/grpc-door.ts';
+import { startHttpListener } from '../../listeners/http/http-door.ts';
+import { toErrorReply } from '../../request/reply-shape.ts';
+import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
+import { vaultApiVersion, version } from '../../version.ts';
+import { generateNodeKey, createSelfSignedCertificate } from '../../features/cluster/authority.ts';
+import { autoJoinRequestField } from '../../features/cluster/auto-join/answer-gatherer.ts';
+import { openAutoJoinRequest, sealAutoJoinResponse } from '../../features/cluster/auto-join/gathering.ts';
+import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
 import { joinCluster } from './join-cluster.ts';
 import { decodeJoinToken, type JoinToken } from '../../features/cluster/join-token.ts';
 import type { NodeIdentity } from './node-identity.ts';
-import { whyNoPost } from '../../features/cluster/pinned-request.ts';
+import { probePinnedConnection } from '../../features/cluster/pinned-request.ts';
 
-interface Waiting {
-  readonly config: KeptNodeConfig;
-  readonly log: Log;
+interface WaitingNode {
+  readonly config: DynamicNodeConfig;
+  readonly log: Logger;
   readonly wallMs: () => number;
   readonly signal: AbortSignal;
   /** The join attempt in progress. Only one may run at a time. */
-  underWay: Promise<NodeIdentity> | undefined;
+  pendingJoin: Promise<NodeIdentity> | undefined;
   readonly joined: (identity: NodeIdentity) => void;
 }
 
@@ -33,11 +33,11 @@ interface Waiting {
  * Runs temporary listeners on a node that has no cluster yet. They report its status and accept a join token. Resolves
  * with the node's identity once it has joined and the listeners are closed.
  */
-export async function waitForToken(
-  config: KeptNodeConfig,
-  of: { readonly log: Log; readonly wallMs: () => number; readonly signal: AbortSignal },
+export async function waitForJoinToken(
+  config: DynamicNodeConfig,
+  options: { readonly log: Logger; readonly wallMs: () => number; readonly signal: AbortSignal },
 ): Promise<NodeIdentity> {
-  const { log, wallMs, signal } = of;
+  const { log, wallMs, signal } = options;
   await using opened = new AsyncDisposableStack();
   const joined = Promise.withResolvers<NodeIdentity>();
   // Avoid an unhandled rejection if a listener fails to open and the promise is never awaited.
@@ -45,20 +45,25 @@ export async function waitForToken(
   signal.addEventListener('abort', () => joined.reject(new LockstepError('unavailable', 'the node is stopping')), {
     once: true,
   });
-  const waiting: Waiting = { config, log, wallMs, signal, underWay: undefined, joined: joined.resolve };
+  const waiting: WaitingNode = { config, log, wallMs, signal, pendingJoin: undefined, joined: joined.resolve };
   const common = {
-    handle: (request: DoorRequest) => answer(waiting, request),
-    onRefused: ({ refusal }: { readonly refusal: DoorReply & { readonly kind: 'error' } }) => Promise.resolve(refusal),
+    handle: (request: ApiRequest) => handleRequest(waiting, request),
+    onRefused: ({ refusal }: { readonly refusal: ApiResponse & { readonly kind: 'error' } }) =>
+      Promise.resolve(refusal),
     onFault: (fault: unknown, requestId: string): void =>
-      log.error('door-fault', { request: requestId, ...faultFields(fault) }),
+      log.error('door-fault', { request: requestId, ...toErrorLogFields(fault) }),
   };
-  const passing = await passingTls(config, wallMs());
+  const temporaryTls = await createTemporaryTls(config, wallMs());
   const { requiresTls13 } = config.http;
-  const http = await openHttpDoor({ ...common, ...listenerOf(config.http, passing), requiresTls13 });
-  opened.defer(() => http.close());
-  const grpc = await openGrpcDoor({
+  const http = await startHttpListener({
     ...common,
-    ...listenerOf(config.grpc, passing),
+    ...buildListenerOptions(config.http, temporaryTls),
+    requiresTls13,
+  });
+  opened.defer(() => http.close());
+  const grpc = await startGrpcListener({
+    ...common,
+    ...buildListenerOptions(config.grpc, temporaryTls),
     isServing: () => false,
     nowMs: wallMs,
   });
@@ -72,38 +77,38 @@ type Tls = { readonly cert: string; readonly key: string };
  * Creates a self-signed certificate for use until the node has joined. It does not authenticate the node, so the
  * operator who sends a token must trust the address.
  */
-async function passingTls({ name, advertised }: KeptNodeConfig, nowMs: number): Promise<Tls> {
+async function createTemporaryTls({ name, advertised }: DynamicNodeConfig, nowMs: number): Promise<Tls> {
   const random = (size: number): Buffer => randomBytes(size);
-  const key = await newNodeKey(random);
-  const certificate = selfSignedCertificate(key, { name, hosts: hostsOf(advertised), nowMs, random });
+  const key = await generateNodeKey(random);
+  const certificate = createSelfSignedCertificate(key, { name, hosts: listAdvertisedHosts(advertised), nowMs, random });
   return { cert: pem('CERTIFICATE', certificate), key: pem('PRIVATE KEY', key.pkcs8) };
 }
 
-function listenerOf(
-  { host, port, tls }: KeptListener,
-  passing: Tls,
+function buildListenerOptions(
+  { host, port, tls }: DynamicListenerConfig,
+  temporaryTls: Tls,
 ): { readonly host: string; readonly port: number; readonly tls: Tls | undefined } {
-  if (tls === 'node-certificate') return { host, port, tls: passing };
+  if (tls === 'node-certificate') return { host, port, tls: temporaryTls };
   return { host, port, tls: tls === undefined ? undefined : { cert: tls.certPem, key: tls.keyPem } };
 }
 
 const notJoined = 'this node has not joined a cluster yet: send it a join token (lockstep cluster join)';
 
-async function answer(waiting: Waiting, request: DoorRequest): Promise<DoorReply> {
+async function handleRequest(waiting: WaitingNode, request: ApiRequest): Promise<ApiResponse> {
   try {
     switch (`${request.operation} ${request.path}`) {
       case 'read sys/health':
-        return { kind: 'flat', status: 501, body: { ...about(), standby: true, standing: 'waiting' } };
+        return { kind: 'flat', status: 501, body: { ...buildStatusFields(), standby: true, standing: 'waiting' } };
       case 'read sys/seal-status':
         return {
           kind: 'flat',
           status: 200,
-          body: { type: waiting.config.seals[0]?.type ?? 'shamir', ...about(), storage_type: 'raft' },
+          body: { type: waiting.config.seals[0]?.type ?? 'shamir', ...buildStatusFields(), storage_type: 'raft' },
         };
       case 'read sys/init':
         return { kind: 'flat', status: 200, body: { initialized: false } };
       case 'write sys/cluster/gather':
-        return answerWaiting(waiting, request);
+        return handleAutoJoin(waiting, request);
       case 'write sys/cluster/join':
       case 'write sys/storage/raft/join':
         return await join(waiting, request);
@@ -111,14 +116,14 @@ async function answer(waiting: Waiting, request: DoorRequest): Promise<DoorReply
         throw new LockstepError('not-initialized', notJoined);
     }
   } catch (error) {
-    const refusal = errorReplyOf(error);
-    if (refusal.code === 'internal') waiting.log.error('request-fault', faultFields(error));
+    const refusal = toErrorReply(error);
+    if (refusal.code === 'internal') waiting.log.error('request-fault', toErrorLogFields(error));
     return refusal;
   }
 }
 
-function about(): JsonObject {
-  return { initialized: false, sealed: true, version: apiLevel, build_version: version };
+function buildStatusFields(): JsonObject {
+  return { initialized: false, sealed: true, version: vaultApiVersion, build_version: version };
 }
 
 const joinFields = {
@@ -126,43 +131,48 @@ const joinFields = {
   dry_run: booleanField({ description: 'Only check whether the members in the token are reachable', default: false }),
 };
 
-async function join(waiting: Waiting, { data, requestId }: DoorRequest): Promise<DoorReply> {
-  const vaults = ['leader_api_addr', 'leader_ca_cert', 'auto_join', 'retry'].filter((name) => data[name] !== undefined);
-  if (vaults.length > 0)
+async function join(waiting: WaitingNode, { data, requestId }: ApiRequest): Promise<ApiResponse> {
+  const vaultOnlyFields = ['leader_api_addr', 'leader_ca_cert', 'auto_join', 'retry'].filter(
+    (name) => data[name] !== undefined,
+  );
+  if (vaultOnlyFields.length > 0)
     throw new LockstepError(
       'invalid-input',
-      `${vaults.join(', ')} can't be given: a node joins by the token of an invitation (lockstep cluster invite), as "token"`,
+      `${vaultOnlyFields.join(', ')} can't be given: a node joins by the token of an invitation (lockstep cluster invite), as "token"`,
     );
-  if (waiting.config.gathering !== undefined)
+  if (waiting.config.autoJoin !== undefined)
     throw new LockstepError(
       'failed-precondition',
       'this node joins the others that its configuration names under "gather"; to join by a token, start it with join_token_file',
     );
-  const { token: given, dry_run: isDryRun } = parseFields(joinFields, data).values;
-  const token = decodeJoinToken(given);
-  if (isDryRun) return replyTo(requestId, await tryToken(token));
-  if (waiting.underWay !== undefined)
+  const { token: input, dry_run: isDryRun } = parseFields(joinFields, data).values;
+  const token = decodeJoinToken(input);
+  if (isDryRun) return replyTo(requestId, await dryRunJoin(token));
+  if (waiting.pendingJoin !== undefined)
     throw new LockstepError('failed-precondition', 'a join is already in progress on this node: wait for it to finish');
   const { config, log, wallMs, signal } = waiting;
-  waiting.underWay = joinCluster(token, { config, log, wallMs, signal });
+  waiting.pendingJoin = joinCluster(token, { config, log, wallMs, signal });
   try {
-    const identity = await waiting.underWay;
+    const identity = await waiting.pendingJoin;
     // Defer, so that the response is sent before the listeners close.
     setImmediate(() => waiting.joined(identity));
     const body = { joined: true, node: String(identity.node), cluster_id: identity.clusterId };
     return replyTo(requestId, body);
   } finally {
-    waiting.underWay = undefined;
+    waiting.pendingJoin = undefined;
   }
 }
 
 /** Replies to an auto-join request that this node has no cluster, which allows the first node to bootstrap one. */
-function answerWaiting({ config: { gathering, advertised } }: Waiting, { data, requestId }: DoorRequest): DoorReply {
-  if (gathering === undefined) throw new LockstepError('not-initialized', notJoined);
-  const { question } = parseFields({ question: questionField }, data).values;
-  const { nonce } = openQuestion(gathering.keys, question);
+function handleAutoJoin(
+  { config: { autoJoin, advertised } }: WaitingNode,
+  { data, requestId }: ApiRequest,
+): ApiResponse {
+  if (autoJoin === undefined) throw new LockstepError('not-initialized', notJoined);
+  const { question } = parseFields({ question: autoJoinRequestField }, data).values;
+  const { nonce } = openAutoJoinRequest(autoJoin.keys, question);
   return replyTo(requestId, {
-    answer: sealAnswer(gathering.keys, {
+    answer: sealAutoJoinResponse(autoJoin.keys, {
       nonce,
       answer: { is: 'waiting', address: advertised.api },
       random: randomBytes,
@@ -171,17 +181,21 @@ function answerWaiting({ config: { gathering, advertised } }: Waiting, { data, r
 }
 
 /** Reports the token's cluster and which of its members are reachable, without joining. */
-async function tryToken({ clusterId, pin, addresses, expiresMs }: JoinToken): Promise<JsonObject> {
-  const whys = await Promise.all(addresses.map((address) => whyNoPost({ address, pin })));
+async function dryRunJoin({ clusterId, pin, addresses, expiresMs }: JoinToken): Promise<JsonObject> {
+  const errors = await Promise.all(addresses.map((address) => probePinnedConnection({ address, pin })));
   return {
     dry_run: true,
     cluster_id: clusterId,
     expires_at: new Date(expiresMs).toISOString(),
-    allowed: whys.includes(undefined),
-    members: addresses.map((address, at) => ({ address, reachable: whys[at] === undefined, reason: whys[at] ?? '' })),
+    allowed: errors.includes(undefined),
+    members: addresses.map((address, index) => ({
+      address,
+      reachable: errors[index] === undefined,
+      reason: errors[index] ?? '',
+    })),
   };
 }
 
-function replyTo(requestId: string, data: JsonObject): DoorReply {
+function replyTo(requestId: string, data: JsonObject): ApiResponse {
   return { kind: 'reply', requestId, reply: { data } };
 }

@@ -1,4 +1,4 @@
 /**
  * Maximum size of the recovery command line recorded in the log. Fits two paths and the names of nine surviving nodes.
  */
-export const commandBytesMax = 2048;
+export const recoveryCommandBytesMax = 2048;

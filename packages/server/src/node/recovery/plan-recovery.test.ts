@@ -1,9 +1,9 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import { forcedMembership } from '@lockstep/core/members/force-membership';
+import { planForcedMembership } from '@lockstep/core/members/force-membership';
 import type { Member, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
 import { describe, expect, test } from 'vitest';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
-import { type FoundDisk, planRecovery } from './plan-recovery.ts';
+import { type RecoveryDiskState, planRecovery } from './plan-recovery.ts';
 
 const ids = (...nodes: readonly number[]): readonly NodeId[] => nodes.map((node) => NodeId(node));
 
@@ -12,18 +12,26 @@ function member(id: number): Member {
   return { node: NodeId(id), name: `node-${id}`, ...addresses, pin: `pin${id}`, incarnation: 100 + id };
 }
 
-function membership(of: Partial<Membership> = {}): Membership {
+function membership(options: Partial<Membership> = {}): Membership {
   const roster = { index: LogIndex(3), epoch: 0, members: [1, 2, 3, 4, 5].map(member), removed: [] };
-  return { voters: ids(1, 2, 3), votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false, roster, ...of };
+  return {
+    voters: ids(1, 2, 3),
+    votersOutgoing: [],
+    learners: [],
+    learnersNext: [],
+    autoLeave: false,
+    roster,
+    ...options,
+  };
 }
 
 const node = NodeId(1);
 
 /** Builds a disk with log entries 11 to 20, commit index 17 and applied index 15. */
 function disk(
-  change: Partial<FoundDisk> & { readonly membership?: Membership; readonly term?: number } = {},
-): FoundDisk {
-  const { membership: members = membership(), term: inTerm = 6, ...more } = change;
+  change: Partial<RecoveryDiskState> & { readonly membership?: Membership; readonly term?: number } = {},
+): RecoveryDiskState {
+  const { membership: members = membership(), term: inTerm = 6, ...overrides } = change;
   const term = Term(inTerm);
   const stored = {
     hardState: { term, vote: NodeId(2), commit: LogIndex(17) },
@@ -38,12 +46,12 @@ function disk(
   return {
     node,
     stored,
-    forced: forcedMembership(stored, node),
+    forced: planForcedMembership(stored, node),
     controls: [],
     state: { applied: LogIndex(15), control: { index: LogIndex(2), data: new Uint8Array(0) }, installed: undefined },
-    damage: undefined,
-    holds: () => false,
-    ...more,
+    corruption: undefined,
+    hasRestoreFile: () => false,
+    ...overrides,
   };
 }
 
@@ -54,7 +62,7 @@ const installed = (index: number, term: number): SnapshotMeta => ({
   membership: membership(),
 });
 const savedId = 'ab'.repeat(32);
-const restore = (index: number): FoundDisk['controls'][number] => ({
+const restore = (index: number): RecoveryDiskState['controls'][number] => ({
   index: LogIndex(index),
   term: Term(5),
   type: 'control',
@@ -64,15 +72,17 @@ const restore = (index: number): FoundDisk['controls'][number] => ({
     restore: { savedId, timeMs: 1, versionOffset: 1 },
   }),
 });
-const state = (of: Partial<FoundDisk['state']>): Pick<FoundDisk, 'state'> => ({ state: { ...disk().state, ...of } });
+const state = (options: Partial<RecoveryDiskState['state']>): Pick<RecoveryDiskState, 'state'> => ({
+  state: { ...disk().state, ...options },
+});
 const joint = membership({ voters: ids(1, 4, 5), votersOutgoing: ids(1, 2, 3) });
 
 describe('rejects a recovery', () => {
-  test.each<readonly [string, FoundDisk, readonly string[], RegExp]>([
+  test.each<readonly [string, RecoveryDiskState, readonly string[], RegExp]>([
     ['if two of three voters survive', disk(), ['node-2'], /^1, 2 are a quorum of the voters/],
     ['if the other survivors form a quorum', disk(), ['2', '3'], /are a quorum/],
     ['if both halves of a joint configuration have a quorum', disk({ membership: joint }), ['4', '2'], /are a quorum/],
-    ['of a corrupt state', disk({ damage: 'a value was moved' }), [], /copy of the state is corrupt \(a value was/],
+    ['of a corrupt state', disk({ corruption: 'a value was moved' }), [], /copy of the state is corrupt \(a value was/],
     [
       'of a state ahead of the log',
       disk(state({ applied: LogIndex(21) })),
@@ -97,7 +107,12 @@ describe('rejects a recovery', () => {
       [],
       /being installed/,
     ],
-    ['with a pending restore whose file is missing', disk({ controls: [restore(16)] }), [], /put it there as restores\/abab/],
+    [
+      'with a pending restore whose file is missing',
+      disk({ controls: [restore(16)] }),
+      [],
+      /put it there as restores\/abab/,
+    ],
     [
       'if the log has no member record for this node',
       disk({
@@ -109,17 +124,19 @@ describe('rejects a recovery', () => {
       [],
       /give --config/,
     ],
-  ])('%s', (_, found, surviving, why) => {
-    expect(planRecovery(found, surviving).refusals).toEqual([expect.stringMatching(why)]);
+  ])('%s', (_, diskState, surviving, reason) => {
+    expect(planRecovery(diskState, surviving).refusals).toEqual([expect.stringMatching(reason)]);
   });
 
   test('if a listed survivor is not a member', () => {
-    expect(() => planRecovery(disk(), ['node-9'])).toThrow('surviving: "node-9" is not a member; the members are 1, 2, 3');
+    expect(() => planRecovery(disk(), ['node-9'])).toThrow(
+      'surviving: "node-9" is not a member; the members are 1, 2, 3',
+    );
   });
 });
 
 describe('allows a recovery', () => {
-  test.each<readonly [string, FoundDisk, readonly string[]]>([
+  test.each<readonly [string, RecoveryDiskState, readonly string[]]>([
     ['if this node is the only survivor', disk(), []],
     ['if this node is listed as a survivor', disk(), ['node-1']],
     ['if one of four other voters survives', disk({ membership: membership({ voters: ids(1, 2, 3, 4, 5) }) }), ['5']],
@@ -127,10 +144,14 @@ describe('allows a recovery', () => {
     ['if only one half of a joint configuration has a quorum', disk({ membership: joint }), ['2', '3']],
     ['after a snapshot installation that the log has recorded', disk(state({ installed: installed(10, 4) })), []],
     ['after installing a snapshot whose last entry is in the log', disk(state({ installed: installed(19, 5) })), []],
-    ['with a pending restore whose file is present', disk({ controls: [restore(16)], holds: (id) => id === savedId }), []],
+    [
+      'with a pending restore whose file is present',
+      disk({ controls: [restore(16)], hasRestoreFile: (id) => id === savedId }),
+      [],
+    ],
     ['after a completed restore', disk({ controls: [restore(2)] }), []],
-  ])('%s', (_, found, surviving) => {
-    expect(planRecovery(found, surviving).refusals).toEqual([]);
+  ])('%s', (_, diskState, surviving) => {
+    expect(planRecovery(diskState, surviving).refusals).toEqual([]);
   });
 
   test('and reports the remaining member, retained entries and removed nodes', () => {

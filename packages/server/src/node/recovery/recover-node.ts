@@ -1,31 +1,31 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
-import { forceLevelLog, type ForcePlan } from '@lockstep/core/log/force-level-log';
+import { forceSingleNodeMembership, type ForceMembershipPlan } from '@lockstep/core/log/force-level-log';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
-import { markerName } from '@lockstep/core/log/marker';
-import { type MemberConfig, type NodeConfig, readStart } from '../config.ts';
+import { markerFileName } from '@lockstep/core/log/marker';
+import { type MemberConfig, type NodeConfig, readStartConfig } from '../config.ts';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
 import type { Recovery } from '@lockstep/contract/log.generated';
 import { DataDirectory } from '../../disk/data-directory.ts';
-import { freeBytesOf } from '../../disk/node-disk.ts';
+import { getFreeDiskBytes } from '../../disk/node-disk.ts';
 import { readQuarantine } from '../../disk/quarantine-file.ts';
-import { IdentityFolder } from '../bootstrap/node-identity.ts';
-import { RestoreFolder } from '../../features/snapshots/restore/restore-folder.ts';
-import { StateDamage } from '@lockstep/storage/state-damage';
-import { inspectCurrent } from '@lockstep/storage/state-directory';
+import { NodeIdentityStore } from '../bootstrap/node-identity.ts';
+import { RestoreFileStore } from '../../features/snapshots/restore/restore-folder.ts';
+import { CorruptionMarker } from '@lockstep/storage/state-damage';
+import { inspectCurrentDatabase } from '@lockstep/storage/state-directory';
 import { version } from '../../version.ts';
-import { commandBytesMax } from './limits.ts';
+import { recoveryCommandBytesMax } from './limits.ts';
 import { planRecovery, type RecoveryPlan } from './plan-recovery.ts';
 
-export type RecoverAt =
+export type RecoveryTarget =
   /** Selects the node by its configuration file. */
   | { readonly configFile: string }
   /** Selects the node by its data directory. */
   | { readonly directory: string };
 
 export interface RecoverOptions {
-  readonly at: RecoverAt;
+  readonly target: RecoveryTarget;
   /** Ids or names of the other nodes that still exist. */
   readonly surviving: readonly string[];
   /** If false, only the plan is returned and nothing is changed. */
@@ -38,7 +38,7 @@ export interface RecoverOptions {
   readonly uid: number | undefined;
 }
 
-export interface RecoveredNode extends RecoveryPlan {
+export interface RecoveryResult extends RecoveryPlan {
   readonly clusterId: string;
   readonly dataDirectory: string;
   /** Modification time of the log's marker file, which approximates the time of the last append. */
@@ -53,58 +53,58 @@ export interface RecoveredNode extends RecoveryPlan {
  * @throws {LockstepError} `failed-precondition` if the node is running, its disk is rolled back or corrupt, or
  * `planRecovery` rejects a confirmed recovery. Nothing is changed in these cases.
  */
-export async function recoverNode(options: RecoverOptions): Promise<RecoveredNode> {
-  const { at, surviving, isConfirmed } = options;
-  if (Buffer.byteLength(options.command) > commandBytesMax)
-    throw new LockstepError('invalid-input', `the command has more than ${commandBytesMax} bytes`);
-  const { directory, identity, members } = openPlace(at);
+export async function recoverNode(options: RecoverOptions): Promise<RecoveryResult> {
+  const { target, surviving, isConfirmed } = options;
+  if (Buffer.byteLength(options.command) > recoveryCommandBytesMax)
+    throw new LockstepError('invalid-input', `the command has more than ${recoveryCommandBytesMax} bytes`);
+  const { directory, identity, members } = resolveTarget(target);
   requireOwner(directory, options.uid);
-  const parts = await DataDirectory.open(directory);
-  parts.requireState();
+  const dataDirectory = await DataDirectory.open(directory);
+  dataDirectory.requireState();
   const { node, clusterId } = identity;
   const found: { plan?: RecoveryPlan } = {};
-  const founders = members.map(({ id, peerAddress: address, ...member }) => ({ node: id, address, ...member }));
-  await forceLevelLog({
-    directory: parts.logDirectory,
+  const initialMembers = members.map(({ id, peerAddress: address, ...member }) => ({ node: id, address, ...member }));
+  await forceSingleNodeMembership({
+    directory: dataDirectory.logDirectory,
     clusterId,
     node,
-    founders,
+    initialMembers,
     decide: async (forcePlan) => {
-      const plan = planRecovery(await lookAt(parts, identity, forcePlan), surviving);
+      const plan = planRecovery(await inspectDisk(dataDirectory, identity, forcePlan), surviving);
       found.plan = plan;
       if (!isConfirmed) return undefined;
       const [refusal] = plan.refusals;
       if (refusal !== undefined) throw new LockstepError('failed-precondition', refusal);
-      const recovery = recoveryOf(plan, options);
+      const recovery = buildRecoveryRecord(plan, options);
       return encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore: undefined, recovery });
     },
   });
   if (found.plan === undefined) throw new Error('invariant broken: the log was opened without planning the recovery');
-  const lastWrittenMs = statSync(join(parts.logDirectory, markerName)).mtimeMs;
+  const lastWrittenMs = statSync(join(dataDirectory.logDirectory, markerFileName)).mtimeMs;
   return { ...found.plan, clusterId, dataDirectory: directory, lastWrittenMs, isDone: isConfirmed };
 }
 
-interface Place {
+interface ResolvedTarget {
   readonly directory: string;
   readonly identity: LogIdentity;
   /** The cluster's initial members, from the configuration or the stored identity. */
   readonly members: readonly MemberConfig[];
 }
 
-function openPlace(at: RecoverAt): Place {
-  const start = 'configFile' in at ? readStart(at.configFile) : undefined;
-  const directory = 'configFile' in at ? (start?.config.dataDirectory ?? '') : at.directory;
-  const identity = existsSync(directory) ? DataDirectory.whose(directory) : undefined;
+function resolveTarget(target: RecoveryTarget): ResolvedTarget {
+  const start = 'configFile' in target ? readStartConfig(target.configFile) : undefined;
+  const directory = 'configFile' in target ? (start?.config.dataDirectory ?? '') : target.directory;
+  const identity = existsSync(directory) ? DataDirectory.readIdentity(directory) : undefined;
   if (identity === undefined)
     throw new LockstepError('not-initialized', `${directory} is not the data directory of a node that ever ran`);
-  if (start?.kind === 'configured') requireSame(directory, identity, start.config);
-  requireUsable(directory);
-  const kept = new IdentityFolder(directory).read();
-  const founders = kept?.isFounder === true ? kept.members : [];
-  return { directory, identity, members: start?.kind === 'configured' ? start.config.members : founders };
+  if (start?.kind === 'configured') requireMatchingIdentity(directory, identity, start.config);
+  requireNotQuarantined(directory);
+  const storedIdentity = new NodeIdentityStore(directory).read();
+  const initialMembers = storedIdentity?.isFounder === true ? storedIdentity.members : [];
+  return { directory, identity, members: start?.kind === 'configured' ? start.config.members : initialMembers };
 }
 
-function requireSame(directory: string, { clusterId, node }: LogIdentity, config: NodeConfig): void {
+function requireMatchingIdentity(directory: string, { clusterId, node }: LogIdentity, config: NodeConfig): void {
   if (config.clusterId === clusterId && config.node.id === node) return;
   throw new LockstepError(
     'failed-precondition',
@@ -112,7 +112,7 @@ function requireSame(directory: string, { clusterId, node }: LogIdentity, config
   );
 }
 
-function requireUsable(directory: string): void {
+function requireNotQuarantined(directory: string): void {
   const quarantine = readQuarantine(directory);
   if (quarantine !== undefined)
     throw new LockstepError(
@@ -126,7 +126,7 @@ function requireUsable(directory: string): void {
  * open.
  */
 function requireOwner(directory: string, uid: number | undefined): void {
-  const owner = DataDirectory.ownerOf(directory);
+  const owner = DataDirectory.getOwnerUid(directory);
   if (uid !== undefined && uid !== owner)
     throw new LockstepError(
       'failed-precondition',
@@ -135,22 +135,22 @@ function requireOwner(directory: string, uid: number | undefined): void {
 }
 
 /** Reads the node's on-disk state. The caller must hold the log's lock, so that the node cannot be running. */
-async function lookAt(
-  parts: DataDirectory,
+async function inspectDisk(
+  dataDirectory: DataDirectory,
   { node, clusterId }: LogIdentity,
-  plan: ForcePlan,
+  plan: ForceMembershipPlan,
 ): Promise<Parameters<typeof planRecovery>[0]> {
-  const folder = await RestoreFolder.open(parts.restoresDirectory, freeBytesOf);
+  const folder = await RestoreFileStore.open(dataDirectory.restoresDirectory, getFreeDiskBytes);
   return {
     ...plan,
     node,
-    state: await inspectCurrent(parts.stateDirectory, clusterId),
-    damage: new StateDamage(parts.stateDirectory).why,
-    holds: (savedId) => folder.has(savedId),
+    state: await inspectCurrentDatabase(dataDirectory.stateDirectory, clusterId),
+    corruption: new CorruptionMarker(dataDirectory.stateDirectory).reason,
+    hasRestoreFile: (savedId) => folder.has(savedId),
   };
 }
 
-function recoveryOf({ forced, self }: RecoveryPlan, { nowMs, command, by }: RecoverOptions): Recovery {
+function buildRecoveryRecord({ forced, self }: RecoveryPlan, { nowMs, command, by }: RecoverOptions): Recovery {
   const { after, lastIndex, lastTerm, commit, leftBehind } = forced;
   return {
     epoch: after.roster?.epoch ?? 0,

@@ -1,44 +1,51 @@
-import { type Operation, routesOf } from '@lockstep/contract/engine';
+import { type Operation, createRouteFactory } from '@lockstep/contract/engine';
 import type { Fields } from '@lockstep/contract/fields';
-import { generationFields, initFields, rekeyFields, rotationFields, shareFields, unsealFields } from './seal-fields.ts';
+import {
+  generateRootFields,
+  initFields,
+  rekeyFields,
+  rotationFields,
+  keyShareFields,
+  unsealFields,
+} from './seal-fields.ts';
 import type { DescribedMount } from './openapi.ts';
 
-const route = routesOf<Uint8Array>();
+const route = createRouteFactory<Uint8Array>();
 
 type Row = readonly [Operation, path: string, summary: string, 'public' | 'sudo' | 'token', Fields?];
 
 /** Documentation for the node-local routes in `node/node-routes.ts`, which have no engine route table. */
-const told: readonly Row[] = [
+const rows: readonly Row[] = [
   ['read', 'health', 'Check the health of this node, reported in the status code', 'public'],
   ['read', 'leader', 'Read the current leader', 'public'],
   ['read', 'seal-status', 'Read the seal status and unseal progress of this node', 'public'],
   ['read', 'init', 'Check whether the cluster is initialized', 'public'],
-  ['write', 'init', 'Initialize the cluster\'s keys and root token', 'public', initFields],
+  ['write', 'init', "Initialize the cluster's keys and root token", 'public', initFields],
   ['write', 'unseal', 'Submit an unseal key share', 'public', unsealFields],
   ['write', 'seal', 'Seal this node', 'sudo'],
   ['write', 'step-down', 'Transfer leadership to another node', 'sudo'],
-  ['read', 'metrics', 'Read this node\'s metrics in JSON or Prometheus format', 'token'],
+  ['read', 'metrics', "Read this node's metrics in JSON or Prometheus format", 'token'],
   ['read', 'generate-root/attempt', 'Read the progress of root token generation', 'token'],
-  ['write', 'generate-root/attempt', 'Start root token generation', 'sudo', generationFields],
-  ['write', 'generate-root/update', 'Submit a key share for root token generation', 'sudo', shareFields],
+  ['write', 'generate-root/attempt', 'Start root token generation', 'sudo', generateRootFields],
+  ['write', 'generate-root/update', 'Submit a key share for root token generation', 'sudo', keyShareFields],
   ['delete', 'generate-root/attempt', 'Cancel root token generation', 'sudo'],
   ['read', 'generate-root-token/attempt', 'Read the progress of root token generation', 'token'],
-  ['write', 'generate-root-token/attempt', 'Start root token generation', 'sudo', generationFields],
-  ['write', 'generate-root-token/update', 'Submit a key share for root token generation', 'sudo', shareFields],
+  ['write', 'generate-root-token/attempt', 'Start root token generation', 'sudo', generateRootFields],
+  ['write', 'generate-root-token/update', 'Submit a key share for root token generation', 'sudo', keyShareFields],
   ['delete', 'generate-root-token/attempt', 'Cancel root token generation', 'sudo'],
-  ...['rekey', 'rekey-recovery-key', 'rotate/root', 'rotate/recovery'].flatMap((at): readonly Row[] => [
-    ['read', `${at}/init`, 'Read the progress of a rekey', 'token'],
-    ['write', `${at}/init`, 'Start a rekey', 'sudo', rekeyFields],
-    ['write', `${at}/update`, 'Submit an old share', 'sudo', shareFields],
-    ['delete', `${at}/init`, 'Cancel the rekey', 'sudo'],
-    ['read', `${at}/verify`, 'Read the progress of the verification', 'token'],
-    ['write', `${at}/verify`, 'Submit a new share to verify it', 'sudo', shareFields],
-    ['delete', `${at}/verify`, 'Restart the verification', 'sudo'],
+  ...['rekey', 'rekey-recovery-key', 'rotate/root', 'rotate/recovery'].flatMap((prefix): readonly Row[] => [
+    ['read', `${prefix}/init`, 'Read the progress of a rekey', 'token'],
+    ['write', `${prefix}/init`, 'Start a rekey', 'sudo', rekeyFields],
+    ['write', `${prefix}/update`, 'Submit an old share', 'sudo', keyShareFields],
+    ['delete', `${prefix}/init`, 'Cancel the rekey', 'sudo'],
+    ['read', `${prefix}/verify`, 'Read the progress of the verification', 'token'],
+    ['write', `${prefix}/verify`, 'Submit a new share to verify it', 'sudo', keyShareFields],
+    ['delete', `${prefix}/verify`, 'Restart the verification', 'sudo'],
   ]),
-  ...['rotate', 'rotate/keyring'].flatMap((at): readonly Row[] => [
-    ['write', at, 'Add a new encryption key; old keys still decrypt', 'sudo'],
-    ['read', `${at}/config`, 'Read the settings of automatic key rotation', 'sudo'],
-    ['write', `${at}/config`, 'Configure automatic key rotation', 'sudo', rotationFields],
+  ...['rotate', 'rotate/keyring'].flatMap((prefix): readonly Row[] => [
+    ['write', prefix, 'Add a new encryption key; old keys still decrypt', 'sudo'],
+    ['read', `${prefix}/config`, 'Read the settings of automatic key rotation', 'sudo'],
+    ['write', `${prefix}/config`, 'Configure automatic key rotation', 'sudo', rotationFields],
   ]),
   ['write', 'rotate/root', 'Replace the root key of a cluster without shares', 'sudo'],
   ['read', 'key-status', 'Read the version and installation time of the active encryption key', 'token'],
@@ -60,14 +67,14 @@ export const nodePaths: DescribedMount = {
     class: 'secret',
     kind: 'node',
     description: 'node-local endpoints',
-    routes: told.map(([operation, path, summary, who, fields = {}]) =>
+    routes: rows.map(([operation, path, summary, access, fields = {}]) =>
       route({
         operation,
         path,
         summary,
         fields,
-        isPublic: who === 'public',
-        needsSudo: who === 'sudo',
+        isPublic: access === 'public',
+        needsSudo: access === 'sudo',
         handle: () => {
           throw new Error(`sys/${path} is node-local and must not reach an engine`);
         },
@@ -78,5 +85,5 @@ export const nodePaths: DescribedMount = {
 
 /** Whether a node serves this exact path itself, for any operation. */
 export function isNodePath(path: string): boolean {
-  return told.some(([, known]) => path === `sys/${known}`);
+  return rows.some(([, known]) => path === `sys/${known}`);
 }

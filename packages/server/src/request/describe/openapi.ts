@@ -1,6 +1,6 @@
 import type { Engine, Operation, Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { isListing } from '@lockstep/contract/operation';
+import { isListOperation } from '@lockstep/contract/operation';
 import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import { chargeWork, mapYielding } from '@lockstep/contract/work-budget';
@@ -36,7 +36,7 @@ const schemas: { readonly [type in FieldType]: JsonObject } = {
 const documentBytesMax = 16 * 1024 * 1024;
 
 /**
- * Serializes the document of `openApiOf` as JSON, and yields to the event loop between mounts.
+ * Serializes the document of `buildOpenApiDocument` as JSON, and yields to the event loop between mounts.
  *
  * @throws {LockstepError} `invalid-input` if the paths exceed 16 MiB.
  */
@@ -44,7 +44,7 @@ export async function serializeOpenApi(mounts: readonly DescribedMount[], versio
   const sorted = [...Map.groupBy(mounts, ({ path }) => path)].toSorted(([a], [b]) => (a < b ? -1 : 1));
   let bytes = 0;
   const chunks = await mapYielding(sorted, ([, group]) => {
-    const members = JSON.stringify(openApiOf(group, version)['paths']).slice(1, -1);
+    const members = JSON.stringify(buildOpenApiDocument(group, version)['paths']).slice(1, -1);
     const chunk = Buffer.from(bytes > 0 && members !== '' ? `,${members}` : members);
     bytes += chunk.length;
     if (bytes > documentBytesMax)
@@ -54,32 +54,31 @@ export async function serializeOpenApi(mounts: readonly DescribedMount[], versio
       );
     return chunk;
   });
-  const header = JSON.stringify({ ...openApiOf([], version), paths: undefined }).slice(0, -1);
+  const header = JSON.stringify({ ...buildOpenApiDocument([], version), paths: undefined }).slice(0, -1);
   return Buffer.concat([Buffer.from(`${header},"paths":{`), ...chunks, Buffer.from('}}')]);
 }
 
 /** Builds an OpenAPI 3.0 document, with Vault's extensions, for all routes of the given mounts. */
-export function openApiOf(mounts: readonly DescribedMount[], version: string): JsonObject {
+export function buildOpenApiDocument(mounts: readonly DescribedMount[], version: string): JsonObject {
   const paths = new Map<string, JsonObject>();
-  for (const { path: mounted, engine } of mounts)
+  for (const { path: mountPath, engine } of mounts)
     for (const route of engine.routes) {
-      if (route.isSignpost) continue;
+      if (route.isPathHint) continue;
       chargeWork('describing every mount that the token can access', 15_000 + 2_000 * Object.keys(route.fields).length);
-      const path = templateOf(mounted, route);
+      const path = toPathTemplate(mountPath, route);
       const method = methods[route.operation];
-      const known = paths.get(path) ?? { description: route.summary, parameters: pathParameters(route) };
-      const operation = operationOf(mounted, route, engine);
-      const before = known[method];
-      const merged = isJsonObject(before) ? together(before, operation, route) : operation;
+      const existing = paths.get(path) ?? { description: route.summary, parameters: pathParameters(route) };
+      const operation = buildOperation(mountPath, route, engine);
+      const before = existing[method];
+      const merged = isJsonObject(before) ? mergeOperations(before, operation, route) : operation;
       if (merged === undefined) continue;
-      paths.set(path, { ...known, ...extensions(route), [method]: merged });
+      paths.set(path, { ...existing, ...buildExtensions(route), [method]: merged });
     }
   return {
     openapi: '3.0.2',
     info: {
       title: 'Lockstep API',
-      description:
-        'The HTTP API under /v1/. Only mounts that the caller\'s policies allow are included.',
+      description: "The HTTP API under /v1/. Only mounts that the caller's policies allow are included.",
       version,
       license: { name: 'Apache-2.0', url: 'https://www.apache.org/licenses/LICENSE-2.0' },
     },
@@ -89,28 +88,34 @@ export function openApiOf(mounts: readonly DescribedMount[], version: string): J
 }
 
 /** Converts a route to an OpenAPI path: `issue/:role` on `pki/` becomes `/pki/issue/{role}`. */
-export function templateOf(mounted: string, route: Pick<Route<unknown>, 'path'>): string {
-  return `/${mounted}${route.path.replaceAll(/:(\w+)\*?/g, '{$1}')}`;
+export function toPathTemplate(mountPath: string, route: Pick<Route<unknown>, 'path'>): string {
+  return `/${mountPath}${route.path.replaceAll(/:(\w+)\*?/g, '{$1}')}`;
 }
 
 /**
  * Merges read, list and scan into one GET operation with `list` and `scan` parameters, as OpenBao does. Returns
  * undefined for a duplicate operation, because the first route takes precedence.
  */
-function together(known: JsonObject, added: JsonObject, { operation }: Route<unknown>): JsonObject | undefined {
-  const [before, more] = [parametersOf(known), parametersOf(added)];
-  const isKnown = isListing(operation) ? before.some(({ name }) => name === operation) : !('x-vault-list' in known);
+function mergeOperations(
+  existing: JsonObject,
+  added: JsonObject,
+  { operation }: Route<unknown>,
+): JsonObject | undefined {
+  const [before, more] = [getParameters(existing), getParameters(added)];
+  const isKnown = isListOperation(operation)
+    ? before.some(({ name }) => name === operation)
+    : !('x-vault-list' in existing);
   if (isKnown) return undefined;
   const names = new Set(before.map(({ name }) => name));
   const parameters = [...before, ...more.filter(({ name }) => !names.has(name))];
-  const whole = isListing(operation) ? known : added;
-  return { ...whole, parameters: parameters.map((one) => ({ ...one, required: false })) };
+  const base = isListOperation(operation) ? existing : added;
+  return { ...base, parameters: parameters.map((item) => ({ ...item, required: false })) };
 }
 
-const parametersOf = ({ parameters }: JsonObject): readonly JsonObject[] =>
+const getParameters = ({ parameters }: JsonObject): readonly JsonObject[] =>
   Array.isArray(parameters) ? parameters.filter(isJsonObject) : [];
 
-function extensions(route: Route<unknown>): JsonObject {
+function buildExtensions(route: Route<unknown>): JsonObject {
   return {
     ...(route.isPublic ? { 'x-vault-unauthenticated': true } : {}),
     ...(route.needsSudo ? { 'x-vault-sudo': true } : {}),
@@ -132,12 +137,12 @@ function pathParameters(route: Route<unknown>): JsonObject[] {
   }));
 }
 
-function operationOf(mounted: string, route: Route<unknown>, engine: DescribedMount['engine']): JsonObject {
+function buildOperation(mountPath: string, route: Route<unknown>, engine: DescribedMount['engine']): JsonObject {
   const inPath = parameterNames(route);
   const fields = Object.entries(route.fields).filter(([name]) => !inPath.has(name));
   const takesBody = route.operation === 'write' || route.operation === 'patch';
-  const words = `${mounted}${route.operation}/${route.path}`.match(/[A-Za-z0-9]+/g) ?? [];
-  const query = takesBody ? [] : fields.map(([name, field]) => ({ name, in: 'query', ...described(field) }));
+  const words = `${mountPath}${route.operation}/${route.path}`.match(/[A-Za-z0-9]+/g) ?? [];
+  const query = takesBody ? [] : fields.map(([name, field]) => ({ name, in: 'query', ...describeField(field) }));
   const listing = {
     name: route.operation,
     in: 'query',
@@ -148,25 +153,25 @@ function operationOf(mounted: string, route: Route<unknown>, engine: DescribedMo
   return {
     summary: route.summary,
     operationId: words.join('-').toLowerCase(),
-    tags: [engine.class === 'auth' ? 'auth' : mounted === 'sys/' ? 'system' : 'secrets'],
-    ...(isListing(route.operation) ? { 'x-vault-list': true, parameters: [...query, listing] } : {}),
-    ...(!isListing(route.operation) && query.length > 0 ? { parameters: query } : {}),
-    ...(takesBody && fields.length > 0 ? { requestBody: bodyOf(fields) } : {}),
+    tags: [engine.class === 'auth' ? 'auth' : mountPath === 'sys/' ? 'system' : 'secrets'],
+    ...(isListOperation(route.operation) ? { 'x-vault-list': true, parameters: [...query, listing] } : {}),
+    ...(!isListOperation(route.operation) && query.length > 0 ? { parameters: query } : {}),
+    ...(takesBody && fields.length > 0 ? { requestBody: buildRequestBody(fields) } : {}),
     responses:
       route.operation === 'delete' ? { '204': { description: 'empty body' } } : { '200': { description: 'OK' } },
   };
 }
 
-function described(field: FieldSpec<unknown>): JsonObject {
+function describeField(field: FieldSpec<unknown>): JsonObject {
   return { description: field.description, required: field.isRequired, schema: schemas[field.type] };
 }
 
-function bodyOf(fields: readonly (readonly [string, FieldSpec<unknown>])[]): JsonObject {
+function buildRequestBody(fields: readonly (readonly [string, FieldSpec<unknown>])[]): JsonObject {
   const required = fields.filter(([, field]) => field.isRequired).map(([name]) => name);
   const properties = Object.fromEntries(
     fields.map(([name, field]) => [
       name,
-      { ...schemas[field.type], description: field.description, ...defaultOf(field) },
+      { ...schemas[field.type], description: field.description, ...describeDefault(field) },
     ]),
   );
   const open = fields.some(([, field]) => field.type === 'body') ? { additionalProperties: true } : {};
@@ -174,7 +179,7 @@ function bodyOf(fields: readonly (readonly [string, FieldSpec<unknown>])[]): Jso
   return { required: required.length > 0, content: { 'application/json': { schema } } };
 }
 
-function defaultOf({ initial }: FieldSpec<unknown>): JsonObject {
+function describeDefault({ initial }: FieldSpec<unknown>): JsonObject {
   const isPlain = typeof initial === 'string' || typeof initial === 'number' || typeof initial === 'boolean';
   return isPlain && initial !== '' ? { default: initial } : {};
 }

@@ -1,8 +1,8 @@
 import type { Route } from '@lockstep/contract/engine';
-import { type DescribedMount, templateOf } from './openapi.ts';
+import { type DescribedMount, toPathTemplate } from './openapi.ts';
 
 /** Formats a path's operations and fields for `bao path-help`. */
-export function helpOnPath(mounted: string, routes: readonly Route<unknown>[]): string {
+export function formatPathHelp(mountPath: string, routes: readonly Route<unknown>[]): string {
   const [first] = routes;
   if (first === undefined) return '';
   const fields = new Map(routes.flatMap((route) => Object.entries(route.fields)));
@@ -13,7 +13,7 @@ export function helpOnPath(mounted: string, routes: readonly Route<unknown>[]): 
         `    ${name} (${field.type})${field.isRequired ? ', required' : ''}\n        ${field.description}`,
     );
   return [
-    `Path:  ${templateOf(mounted, first).slice(1)}`,
+    `Path:  ${toPathTemplate(mountPath, first).slice(1)}`,
     '',
     ...routes.map((route) => `${route.operation.padEnd(8)}${route.summary}${route.needsSudo ? ' (needs sudo)' : ''}`),
     ...(parameters.length > 0 ? ['', '## PARAMETERS', '', parameters.join('\n\n')] : []),
@@ -21,7 +21,7 @@ export function helpOnPath(mounted: string, routes: readonly Route<unknown>[]): 
 }
 
 /** Formats a mount's description and paths for `bao path-help`. */
-export function helpOnMount({ path, engine }: DescribedMount): string {
+export function formatMountHelp({ path, engine }: DescribedMount): string {
   const paths = Map.groupBy(engine.routes, (route) => route.path);
   return [
     '## DESCRIPTION',
@@ -34,7 +34,7 @@ export function helpOnMount({ path, engine }: DescribedMount): string {
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .map(([route, operations]) => {
         const lines = operations.map(({ operation, summary }) => `        ${operation.padEnd(8)}${summary}\n`);
-        return `    ${templateOf(path, { path: route }).slice(1)}\n${lines.join('')}`;
+        return `    ${toPathTemplate(path, { path: route }).slice(1)}\n${lines.join('')}`;
       }),
   ].join('\n');
 }

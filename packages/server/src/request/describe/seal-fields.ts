@@ -2,7 +2,7 @@
 import {
   booleanField,
   durationField,
-  type FieldsOf,
+  type FieldSpecs,
   integerField,
   listField,
   textField,
@@ -13,7 +13,7 @@ import { pgpKeyCharsMax } from '@lockstep/seal/limits';
 const shareCount = (description: string): ReturnType<typeof integerField> =>
   integerField({ description, min: 0, max: 255 });
 
-export const initFields: FieldsOf<{
+export const initFields: FieldSpecs<{
   readonly secret_shares: number | undefined;
   readonly secret_threshold: number | undefined;
   readonly recovery_shares: number | undefined;
@@ -33,7 +33,11 @@ export const initFields: FieldsOf<{
     max: 255,
     elementMax: pgpKeyCharsMax,
   }),
-  recovery_pgp_keys: listField({ description: 'Base64-encoded PGP public keys that encrypt the recovery shares, one per share', max: 255, elementMax: pgpKeyCharsMax }),
+  recovery_pgp_keys: listField({
+    description: 'Base64-encoded PGP public keys that encrypt the recovery shares, one per share',
+    max: 255,
+    elementMax: pgpKeyCharsMax,
+  }),
   root_token_pgp_key: textField({
     description: 'Base64-encoded PGP public key that encrypts the root token',
     default: '',
@@ -41,9 +45,9 @@ export const initFields: FieldsOf<{
   }),
 };
 
-export const unsealFields: FieldsOf<{ readonly key: string; readonly reset: boolean; readonly migrate: boolean }> = {
+export const unsealFields: FieldSpecs<{ readonly key: string; readonly reset: boolean; readonly migrate: boolean }> = {
   key: textField({
-    description: 'One key share in hex or base64; omit it to use the node\'s auto-unseal seals',
+    description: "One key share in hex or base64; omit it to use the node's auto-unseal seals",
     default: '',
   }),
   reset: booleanField({ description: 'Discard the shares submitted so far', default: false }),
@@ -53,7 +57,7 @@ export const unsealFields: FieldsOf<{ readonly key: string; readonly reset: bool
   }),
 };
 
-export const rekeyFields: FieldsOf<{
+export const rekeyFields: FieldSpecs<{
   readonly secret_shares: number | undefined;
   readonly secret_threshold: number | undefined;
   readonly require_verification: boolean;
@@ -62,7 +66,10 @@ export const rekeyFields: FieldsOf<{
 }> = {
   secret_shares: integerField({ description: 'Number of shares to generate', min: 1, max: 255 }),
   secret_threshold: integerField({ description: 'Shares needed to unseal', min: 1, max: 255 }),
-  require_verification: booleanField({ description: 'Activate the new shares only after a threshold of them is submitted', default: false }),
+  require_verification: booleanField({
+    description: 'Activate the new shares only after a threshold of them is submitted',
+    default: false,
+  }),
   pgp_keys: listField({
     description: 'Base64-encoded PGP public keys that encrypt the shares, one per share',
     max: 255,
@@ -71,7 +78,7 @@ export const rekeyFields: FieldsOf<{
   backup: booleanField({ description: 'Store a backup of the PGP-encrypted shares', default: false }),
 };
 
-export const generationFields: FieldsOf<{ readonly pgp_key: string; readonly otp: string }> = {
+export const generateRootFields: FieldSpecs<{ readonly pgp_key: string; readonly otp: string }> = {
   pgp_key: textField({
     description: 'Base64-encoded PGP public key that encrypts the root token',
     default: '',
@@ -80,7 +87,7 @@ export const generationFields: FieldsOf<{ readonly pgp_key: string; readonly otp
   otp: textField({ description: 'Not supported: the server generates the one-time password', default: '' }),
 };
 
-export const shareFields: FieldsOf<{ readonly key: string; readonly nonce: string }> = {
+export const keyShareFields: FieldSpecs<{ readonly key: string; readonly nonce: string }> = {
   key: textField({ description: 'One share, hex or base64', default: '' }),
   nonce: textField({ description: 'Nonce of the rekey or generate-root operation', default: '' }),
 };
@@ -88,7 +95,7 @@ export const shareFields: FieldsOf<{ readonly key: string; readonly nonce: strin
 /** Minimum value of `max_operations`, as in Vault. */
 const operationsMin = 1_000_000;
 
-export const rotationFields: FieldsOf<{
+export const rotationFields: FieldSpecs<{
   readonly enabled: boolean | undefined;
   readonly interval: number | undefined;
   readonly max_operations: number | undefined;

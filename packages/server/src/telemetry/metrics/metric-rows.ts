@@ -16,24 +16,20 @@ export interface MetricsSource {
   readonly keysSwept: () => number;
   readonly dueWork: () => { readonly done: number; readonly failed: number; readonly running: number };
   /** Returns 1 if the node's state is corrupt, otherwise 0. */
-  readonly isStateDamaged: () => number;
+  readonly isStateCorrupt: () => number;
   readonly scrubPasses: () => number;
   readonly scrubbedBytes: () => number;
   readonly autopilotSteps: () => AutopilotCounts;
 }
 
-export type Row = readonly [name: string, help: string, value: () => number];
+export type MetricDefinition = readonly [name: string, help: string, value: () => number];
 
 /** Returns the node's counters, which start at 0 with each process. */
-export function counters(source: MetricsSource): readonly Row[] {
+export function defineCounters(source: MetricsSource): readonly MetricDefinition[] {
   const { status, auditSinkFailures } = source;
   const sinkFailures = (): number => auditSinkFailures().request + auditSinkFailures().response;
   return [
-    [
-      'lockstep_raft_committed_entries_total',
-      'Committed log entries',
-      () => status().committedEntries,
-    ],
+    ['lockstep_raft_committed_entries_total', 'Committed log entries', () => status().committedEntries],
     ['lockstep_raft_elections_total', 'Elections started by this node', () => status().electionsStarted],
     ['lockstep_raft_snapshots_installed_total', 'Snapshots installed by this node', () => status().snapshotsInstalled],
     ['lockstep_raft_snapshots_taken_total', 'Snapshots taken by this node', () => status().snapshotsTaken],
@@ -45,7 +41,7 @@ export function counters(source: MetricsSource): readonly Row[] {
     ],
     [
       'lockstep_peer_forgeries_total',
-      'Forged peer messages sent with a member\'s TLS key, which may indicate a stolen disk',
+      "Forged peer messages sent with a member's TLS key, which may indicate a stolen disk",
       () => status().forgeries,
     ],
     ['lockstep_log_syncs_total', 'Synced log writes', () => status().log.syncs],
@@ -85,10 +81,18 @@ export function counters(source: MetricsSource): readonly Row[] {
   ];
 }
 
-function autopilotCounters({ autopilotSteps }: MetricsSource): readonly Row[] {
+function autopilotCounters({ autopilotSteps }: MetricsSource): readonly MetricDefinition[] {
   return [
-    ['lockstep_autopilot_promotions_total', 'Learners promoted by autopilot on this node', () => autopilotSteps().promoted],
-    ['lockstep_autopilot_removals_total', 'Dead members removed by autopilot on this node', () => autopilotSteps().removed],
+    [
+      'lockstep_autopilot_promotions_total',
+      'Learners promoted by autopilot on this node',
+      () => autopilotSteps().promoted,
+    ],
+    [
+      'lockstep_autopilot_removals_total',
+      'Dead members removed by autopilot on this node',
+      () => autopilotSteps().removed,
+    ],
     [
       'lockstep_autopilot_failed_steps_total',
       'Failed autopilot membership changes on this node',
@@ -100,7 +104,7 @@ function autopilotCounters({ autopilotSteps }: MetricsSource): readonly Row[] {
 /**
  * Returns the cluster health gauges. Followers report NaN, so that alerts do not mistake them for an unhealthy cluster.
  */
-function autopilotGauges({ status }: MetricsSource): readonly Row[] {
+function autopilotGauges({ status }: MetricsSource): readonly MetricDefinition[] {
   const health = (): DriverStatus['clusterHealth'] => status().clusterHealth;
   const healthy = (): number => (health() === undefined ? Number.NaN : Number(health()?.isHealthy === true));
   const tolerance = (): number => health()?.failureTolerance ?? Number.NaN;
@@ -116,14 +120,18 @@ function autopilotGauges({ status }: MetricsSource): readonly Row[] {
   ];
 }
 
-export function gauges(source: MetricsSource): readonly Row[] {
+export function defineGauges(source: MetricsSource): readonly MetricDefinition[] {
   const isUnsealed = (): number => Number(!source.isSealed());
   return [
     ...raftGauges(source),
     ...diskGauges(source),
     ...autopilotGauges(source),
     ['lockstep_writes_waiting', 'Requests waiting for their write to be applied', source.waitingWrites],
-    ['lockstep_state_pending_bytes', 'Bytes applied to the state but not yet written to disk', source.statePendingBytes],
+    [
+      'lockstep_state_pending_bytes',
+      'Bytes applied to the state but not yet written to disk',
+      source.statePendingBytes,
+    ],
     ['lockstep_audit_queue', 'Audit lines waiting to be written', source.auditQueue],
     ['lockstep_offload_queue', 'CPU-intensive tasks waiting for a worker thread', source.offloadQueue],
     ['lockstep_unsealed', '1 while unsealed', isUnsealed],
@@ -131,7 +139,7 @@ export function gauges(source: MetricsSource): readonly Row[] {
   ];
 }
 
-function raftGauges({ status }: MetricsSource): readonly Row[] {
+function raftGauges({ status }: MetricsSource): readonly MetricDefinition[] {
   const raft = (): DriverStatus['raft'] => status().raft;
   const is = (role: string) => (): number => Number(raft().role === role);
   const members = (): number => status().membership.voters.length + status().membership.learners.length;
@@ -142,10 +150,14 @@ function raftGauges({ status }: MetricsSource): readonly Row[] {
     ['lockstep_raft_applied_index', 'Last index applied to the state', () => status().appliedIndex],
     ['lockstep_raft_last_index', 'Last index in the log', () => raft().lastIndex],
     ['lockstep_raft_members', 'Voters and learners of the cluster', members],
-    ['lockstep_raft_proposals_waiting', 'Transactions waiting to be appended to the log', () => status().proposalsWaiting],
+    [
+      'lockstep_raft_proposals_waiting',
+      'Transactions waiting to be appended to the log',
+      () => status().proposalsWaiting,
+    ],
     [
       'lockstep_raft_clock_off_seconds',
-      'Offset of the leader\'s clock from the voters\' clocks; positive if ahead',
+      "Offset of the leader's clock from the voters' clocks; positive if ahead",
       () => status().clockOffMs / 1000,
     ],
     ['lockstep_log_last_sync_seconds', 'Duration of the last synced log write', () => status().log.lastSyncMs / 1000],
@@ -169,19 +181,19 @@ function raftGauges({ status }: MetricsSource): readonly Row[] {
   ];
 }
 
-function diskGauges(source: MetricsSource): readonly Row[] {
+function diskGauges(source: MetricsSource): readonly MetricDefinition[] {
   const levels: readonly DiskLevel[] = ['ok', 'low', 'full', 'exhausted'];
   const space = (): DiskSpace | undefined => source.status().diskSpace;
   return [
     ['lockstep_disk_free_bytes', 'Free space on the data disk', () => space()?.freeBytes ?? 0],
     ['lockstep_disk_warn_bytes', 'Free space below which the disk is reported as low', () => space()?.warnBytes ?? 0],
-    [
-      'lockstep_disk_stop_bytes',
-      'Free space below which client writes are rejected',
-      () => space()?.stopBytes ?? 0,
-    ],
+    ['lockstep_disk_stop_bytes', 'Free space below which client writes are rejected', () => space()?.stopBytes ?? 0],
     ['lockstep_disk_level', '0 ok, 1 low, 2 full, 3 exhausted', () => levels.indexOf(space()?.level ?? 'ok')],
-    ['lockstep_state_damaged', '1 if the state is corrupt and the node is waiting for a copy from another node', source.isStateDamaged],
+    [
+      'lockstep_state_damaged',
+      '1 if the state is corrupt and the node is waiting for a copy from another node',
+      source.isStateCorrupt,
+    ],
     ['lockstep_quarantined', '1 if the node is quarantined because its disk was rolled back', source.isQuarantined],
   ];
 }

@@ -4,40 +4,40 @@ import type { Registry } from 'prom-client';
 type Metric = Awaited<ReturnType<Registry['getMetricsAsJSON']>>[number];
 
 /** Converts a registry to the JSON format of Vault's `sys/metrics`. Histograms become samples. */
-export async function metricsJson(registry: Registry, wallMs: number): Promise<JsonObject> {
+export async function formatMetricsJson(registry: Registry, wallMs: number): Promise<JsonObject> {
   const metrics = await registry.getMetricsAsJSON();
   return {
     Timestamp: `${new Date(wallMs).toISOString().slice(0, 19).replace('T', ' ')} +0000 UTC`,
-    Gauges: of(metrics, 'gauge').flatMap(gaugeRows),
+    Gauges: filterByType(metrics, 'gauge').flatMap(formatGauge),
     Points: [],
-    Counters: of(metrics, 'counter').flatMap(counterRows),
-    Samples: of(metrics, 'histogram').flatMap(sampleRows),
+    Counters: filterByType(metrics, 'counter').flatMap(formatCounter),
+    Samples: filterByType(metrics, 'histogram').flatMap(formatHistogram),
   };
 }
 
 /** Filters metrics by type. prom-client declares the type as an enum but returns a string. */
-function of(metrics: readonly Metric[], type: string): readonly Metric[] {
+function filterByType(metrics: readonly Metric[], type: string): readonly Metric[] {
   return metrics.filter((metric) => String(metric.type) === type);
 }
 
-function gaugeRows({ name, values }: Metric): readonly Json[] {
+function formatGauge({ name, values }: Metric): readonly Json[] {
   // JSON cannot represent NaN, so unknown values are omitted.
   return values
     .filter(({ value }) => Number.isFinite(value))
-    .map(({ value, labels }) => ({ Name: name, Value: value, Labels: textLabels(labels) }));
+    .map(({ value, labels }) => ({ Name: name, Value: value, Labels: stringifyLabels(labels) }));
 }
 
-function counterRows({ name, values }: Metric): readonly Json[] {
-  return values.map(({ value, labels }) => ({ Name: name, Count: value, Sum: value, Labels: textLabels(labels) }));
+function formatCounter({ name, values }: Metric): readonly Json[] {
+  return values.map(({ value, labels }) => ({ Name: name, Count: value, Sum: value, Labels: stringifyLabels(labels) }));
 }
 
 /** Returns one sample per label set, built from the histogram's sum and count. */
-function sampleRows({ name, values }: Metric): readonly Json[] {
+function formatHistogram({ name, values }: Metric): readonly Json[] {
   const samples = new Map<string, { sum: number; count: number; labels: JsonObject }>();
   for (const value of values) {
     const metricName = 'metricName' in value ? value.metricName : '';
     if (metricName !== `${name}_sum` && metricName !== `${name}_count`) continue;
-    const labels = textLabels(value.labels);
+    const labels = stringifyLabels(value.labels);
     const key = JSON.stringify(labels);
     const sample = samples.get(key) ?? { sum: 0, count: 0, labels };
     samples.set(key, sample);
@@ -53,6 +53,6 @@ function sampleRows({ name, values }: Metric): readonly Json[] {
   }));
 }
 
-function textLabels(labels: Metric['values'][number]['labels']): JsonObject {
+function stringifyLabels(labels: Metric['values'][number]['labels']): JsonObject {
   return Object.fromEntries(Object.entries(labels).map(([name, value]) => [name, String(value)]));
 }

@@ -1,6 +1,6 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import type { SealCall } from '@lockstep/seal/patient-seal';
-import { counters, gauges, type MetricsSource, type Row } from './metric-rows.ts';
+import type { SealAttempt } from '@lockstep/seal/patient-seal';
+import { defineCounters, defineGauges, type MetricsSource, type MetricDefinition } from './metric-rows.ts';
 import type { TraceCounts } from '../tracing/traces.ts';
 import { version } from '../../version.ts';
 
@@ -24,9 +24,9 @@ export class Metrics {
   readonly #syncs: Histogram;
   readonly #sealCalls: Histogram<'seal' | 'operation' | 'outcome'>;
   readonly #recentMs = new Float64Array(recentRequestsMax);
-  #underWay = 0;
-  #answered = 0;
-  #answeredMs = 0;
+  #inFlight = 0;
+  #completed = 0;
+  #totalDurationMs = 0;
 
   constructor() {
     const registers = [this.registry];
@@ -64,27 +64,27 @@ export class Metrics {
       registers,
     });
     build.set({ version }, 1);
-    this.#count([
-      ['vault_core_handle_request_count', 'Completed requests', () => this.#answered],
-      ['vault_core_handle_request_sum', 'Total request handling time in milliseconds', () => this.#answeredMs],
+    this.#registerCounters([
+      ['vault_core_handle_request_count', 'Completed requests', () => this.#completed],
+      ['vault_core_handle_request_sum', 'Total request handling time in milliseconds', () => this.#totalDurationMs],
     ]);
-    this.#gauge([
-      ['lockstep_requests_under_way', 'Requests in flight', () => this.#underWay],
-      ['vault_core_in_flight_requests', 'Requests in flight', () => this.#underWay],
+    this.#registerGauges([
+      ['lockstep_requests_under_way', 'Requests in flight', () => this.#inFlight],
+      ['vault_core_in_flight_requests', 'Requests in flight', () => this.#inFlight],
       ['vault_runtime_alloc_bytes', 'Heap in use', () => process.memoryUsage().heapUsed],
       ['vault_runtime_sys_bytes', 'Resident memory', () => process.memoryUsage.rss()],
     ]);
-    this.#watchQuantiles();
+    this.#registerQuantiles();
   }
 
   /** Registers the metrics that are read from the node's components. Call it once they are open. */
   watch(source: MetricsSource): void {
-    this.#count(counters(source));
-    this.#gauge(gauges(source));
+    this.#registerCounters(defineCounters(source));
+    this.#registerGauges(defineGauges(source));
   }
 
   watchTraces(counts: () => TraceCounts): void {
-    this.#count([
+    this.#registerCounters([
       ['lockstep_traces_sent_total', 'Traces sent to the collector', () => counts().sent],
       [
         'lockstep_traces_dropped_total',
@@ -94,55 +94,55 @@ export class Metrics {
     ]);
   }
 
-  requestBegan(): void {
-    this.#underWay += 1;
+  requestStarted(): void {
+    this.#inFlight += 1;
   }
 
   requestEnded(): void {
-    this.#underWay -= 1;
+    this.#inFlight -= 1;
   }
 
-  requestAnswered(request: {
+  recordResponse(request: {
     readonly operation: string;
-    readonly door: string;
+    readonly transport: string;
     readonly code: string;
     readonly seconds: number;
   }): void {
-    this.#recentMs[this.#answered % recentRequestsMax] = request.seconds * 1000;
-    this.#answered += 1;
-    this.#answeredMs += request.seconds * 1000;
-    this.#requests.inc({ operation: request.operation, door: request.door, code: request.code });
+    this.#recentMs[this.#completed % recentRequestsMax] = request.seconds * 1000;
+    this.#completed += 1;
+    this.#totalDurationMs += request.seconds * 1000;
+    this.#requests.inc({ operation: request.operation, door: request.transport, code: request.code });
     this.#duration.observe({ operation: request.operation }, request.seconds);
   }
 
   /** Counts a request that a listener rejected. No duration is recorded. */
-  requestRefused(request: { readonly operation: string; readonly door: string; readonly code: string }): void {
-    this.#requests.inc({ operation: request.operation, door: request.door, code: request.code });
+  recordRejection(request: { readonly operation: string; readonly transport: string; readonly code: string }): void {
+    this.#requests.inc({ operation: request.operation, door: request.transport, code: request.code });
   }
 
   logSynced(ms: number): void {
     this.#syncs.observe(ms / 1000);
   }
 
-  sealAsked({ seal, operation, outcome, seconds }: SealCall): void {
+  recordSealCall({ seal, operation, outcome, seconds }: SealAttempt): void {
     this.#sealCalls.observe({ seal, operation, outcome }, seconds);
   }
 
-  #watchQuantiles(): void {
+  #registerQuantiles(): void {
     const gauge: Gauge<'quantile'> = new Gauge({
       name: 'vault_core_handle_request',
       help: 'Duration of the latest requests in milliseconds',
       labelNames: ['quantile'],
       registers: [this.registry],
       collect: () => {
-        const sorted = this.#recentMs.subarray(0, this.#answered).toSorted();
+        const sorted = this.#recentMs.subarray(0, this.#completed).toSorted();
         for (const quantile of [0.5, 0.9, 0.99])
           gauge.set({ quantile }, sorted[Math.floor(quantile * sorted.length)] ?? Number.NaN);
       },
     });
   }
 
-  #count(rows: readonly Row[]): void {
+  #registerCounters(rows: readonly MetricDefinition[]): void {
     for (const [name, help, value] of rows) {
       const counter: Counter = new Counter({
         name,
@@ -156,7 +156,7 @@ export class Metrics {
     }
   }
 
-  #gauge(rows: readonly Row[]): void {
+  #registerGauges(rows: readonly MetricDefinition[]): void {
     for (const [name, help, value] of rows) {
       const gauge: Gauge = new Gauge({ name, help, registers: [this.registry], collect: () => gauge.set(value()) });
     }

@@ -9,38 +9,38 @@ const [kindInternal, kindServer] = [1, 2];
 const statusError = 2;
 const sampledFlag = 1;
 
-export interface Attributes {
+export interface OtlpAttributes {
   readonly [name: string]: string | undefined;
 }
 
 /** Encodes traces as one OTLP export request. `wallOffsetMs` is the wall clock minus the monotonic clock. */
-export function otlpMessage(
+export function encodeOtlpTraces(
   requests: readonly TracedRequest[],
-  of: {
-    readonly resource: Attributes;
+  options: {
+    readonly resource: OtlpAttributes;
     readonly version: string;
     readonly wallOffsetMs: number;
     readonly random: Random;
   },
 ): string {
-  const at = (ms: number): string => nanoseconds(ms + of.wallOffsetMs);
-  const newId = (): string => of.random(8).toString('hex');
+  const toUnixNano = (ms: number): string => formatNanoseconds(ms + options.wallOffsetMs);
+  const newId = (): string => options.random(8).toString('hex');
   const spans = requests.flatMap((request) => {
     const { traceId, parent, mount } = request;
     const spanId = newId();
-    const own = {
+    const requestSpan = {
       traceId,
       spanId,
       ...(parent === undefined ? {} : { parentSpanId: parent.spanId }),
       flags: sampledFlag,
       name: mount === undefined ? request.operation : `${request.operation} ${mount.path}`,
       kind: kindServer,
-      startTimeUnixNano: at(request.fromMs),
-      endTimeUnixNano: at(request.toMs),
-      attributes: attributes({
+      startTimeUnixNano: toUnixNano(request.fromMs),
+      endTimeUnixNano: toUnixNano(request.toMs),
+      attributes: encodeAttributes({
         'lockstep.request_id': request.requestId,
         'lockstep.operation': request.operation,
-        'lockstep.door': request.door,
+        'lockstep.door': request.transport,
         'lockstep.mount': mount?.path,
         'lockstep.mount_type': mount?.kind,
         'lockstep.code': request.code,
@@ -55,23 +55,25 @@ export function otlpMessage(
       flags: sampledFlag,
       name,
       kind: kindInternal,
-      startTimeUnixNano: at(fromMs),
-      endTimeUnixNano: at(toMs),
+      startTimeUnixNano: toUnixNano(fromMs),
+      endTimeUnixNano: toUnixNano(toMs),
     }));
-    return [own, ...steps];
+    return [requestSpan, ...steps];
   });
-  const scopeSpans = [{ scope: { name: 'lockstep', version: of.version }, spans }];
-  return JSON.stringify({ resourceSpans: [{ resource: { attributes: attributes(of.resource) }, scopeSpans }] });
+  const scopeSpans = [{ scope: { name: 'lockstep', version: options.version }, spans }];
+  return JSON.stringify({
+    resourceSpans: [{ resource: { attributes: encodeAttributes(options.resource) }, scopeSpans }],
+  });
 }
 
 /** Converts milliseconds to nanoseconds, as a string because the result exceeds a double's precision. */
-function nanoseconds(ms: number): string {
+function formatNanoseconds(ms: number): string {
   const whole = Math.floor(ms);
   return `${whole}${String(Math.floor((ms - whole) * 1_000_000)).padStart(6, '0')}`;
 }
 
-function attributes(of: Attributes): readonly object[] {
-  return Object.entries(of).flatMap(([key, value]) =>
+function encodeAttributes(options: OtlpAttributes): readonly object[] {
+  return Object.entries(options).flatMap(([key, value]) =>
     value === undefined ? [] : [{ key, value: { stringValue: value } }],
   );
 }

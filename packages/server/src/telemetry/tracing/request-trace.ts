@@ -9,10 +9,10 @@ export interface TraceableRequest extends Pick<TracedRequest, 'requestId' | 'ope
 }
 
 /** The steps of the request pipeline in `request.ts`. */
-export type StepName = 'confirm-read' | 'admit' | 'audit' | 'handle' | 'record' | 'tell';
+export type TraceStepName = 'confirm-read' | 'admit' | 'audit' | 'handle' | 'record' | 'tell';
 
-export interface Step {
-  readonly name: StepName;
+export interface TraceStep {
+  readonly name: TraceStepName;
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -26,36 +26,36 @@ export interface TracedRequest {
   readonly parent: TraceParent | undefined;
   readonly requestId: string;
   readonly operation: Operation;
-  readonly door: 'http' | 'grpc';
+  readonly transport: 'http' | 'grpc';
   /** Undefined if the request did not reach a mount. */
   readonly mount: { readonly path: string; readonly kind: string } | undefined;
   readonly code: ErrorCode | 'ok';
   /** Start time on the monotonic clock, in milliseconds. */
   readonly fromMs: number;
   readonly toMs: number;
-  readonly steps: readonly Step[];
+  readonly steps: readonly TraceStep[];
 }
 
 /** Records the steps of a request in flight. */
 export class RequestTrace {
-  readonly #known: Pick<TracedRequest, 'traceId' | 'parent' | 'requestId' | 'operation' | 'door'>;
+  readonly #request: Pick<TracedRequest, 'traceId' | 'parent' | 'requestId' | 'operation' | 'transport'>;
   readonly #nowMs: () => number;
   readonly #fromMs: number;
-  readonly #steps: Step[] = [];
+  readonly #steps: TraceStep[] = [];
   #lastMs: number;
   #mount: TracedRequest['mount'];
 
   constructor(
-    { requestId, operation, door }: TraceableRequest,
-    of: { readonly traceId: string; readonly parent: TraceParent | undefined; readonly nowMs: () => number },
+    { requestId, operation, transport }: TraceableRequest,
+    options: { readonly traceId: string; readonly parent: TraceParent | undefined; readonly nowMs: () => number },
   ) {
-    this.#known = { traceId: of.traceId, parent: of.parent, requestId, operation, door };
-    this.#nowMs = of.nowMs;
-    this.#fromMs = this.#lastMs = of.nowMs();
+    this.#request = { traceId: options.traceId, parent: options.parent, requestId, operation, transport };
+    this.#nowMs = options.nowMs;
+    this.#fromMs = this.#lastMs = options.nowMs();
   }
 
   /** Records a step that lasted from the end of the previous step until now. */
-  did(name: StepName): void {
+  endStep(name: TraceStepName): void {
     const toMs = this.#nowMs();
     if (this.#steps.length < traceStepsMax) this.#steps.push({ name, fromMs: this.#lastMs, toMs });
     this.#lastMs = toMs;
@@ -69,10 +69,17 @@ export class RequestTrace {
     readonly view: { readonly path: string };
   }): void {
     this.#mount = { path: view.path, kind: engine.kind };
-    this.did('admit');
+    this.endStep('admit');
   }
 
-  ended(code: TracedRequest['code']): TracedRequest {
-    return { ...this.#known, mount: this.#mount, code, fromMs: this.#fromMs, toMs: this.#nowMs(), steps: this.#steps };
+  finish(code: TracedRequest['code']): TracedRequest {
+    return {
+      ...this.#request,
+      mount: this.#mount,
+      code,
+      fromMs: this.#fromMs,
+      toMs: this.#nowMs(),
+      steps: this.#steps,
+    };
   }
 }

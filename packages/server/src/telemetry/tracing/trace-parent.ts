@@ -9,7 +9,7 @@ export interface TraceParent {
  * Parses a `traceparent` header. Returns undefined if it is missing or invalid, in which case the specification starts
  * a new trace.
  */
-export function readTraceParent(values: readonly string[]): TraceParent | undefined {
+export function parseTraceParent(values: readonly string[]): TraceParent | undefined {
   const [value = ''] = values;
   if (values.length !== 1 || value.length > 512) return undefined;
   // Future versions may add fields after the flags. Version ff is invalid.

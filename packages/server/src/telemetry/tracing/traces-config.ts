@@ -1,7 +1,7 @@
 import { Secret } from '@lockstep/contract/secret';
 import { z } from 'zod';
 import { checked, nonEmptyString, readReferencedFile, reject, section } from '../../config-reader.ts';
-import type { Attributes } from './otlp.ts';
+import type { OtlpAttributes } from './otlp.ts';
 import type { TracesConfig } from './traces.ts';
 
 type Environment = { readonly [name: string]: string | undefined };
@@ -20,53 +20,57 @@ const settingsSchema = section({
 
 /** Schema of `traces` in the configuration file `file`. The result is undefined if tracing is disabled. */
 export function tracesSchema(file: string, env: Environment): z.ZodType<TracesConfig | undefined> {
-  return settingsSchema.transform(checked((given) => readTraces(file, given, env)));
+  return settingsSchema.transform(checked((configured) => readTracesConfig(file, configured, env)));
 }
 
 /**
  * Reads the tracing settings from the `traces` key and the standard `OTEL_*` environment variables. The configuration
  * takes precedence. Returns undefined if neither names a collector.
  */
-function readTraces(file: string, raw: z.output<typeof settingsSchema>, env: Environment): TracesConfig | undefined {
-  const given = raw ?? {};
+function readTracesConfig(
+  file: string,
+  raw: z.output<typeof settingsSchema>,
+  env: Environment,
+): TracesConfig | undefined {
+  const configured = raw ?? {};
   const isOff = /^true$/i.test(env['OTEL_SDK_DISABLED'] ?? '') || env['OTEL_TRACES_EXPORTER'] === 'none';
-  const url = urlOf(given.endpoint, env);
+  const url = readEndpoint(configured.endpoint, env);
   if (url === undefined && raw !== undefined) reject(['endpoint'], 'must name the collector, as http://host:4318');
   if (url === undefined || (raw === undefined && isOff)) return undefined;
-  const named = (name: string): string | undefined =>
+  const getOtlpVariable = (name: string): string | undefined =>
     env[`OTEL_EXPORTER_OTLP_TRACES_${name}`] || env[`OTEL_EXPORTER_OTLP_${name}`] || undefined;
-  if (given.endpoint === undefined && named('PROTOCOL') === 'grpc')
+  if (configured.endpoint === undefined && getOtlpVariable('PROTOCOL') === 'grpc')
     reject(
       [],
       'support only HTTP: set OTEL_EXPORTER_OTLP_PROTOCOL=http/json and the port for it (4318), or OTEL_TRACES_EXPORTER=none',
     );
-  const caFile = given.ca_file ?? named('CERTIFICATE');
-  const name = given.service_name ?? (env['OTEL_SERVICE_NAME'] || undefined);
-  const resource = pairs('OTEL_RESOURCE_ATTRIBUTES', env['OTEL_RESOURCE_ATTRIBUTES']);
+  const caFile = configured.ca_file ?? getOtlpVariable('CERTIFICATE');
+  const name = configured.service_name ?? (env['OTEL_SERVICE_NAME'] || undefined);
+  const resource = parsePairs('OTEL_RESOURCE_ATTRIBUTES', env['OTEL_RESOURCE_ATTRIBUTES']);
   return {
     url,
-    headers: headersOf(given.headers, named('HEADERS')),
+    headers: readHeaders(configured.headers, getOtlpVariable('HEADERS')),
     ca: caFile === undefined ? undefined : readReferencedFile(file, caFile, ['ca_file']),
     resource: {
       'service.name': 'lockstep',
       ...resource,
       ...(name === undefined ? {} : { 'service.name': name }),
     },
-    ...samplerOf(given.sample_ratio, env),
+    ...readSampler(configured.sample_ratio, env),
   };
 }
 
-function urlOf(given: string | null | undefined, env: Environment): string | undefined {
-  const whole = given === undefined ? env['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT'] || undefined : undefined;
-  const common = given ?? (env['OTEL_EXPORTER_OTLP_ENDPOINT'] || undefined);
-  const text = whole ?? common;
+function readEndpoint(configured: string | null | undefined, env: Environment): string | undefined {
+  const tracesUrl = configured === undefined ? env['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT'] || undefined : undefined;
+  const baseUrl = configured ?? (env['OTEL_EXPORTER_OTLP_ENDPOINT'] || undefined);
+  const text = tracesUrl ?? baseUrl;
   if (text === undefined) return undefined;
   if (!/^https?:\/\/[^\s@]+$/.test(text)) reject(['endpoint'], 'must be a URL such as http://host:4318');
-  return whole === undefined ? `${text.replace(/\/+$/, '')}/v1/traces` : text;
+  return tracesUrl === undefined ? `${text.replace(/\/+$/, '')}/v1/traces` : text;
 }
 
-function headersOf(given: object | undefined, fromEnv: string | undefined): TracesConfig['headers'] {
-  const headers = given ?? pairs('OTEL_EXPORTER_OTLP_HEADERS', fromEnv);
+function readHeaders(configured: object | undefined, fromEnv: string | undefined): TracesConfig['headers'] {
+  const headers = configured ?? parsePairs('OTEL_EXPORTER_OTLP_HEADERS', fromEnv);
   return Object.fromEntries(
     Object.entries(headers).map(([name, value]) => {
       const isSendable =
@@ -79,7 +83,7 @@ function headersOf(given: object | undefined, fromEnv: string | undefined): Trac
 }
 
 /** Parses `a=1,b=2` with percent-encoded values, as in W3C Baggage. */
-function pairs(name: string, text: string | undefined): Attributes {
+function parsePairs(name: string, text: string | undefined): OtlpAttributes {
   const found = (text ?? '').split(',').filter((pair) => pair.trim() !== '');
   return Object.fromEntries(
     found.map((pair) => {
@@ -105,8 +109,8 @@ const samplers: {
   parentbased_traceidratio: { followsCaller: true, ratio: undefined },
 };
 
-function samplerOf(given: number | undefined, env: Environment): Pick<TracesConfig, 'ratio' | 'followsCaller'> {
-  if (given !== undefined) return { ratio: given, followsCaller: true };
+function readSampler(configured: number | undefined, env: Environment): Pick<TracesConfig, 'ratio' | 'followsCaller'> {
+  if (configured !== undefined) return { ratio: configured, followsCaller: true };
   const name = env['OTEL_TRACES_SAMPLER'] || 'parentbased_always_on';
   const sampler = Object.hasOwn(samplers, name) ? samplers[name] : undefined;
   if (sampler === undefined)

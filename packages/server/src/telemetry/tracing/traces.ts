@@ -1,20 +1,20 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Random } from '@lockstep/seal/random';
-import { faultFields, type Log } from '../log.ts';
+import { toErrorLogFields, type Logger } from '../log.ts';
 import { version } from '../../version.ts';
-import { outsideFetch } from '../../outside-fetch.ts';
+import { outboundFetch } from '../../outside-fetch.ts';
 import {
-  traceAnswerBytesMax,
-  traceDelayMs,
+  traceResponseBytesMax,
+  traceBatchDelayMs,
   traceFailureLogMs,
-  tracesAtOnceMax,
-  traceSendMs,
-  tracesWaitingMax,
+  traceBatchSizeMax,
+  traceExportTimeoutMs,
+  queuedTracesMax,
 } from './limits.ts';
-import { type Attributes, otlpMessage } from './otlp.ts';
+import { type OtlpAttributes, encodeOtlpTraces } from './otlp.ts';
 import { RequestTrace, type TracedRequest, type TraceableRequest } from './request-trace.ts';
-import { readTraceParent } from './trace-parent.ts';
+import { parseTraceParent } from './trace-parent.ts';
 
 export interface TracesConfig {
   /** The collector's full URL, including `/v1/traces`. */
@@ -22,7 +22,7 @@ export interface TracesConfig {
   readonly headers: { readonly [name: string]: Secret };
   readonly ca: string | undefined;
   /** Resource attributes: the service name and any that the operator adds. */
-  readonly resource: Attributes;
+  readonly resource: OtlpAttributes;
   /** Fraction of traces to sample, from 0 to 1. */
   readonly ratio: number;
   /** Whether the sampled flag in a client's `traceparent` overrides `ratio`. */
@@ -38,11 +38,16 @@ export interface TraceCounts {
  * Exports request traces to a collector in batches. Requests never wait for it: if the queue is full, traces are
  * dropped and counted.
  */
-export class Traces {
+export class TraceExporter {
   readonly #config: TracesConfig;
-  readonly #of: { readonly node: string; readonly random: Random; readonly log: Log; readonly wallMs: () => number };
+  readonly #options: {
+    readonly node: string;
+    readonly random: Random;
+    readonly log: Logger;
+    readonly wallMs: () => number;
+  };
   readonly #stopping = new AbortController();
-  #waiting: TracedRequest[] = [];
+  #queue: TracedRequest[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isSending = false;
   #sent = 0;
@@ -51,10 +56,10 @@ export class Traces {
 
   constructor(
     config: TracesConfig,
-    of: { readonly node: string; readonly random: Random; readonly log: Log; readonly wallMs: () => number },
+    options: { readonly node: string; readonly random: Random; readonly log: Logger; readonly wallMs: () => number },
   ) {
     this.#config = config;
-    this.#of = of;
+    this.#options = options;
   }
 
   get counts(): TraceCounts {
@@ -63,83 +68,89 @@ export class Traces {
 
   /** Starts tracing a request. Returns undefined if it is not sampled. */
   begin(request: TraceableRequest): RequestTrace | undefined {
-    const parent = readTraceParent(request.headerValues?.('traceparent') ?? []);
-    const traceId = parent?.traceId ?? this.#of.random(16).toString('hex');
-    const isTold = parent !== undefined && this.#config.followsCaller ? parent.isSampled : this.#isChosen(traceId);
-    return isTold ? new RequestTrace(request, { traceId, parent, nowMs: () => performance.now() }) : undefined;
+    const parent = parseTraceParent(request.headerValues?.('traceparent') ?? []);
+    const traceId = parent?.traceId ?? this.#options.random(16).toString('hex');
+    const isSampled =
+      parent !== undefined && this.#config.followsCaller ? parent.isSampled : this.#shouldSample(traceId);
+    return isSampled ? new RequestTrace(request, { traceId, parent, nowMs: () => performance.now() }) : undefined;
   }
 
   end(trace: RequestTrace, code: TracedRequest['code']): void {
-    if (this.#waiting.length >= tracesWaitingMax) {
+    if (this.#queue.length >= queuedTracesMax) {
       this.#dropped += 1;
       return;
     }
-    this.#waiting.push(trace.ended(code));
+    this.#queue.push(trace.finish(code));
     if (!this.#isSending) this.#schedule();
   }
 
   /** Flushes queued traces for up to `traceBatchDelayMs`, then stops. */
   async close(): Promise<void> {
     clearTimeout(this.#timer);
-    const late = setTimeout(() => this.#stopping.abort(), traceDelayMs);
-    while (!this.#isSending && this.#waiting.length > 0 && !this.#stopping.signal.aborted) await this.#send();
-    clearTimeout(late);
+    const timeout = setTimeout(() => this.#stopping.abort(), traceBatchDelayMs);
+    while (!this.#isSending && this.#queue.length > 0 && !this.#stopping.signal.aborted) await this.#send();
+    clearTimeout(timeout);
     this.#stopping.abort();
   }
 
   /** Samples by trace id, like OpenTelemetry's TraceIdRatioBased, so that all nodes make the same decision. */
-  #isChosen(traceId: string): boolean {
+  #shouldSample(traceId: string): boolean {
     return Number.parseInt(traceId.slice(-13), 16) / 2 ** 52 < this.#config.ratio;
   }
 
   /** Schedules the next export: immediately for a full batch, otherwise after a delay. */
   #schedule(): void {
-    const isFull = this.#waiting.length >= tracesAtOnceMax;
+    const isFull = this.#queue.length >= traceBatchSizeMax;
     if (this.#timer !== undefined && !isFull) return;
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => void this.#send(), isFull ? 0 : traceDelayMs).unref();
+    this.#timer = setTimeout(() => void this.#send(), isFull ? 0 : traceBatchDelayMs).unref();
   }
 
   async #send(): Promise<void> {
     this.#timer = undefined;
     this.#isSending = true;
-    const batch = this.#waiting.splice(0, tracesAtOnceMax);
+    const batch = this.#queue.splice(0, traceBatchSizeMax);
     try {
       await this.#post(batch);
       this.#sent += batch.length;
-    } catch (fault) {
+    } catch (error) {
       this.#dropped += batch.length;
-      this.#tellFailure(fault);
+      this.#logFailure(error);
     }
     this.#isSending = false;
-    if (this.#waiting.length > 0 && !this.#stopping.signal.aborted) this.#schedule();
+    if (this.#queue.length > 0 && !this.#stopping.signal.aborted) this.#schedule();
   }
 
   async #post(batch: readonly TracedRequest[]): Promise<void> {
     const { url, headers, ca, resource } = this.#config;
-    const { node, random, wallMs } = this.#of;
-    const about = { 'service.version': version, 'service.instance.id': node, ...resource };
-    const body = otlpMessage(batch, { resource: about, version, random, wallOffsetMs: wallMs() - performance.now() });
-    const own = Object.entries(headers).map(([name, value]) => [name, value.revealText()]);
-    const answer = await outsideFetch(
+    const { node, random, wallMs } = this.#options;
+    const attributes = { 'service.version': version, 'service.instance.id': node, ...resource };
+    const body = encodeOtlpTraces(batch, {
+      resource: attributes,
+      version,
+      random,
+      wallOffsetMs: wallMs() - performance.now(),
+    });
+    const customHeaders = Object.entries(headers).map(([name, value]) => [name, value.revealText()]);
+    const response = await outboundFetch(
       url,
       {
         method: 'POST',
-        headers: { ...Object.fromEntries(own), 'content-type': 'application/json' },
+        headers: { ...Object.fromEntries(customHeaders), 'content-type': 'application/json' },
         body,
-        timeoutMs: traceSendMs,
-        answerBytesMax: traceAnswerBytesMax,
+        timeoutMs: traceExportTimeoutMs,
+        responseBytesMax: traceResponseBytesMax,
         ...(ca === undefined ? {} : { ca }),
       },
       this.#stopping.signal,
     );
-    if (!answer.ok) throw new LockstepError('unavailable', `the collector returned status ${answer.status}`);
+    if (!response.ok) throw new LockstepError('unavailable', `the collector returned status ${response.status}`);
   }
 
-  #tellFailure(fault: unknown): void {
+  #logFailure(error: unknown): void {
     const nowMs = performance.now();
     if (nowMs - this.#failureLoggedMs < traceFailureLogMs || this.#stopping.signal.aborted) return;
     this.#failureLoggedMs = nowMs;
-    this.#of.log.error('traces-not-sent', { dropped: this.#dropped, ...faultFields(fault) });
+    this.#options.log.error('traces-not-sent', { dropped: this.#dropped, ...toErrorLogFields(error) });
   }
 }

@@ -8,27 +8,27 @@ import { BatchSealer, RecordOpener, saltBytes } from '@lockstep/seal/aead';
  * Configuration for nodes that form a cluster with a shared secret instead of invitations. As with a k3s token, any
  * holder of the secret can join, so it grants full access to the cluster.
  */
-export interface Gathering {
+export interface AutoJoinConfig {
   /** HTTP API URLs of all nodes, including this one. The first node bootstraps the cluster. */
   readonly nodes: readonly string[];
-  readonly keys: GatheringKeys;
+  readonly keys: AutoJoinKeys;
 }
 
 /** Keys derived from the auto-join secret with HKDF (RFC 5869), one per purpose. */
-export interface GatheringKeys {
-  readonly letters: KeyObject;
+export interface AutoJoinKeys {
+  readonly messages: KeyObject;
   readonly invitations: KeyObject;
-  readonly firstStart: KeyObject;
+  readonly rootToken: KeyObject;
 }
 
-export function gatheringKeys(secret: Secret): GatheringKeys {
-  const keyFor = (use: string): KeyObject =>
-    createSecretKey(Buffer.from(hkdfSync('sha256', secret.reveal(), '', `lockstep gathering 1 ${use}`, 32)));
-  return { letters: keyFor('letters'), invitations: keyFor('invitations'), firstStart: keyFor('first start') };
+export function deriveAutoJoinKeys(secret: Secret): AutoJoinKeys {
+  const deriveKey = (purpose: string): KeyObject =>
+    createSecretKey(Buffer.from(hkdfSync('sha256', secret.reveal(), '', `lockstep gathering 1 ${purpose}`, 32)));
+  return { messages: deriveKey('letters'), invitations: deriveKey('invitations'), rootToken: deriveKey('first start') };
 }
 
 /** Request that a joining node sends to every other configured node. */
-export interface Question {
+export interface AutoJoinRequest {
   /** Hex nonce, generated at each node start. The response and the invitation are bound to it. */
   readonly nonce: string;
   /** Id that the joining node generated for itself. */
@@ -41,7 +41,7 @@ export interface Question {
  * Response to an auto-join request. `waiting` means that the responder has no cluster either. It includes the
  * responder's address, so that it cannot be replayed as another node's response.
  */
-export type Answer =
+export type AutoJoinResponse =
   | { readonly is: 'waiting'; readonly address: string }
   | { readonly is: 'member'; readonly clusterId: string; readonly pin: string; readonly expiresMs: number };
 
@@ -49,38 +49,47 @@ export type Answer =
  * Derives the invitation for a nonce. Both sides compute the same value, so a repeated request creates only one
  * invitation.
  */
-export function invitationOf(keys: GatheringKeys, nonce: string): { readonly id: string; readonly secret: Secret } {
-  const derived = (use: string): Buffer => createHmac('sha256', keys.invitations).update(`${use} ${nonce}`).digest();
-  return { id: derived('id').toString('hex').slice(0, 16), secret: new Secret(derived('secret')) };
+export function deriveInvitation(keys: AutoJoinKeys, nonce: string): { readonly id: string; readonly secret: Secret } {
+  const derive = (purpose: string): Buffer =>
+    createHmac('sha256', keys.invitations).update(`${purpose} ${nonce}`).digest();
+  return { id: derive('id').toString('hex').slice(0, 16), secret: new Secret(derive('secret')) };
 }
 
-export function sealQuestion(keys: GatheringKeys, question: Question, random: (size: number) => Buffer): string {
-  return seal(keys, { place: 'question', content: { ...question }, random });
+export function sealAutoJoinRequest(
+  keys: AutoJoinKeys,
+  request: AutoJoinRequest,
+  random: (size: number) => Buffer,
+): string {
+  return seal(keys, { label: 'question', content: { ...request }, random });
 }
 
 /** Decrypts an auto-join request. Throws `denied` if it was not encrypted with the shared secret. */
-export function openQuestion(keys: GatheringKeys, letter: string): Question {
-  const { nonce, node, address } = open(keys, 'question', letter) ?? {};
-  const isWhole =
+export function openAutoJoinRequest(keys: AutoJoinKeys, ciphertext: string): AutoJoinRequest {
+  const { nonce, node, address } = open(keys, 'question', ciphertext) ?? {};
+  const isValid =
     typeof nonce === 'string' &&
     /^[0-9a-f]{32}$/.test(nonce) &&
     typeof node === 'number' &&
     Number.isSafeInteger(node) &&
     typeof address === 'string';
-  if (!isWhole) throw new LockstepError('denied', "the request was not encrypted with this cluster's shared secret");
+  if (!isValid) throw new LockstepError('denied', "the request was not encrypted with this cluster's shared secret");
   return { nonce, node, address };
 }
 
-export function sealAnswer(
-  keys: GatheringKeys,
-  of: { readonly nonce: string; readonly answer: Answer; readonly random: (size: number) => Buffer },
+export function sealAutoJoinResponse(
+  keys: AutoJoinKeys,
+  options: { readonly nonce: string; readonly answer: AutoJoinResponse; readonly random: (size: number) => Buffer },
 ): string {
-  return seal(keys, { place: `answer ${of.nonce}`, content: { ...of.answer }, random: of.random });
+  return seal(keys, { label: `answer ${options.nonce}`, content: { ...options.answer }, random: options.random });
 }
 
 /** Decrypts an auto-join response. Returns undefined if the secret or the request nonce does not match. */
-export function openAnswer(keys: GatheringKeys, nonce: string, letter: string): Answer | undefined {
-  const { is, address, clusterId, pin, expiresMs } = open(keys, `answer ${nonce}`, letter) ?? {};
+export function openAutoJoinResponse(
+  keys: AutoJoinKeys,
+  nonce: string,
+  ciphertext: string,
+): AutoJoinResponse | undefined {
+  const { is, address, clusterId, pin, expiresMs } = open(keys, `answer ${nonce}`, ciphertext) ?? {};
   if (is === 'waiting' && typeof address === 'string') return { is, address };
   if (is !== 'member' || typeof clusterId !== 'string' || typeof pin !== 'string' || typeof expiresMs !== 'number')
     return undefined;
@@ -90,21 +99,21 @@ export function openAnswer(keys: GatheringKeys, nonce: string, letter: string): 
 const context = { clusterId: 'gathering', purpose: 'letter' };
 
 function seal(
-  keys: GatheringKeys,
-  of: { readonly place: string; readonly content: object; readonly random: (size: number) => Buffer },
+  keys: AutoJoinKeys,
+  options: { readonly label: string; readonly content: object; readonly random: (size: number) => Buffer },
 ): string {
   const sealer = new BatchSealer({
-    useKey: { version: 0, key: keys.letters },
+    purposeKey: { version: 0, key: keys.messages },
     context,
-    salt: of.random(saltBytes),
+    salt: options.random(saltBytes),
   });
-  return sealer.seal(of.place, Buffer.from(JSON.stringify(of.content))).toString('base64');
+  return sealer.seal(options.label, Buffer.from(JSON.stringify(options.content))).toString('base64');
 }
 
-function open(keys: GatheringKeys, place: string, letter: string): { readonly [name: string]: unknown } | undefined {
+function open(keys: AutoJoinKeys, label: string, ciphertext: string): { readonly [name: string]: unknown } | undefined {
   try {
-    const opener = new RecordOpener({ context, keyOf: () => keys.letters });
-    const content: unknown = JSON.parse(opener.open(place, Buffer.from(letter, 'base64')).toString());
+    const opener = new RecordOpener({ context, getKey: () => keys.messages });
+    const content: unknown = JSON.parse(opener.open(label, Buffer.from(ciphertext, 'base64')).toString());
     return isObject(content) ? content : undefined;
   } catch (error) {
     if (error instanceof LockstepError) return undefined;

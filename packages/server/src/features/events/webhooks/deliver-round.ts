@@ -1,20 +1,20 @@
 import { setImmediate } from 'node:timers/promises';
-import { unchanged } from '@lockstep/contract/engine';
+import { expectUnchanged } from '@lockstep/contract/engine';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { Host } from '../../../request/host.ts';
-import { blockAfter, isBefore, oldestPosition } from '../../../apply/kept-events.ts';
-import { isWanted } from '../subscriptions.ts';
-import { dataPathOf, toldEvent } from '../told-event.ts';
+import { findEventBlockAfter, isPositionBefore, getOldestPosition } from '../../../apply/kept-events.ts';
+import { matchesEventFilter } from '../subscriptions.ts';
+import { getEventDataPath, toPublishedEvent } from '../told-event.ts';
 import { type Progress, type Webhook, webhookFacts } from '../../../apply/webhooks/facts.generated.ts';
 import type { EventBlock } from '../../../apply/facts.generated.ts';
-import { retryMsMax, retryMsMin, roundMs } from './limits.ts';
+import { retryMsMax, retryMsMin, deliveryRoundMs } from './limits.ts';
 import { postEvent } from './post-event.ts';
-import { progressKey, readProgress, readWebhook } from '../../../apply/webhooks/records.ts';
-import { webhookAcl } from './rights.ts';
-import type { ToldEvent } from '../../../request/subscription.ts';
+import { progressKey, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
+import { resolveWebhookAcl } from './rights.ts';
+import type { PublishedEvent } from '../../../request/subscription.ts';
 
-export interface DeliveryParts {
+export interface WebhookDeliveryContext {
   readonly host: Host;
   /** The cluster's name in events. */
   readonly source: string;
@@ -23,7 +23,7 @@ export interface DeliveryParts {
   readonly signal: AbortSignal;
 }
 
-interface Round extends DeliveryParts {
+interface Round extends WebhookDeliveryContext {
   readonly webhook: Webhook;
   readonly nowMs: () => number;
   readonly mayContinue: () => boolean;
@@ -33,25 +33,25 @@ interface Round extends DeliveryParts {
  * Sends a webhook's next events in order, then records the position. Recording after sending makes delivery at least once.
  * Returns whether the round ran out of time, so that the next should follow at once.
  */
-export async function deliverRound(parts: DeliveryParts, name: string): Promise<boolean> {
-  const { host, isDue, signal } = parts;
+export async function deliverWebhookRound(context: WebhookDeliveryContext, name: string): Promise<boolean> {
+  const { host, isDue, signal } = context;
   const mount = host.mounts.event;
-  if (!hasWork(host, readProgress(host.state(mount), name))) return false;
+  if (!hasWork(host, readWebhookProgress(host.state(mount), name))) return false;
   // A leader that has lost its quorum stops here.
   const now = await host.confirmRead(performance.now() + requestDeadlineMs);
   const started = performance.now();
   const elapsedMs = (): number => Math.floor(performance.now() - started);
   const webhook = readWebhook(host.state(mount), name);
-  const before = readProgress(host.state(mount), name);
+  const before = readWebhookProgress(host.state(mount), name);
   if (webhook === undefined || before.retryAtMs > now) return false;
   const { restoredIndex } = host;
-  const expects = [{ ...unchanged(host.state(mount), progressKey(name)), mount }];
+  const expects = [{ ...expectUnchanged(host.state(mount), progressKey(name)), mount }];
   const isCurrent = (): boolean =>
-    !signal.aborted && isDue() && host.restoredIndex === restoredIndex && host.holds(expects, now);
-  const mayContinue = (): boolean => elapsedMs() < roundMs && isCurrent() && host.mayCallOutside();
-  const progress = await deliver({ ...parts, webhook, nowMs: () => now + elapsedMs(), mayContinue }, before);
+    !signal.aborted && isDue() && host.restoredIndex === restoredIndex && host.areExpectationsMet(expects, now);
+  const mayContinue = (): boolean => elapsedMs() < deliveryRoundMs && isCurrent() && host.areExternalCallsAllowed();
+  const progress = await deliver({ ...context, webhook, nowMs: () => now + elapsedMs(), mayContinue }, before);
   if (progress === before || !isCurrent()) return false;
-  const isOutOfTime = elapsedMs() >= roundMs;
+  const isOutOfTime = elapsedMs() >= deliveryRoundMs;
   const fact = webhookFacts.encode({ type: 'webhookAdvanced', name, progress });
   const facts = [{ mount, factVersion: host.factVersion, fact }];
   await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
@@ -59,41 +59,46 @@ export async function deliverRound(parts: DeliveryParts, name: string): Promise<
 }
 
 function hasWork(host: Host, progress: Progress): boolean {
-  return pastGap(host, progress) !== progress || nextBlock(host, progress) !== undefined;
+  return skipGap(host, progress) !== progress || findNextBlock(host, progress) !== undefined;
 }
 
 /** Skips events that are no longer stored. Returns its argument if none are missing. */
-function pastGap(host: Host, progress: Progress): Progress {
+function skipGap(host: Host, progress: Progress): Progress {
   const { restoredMs } = host;
-  const oldest = oldestPosition(host.state(host.mounts.event), host);
-  if (progress.restoredMs === restoredMs && !isBefore(progress, oldest)) return progress;
+  const oldest = getOldestPosition(host.state(host.mounts.event), host);
+  if (progress.restoredMs === restoredMs && !isPositionBefore(progress, oldest)) return progress;
   return { ...progress, ...oldest, restoredMs, gaps: progress.gaps + 1 };
 }
 
-function nextBlock(host: Host, progress: Progress): EventBlock | undefined {
-  return blockAfter(host.state(host.mounts.event), progress, host);
+function findNextBlock(host: Host, progress: Progress): EventBlock | undefined {
+  return findEventBlockAfter(host.state(host.mounts.event), progress, host);
 }
 
 async function deliver(round: Round, before: Progress): Promise<Progress> {
   const { host, webhook } = round;
   let progress = before;
   while (round.mayContinue() && progress.retryAtMs <= round.nowMs()) {
-    const acl = webhookAcl(host, webhook);
+    const acl = resolveWebhookAcl(host, webhook);
     if (acl === undefined) break;
-    progress = pastGap(host, progress);
-    const block = nextBlock(host, progress);
+    progress = skipGap(host, progress);
+    const block = findNextBlock(host, progress);
     if (block === undefined) break;
     const { index, events } = block;
     const from = index === progress.index ? progress.count : 0;
     let at = -1;
     await mapYielding(events.slice(from).entries(), ([offset, one]) => {
-      if (at < 0 && isWanted(webhook, one) && acl.allowsEvent(dataPathOf(one), one.type)) at = from + offset;
+      if (at < 0 && matchesEventFilter(webhook, one) && acl.allowsEvent(getEventDataPath(one), one.type))
+        at = from + offset;
     });
     const next = events[at];
     progress =
       next === undefined
         ? { ...progress, index, count: events.length }
-        : await attempt(round, toldEvent(next, block, at + 1, round.source), { ...progress, index, count: at });
+        : await attemptDelivery(round, toPublishedEvent(next, block, at + 1, round.source), {
+            ...progress,
+            index,
+            count: at,
+          });
     // Lets requests run while a long backlog is filtered.
     await setImmediate();
   }
@@ -101,7 +106,7 @@ async function deliver(round: Round, before: Progress): Promise<Progress> {
 }
 
 /** Posts one event and returns the updated progress. `progress` is the position just before the event. */
-async function attempt(round: Round, event: ToldEvent, progress: Progress): Promise<Progress> {
+async function attemptDelivery(round: Round, event: PublishedEvent, progress: Progress): Promise<Progress> {
   const { host, webhook, signal } = round;
   const error = await postEvent(webhook, event, { clusterId: host.clusterId, nowMs: round.nowMs(), signal });
   const nowMs = round.nowMs();

@@ -20,9 +20,9 @@ export const retryMsMin = 1_000;
 export const retryMsMax: number = 5 * 60_000;
 
 /** How often the leader checks for new events. It bounds the log entries that a webhook causes. */
-export const checkEveryMs = 500;
+export const webhookPollIntervalMs = 500;
 /**
  * Duration of a delivery round, after which the position is recorded. A new leader resends the events since that
  * position.
  */
-export const roundMs = 1_000;
+export const deliveryRoundMs = 1_000;

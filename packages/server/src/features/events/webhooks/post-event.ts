@@ -1,10 +1,10 @@
 import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { outsideFetch } from '../../../outside-fetch.ts';
-import { cloudEvent } from '../told-event.ts';
+import { outboundFetch } from '../../../outside-fetch.ts';
+import { toCloudEvent } from '../told-event.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 import { responseBytesMax } from './limits.ts';
-import type { ToldEvent } from '../../../request/subscription.ts';
+import type { PublishedEvent } from '../../../request/subscription.ts';
 
 /**
  * Posts an event once, signed as Standard Webhooks specifies. Returns the failure reason, or undefined for a 2xx
@@ -12,13 +12,13 @@ import type { ToldEvent } from '../../../request/subscription.ts';
  */
 export async function postEvent(
   webhook: Webhook,
-  event: ToldEvent,
+  event: PublishedEvent,
   at: { readonly clusterId: string; readonly nowMs: number; readonly signal: AbortSignal },
 ): Promise<string | undefined> {
   // Event ids repeat across clusters, and one receiver may serve several.
   const id = `${at.clusterId}_${event.id}`;
   const timestamp = String(Math.floor(at.nowMs / 1000));
-  const body = JSON.stringify(cloudEvent(event));
+  const body = JSON.stringify(toCloudEvent(event));
   const signature = createHmac('sha256', webhook.key.reveal()).update(`${id}.${timestamp}.${body}`).digest('base64');
   const headers = {
     'content-type': 'application/json',
@@ -26,10 +26,14 @@ export async function postEvent(
     'webhook-timestamp': timestamp,
     'webhook-signature': `v1,${signature}`,
   };
-  const bounds = { timeoutMs: webhook.timeoutSeconds * 1000, answerBytesMax: responseBytesMax };
+  const bounds = { timeoutMs: webhook.timeoutSeconds * 1000, responseBytesMax };
   const trust = webhook.ca === '' ? {} : { ca: webhook.ca };
   try {
-    const response = await outsideFetch(webhook.url, { method: 'POST', headers, body, ...bounds, ...trust }, at.signal);
+    const response = await outboundFetch(
+      webhook.url,
+      { method: 'POST', headers, body, ...bounds, ...trust },
+      at.signal,
+    );
     // The body is never shown: a webhook must not be a way to read internal services.
     return response.ok ? undefined : `the receiver returned status ${response.status}`;
   } catch (error) {

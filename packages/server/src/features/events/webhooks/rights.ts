@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Acl } from '@lockstep/policy/acl';
-import { grantsOf } from '../../../request/gate.ts';
+import { resolvePermissions } from '../../../request/gate.ts';
 import type { Host } from '../../../request/host.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 
@@ -8,15 +8,15 @@ import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
  * Returns the current ACL of the client that wrote the webhook, or undefined if it no longer allows the equivalent
  * subscription.
  */
-export function webhookAcl(host: Host, webhook: Webhook): Acl | undefined {
-  const acl = ownerAcl(host, webhook);
+export function resolveWebhookAcl(host: Host, webhook: Webhook): Acl | undefined {
+  const acl = resolveOwnerAcl(host, webhook);
   const given = { parameters: webhook.pathPrefix === '' ? {} : { path: webhook.pathPrefix }, wrapSeconds: undefined };
   return acl?.allows(`sys/events/subscribe/${webhook.types}`, 'read', given) === true ? acl : undefined;
 }
 
-function ownerAcl(host: Host, webhook: Webhook): Acl | undefined {
+function resolveOwnerAcl(host: Host, webhook: Webhook): Acl | undefined {
   try {
-    return grantsOf(host, webhook)?.acl;
+    return resolvePermissions(host, webhook)?.acl;
   } catch (error) {
     // The owner's policies exceed their size limit.
     if (error instanceof LockstepError && error.code === 'denied') return undefined;

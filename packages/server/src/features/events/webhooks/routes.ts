@@ -1,22 +1,22 @@
-import { defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Host } from '../../../request/host.ts';
-import { spelledPosition } from '../told-event.ts';
+import { formatEventPosition } from '../told-event.ts';
 import type { Progress, Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
-import { readNames, readProgress, readWebhook } from '../../../apply/webhooks/records.ts';
-import { webhookAcl } from './rights.ts';
+import { readWebhookNames, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
+import { resolveWebhookAcl } from './rights.ts';
 import { webhookFields, writeWebhook } from './write-webhook.ts';
 import { webhookSpec } from '../../../apply/webhooks/engine.ts';
 
-const route = routesOf<WebhookFact>();
+const route = createRouteFactory<WebhookFact>();
 
 /** Creates the routes under `sys/events/webhooks`. */
-export function webhookRoutes(host: Host): Engine {
-  return defineEngine<WebhookFact>({ ...webhookSpec, routes: routes(host) });
+export function createWebhookRoutes(host: Host): Engine {
+  return defineEngine<WebhookFact>({ ...webhookSpec, routes: buildRoutes(host) });
 }
 
-function routes(host: Host): readonly Route<WebhookFact>[] {
-  const one = { path: 'events/webhooks/:name', needsSudo: true, fields: { name: webhookFields.name } };
+function buildRoutes(host: Host): readonly Route<WebhookFact>[] {
+  const itemRoute = { path: 'events/webhooks/:name', needsSudo: true, fields: { name: webhookFields.name } };
   return [
     route({
       operation: 'list',
@@ -24,19 +24,21 @@ function routes(host: Host): readonly Route<WebhookFact>[] {
       summary: 'List the webhooks',
       needsSudo: true,
       fields: {},
-      handle: ({ state }) => ({ reply: { data: { keys: readNames(state).toSorted() } } }),
+      handle: ({ state }) => ({ reply: { data: { keys: readWebhookNames(state).toSorted() } } }),
     }),
     route({
-      ...one,
+      ...itemRoute,
       operation: 'read',
       summary: "Read a webhook's settings and delivery status",
       handle: ({ state }, { name }) => {
         const webhook = readWebhook(state, name);
-        return { reply: webhook === undefined ? {} : { data: replyOf(host, webhook, readProgress(state, name)) } };
+        return {
+          reply: webhook === undefined ? {} : { data: formatWebhook(host, webhook, readWebhookProgress(state, name)) },
+        };
       },
     }),
     route({
-      ...one,
+      ...itemRoute,
       operation: 'write',
       summary: "Create or change a webhook; it receives the events that the caller's policies allow",
       fields: webhookFields,
@@ -44,7 +46,7 @@ function routes(host: Host): readonly Route<WebhookFact>[] {
       handle: (call, values) => writeWebhook(host, call, values),
     }),
     route({
-      ...one,
+      ...itemRoute,
       operation: 'delete',
       summary: 'Delete a webhook',
       handle: ({ state }, { name }) => ({
@@ -55,7 +57,7 @@ function routes(host: Host): readonly Route<WebhookFact>[] {
   ];
 }
 
-function replyOf(host: Host, webhook: Webhook, progress: Progress): JsonObject {
+function formatWebhook(host: Host, webhook: Webhook, progress: Progress): JsonObject {
   const time = (ms: number): string | null => (ms === 0 ? null : new Date(ms).toISOString());
   return {
     url: webhook.url,
@@ -66,8 +68,8 @@ function replyOf(host: Host, webhook: Webhook, progress: Progress): JsonObject {
     max_attempts: webhook.attemptsMax,
     policies: webhook.policies,
     entity_id: webhook.entityId,
-    state: stateOf(host, webhook, progress),
-    position: spelledPosition(progress),
+    state: getDeliveryState(host, webhook, progress),
+    position: formatEventPosition(progress),
     delivered: progress.delivered,
     dropped: progress.dropped,
     gaps: progress.gaps,
@@ -79,8 +81,8 @@ function replyOf(host: Host, webhook: Webhook, progress: Progress): JsonObject {
   };
 }
 
-function stateOf(host: Host, webhook: Webhook, progress: Progress): string {
-  if (!host.mayCallOutside()) return 'paused';
-  if (webhookAcl(host, webhook) === undefined) return 'denied';
+function getDeliveryState(host: Host, webhook: Webhook, progress: Progress): string {
+  if (!host.areExternalCallsAllowed()) return 'paused';
+  if (resolveWebhookAcl(host, webhook) === undefined) return 'denied';
   return progress.retryAtMs === 0 ? 'active' : 'failing';
 }

@@ -1,24 +1,24 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { type DeliveryParts, deliverRound } from './deliver-round.ts';
-import { checkEveryMs } from './limits.ts';
-import { readNames } from '../../../apply/webhooks/records.ts';
+import { type WebhookDeliveryContext, deliverWebhookRound } from './deliver-round.ts';
+import { webhookPollIntervalMs } from './limits.ts';
+import { readWebhookNames } from '../../../apply/webhooks/records.ts';
 
 /** Delivers webhooks on the leader. Each has at most one request in flight, and none waits for another. */
 export class WebhookSender {
-  readonly #parts: DeliveryParts;
+  readonly #parts: WebhookDeliveryContext;
   readonly #onFault: (error: unknown) => void;
   readonly #closing = new AbortController();
   readonly #running = new Map<string, Promise<void>>();
   readonly #timer: NodeJS.Timeout;
 
-  constructor(parts: Omit<DeliveryParts, 'signal'>, onFault: (error: unknown) => void) {
+  constructor(parts: Omit<WebhookDeliveryContext, 'signal'>, onFault: (error: unknown) => void) {
     this.#parts = { ...parts, signal: this.#closing.signal };
     this.#onFault = (error) => {
       // Expected errors (no quorum, sealed, concurrent change) are ignored: the next round starts from the recorded
       // position.
       if (!(error instanceof LockstepError)) onFault(error);
     };
-    this.#timer = setInterval(() => this.#check(), checkEveryMs);
+    this.#timer = setInterval(() => this.#check(), webhookPollIntervalMs);
   }
 
   /** Aborts the requests in flight. The next leader repeats them. */
@@ -32,7 +32,7 @@ export class WebhookSender {
     const { host, isDue } = this.#parts;
     try {
       if (!isDue()) return;
-      for (const name of readNames(host.state(host.mounts.event))) {
+      for (const name of readWebhookNames(host.state(host.mounts.event))) {
         if (this.#running.has(name)) continue;
         const running = this.#deliver(name)
           .catch(this.#onFault)
@@ -46,6 +46,6 @@ export class WebhookSender {
 
   async #deliver(name: string): Promise<void> {
     let hasMore = true;
-    while (hasMore) hasMore = await deliverRound(this.#parts, name);
+    while (hasMore) hasMore = await deliverWebhookRound(this.#parts, name);
   }
 }

@@ -1,15 +1,15 @@
-import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
-import { durationField, type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
+import { durationField, type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import type { Host } from '../../../request/host.ts';
-import { pathLengthMax, typesLengthMax } from '../limits.ts';
+import { pathLengthMax, eventTypesLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import * as limits from './limits.ts';
-import { namesKey, readNames, readWebhook, webhookKey } from '../../../apply/webhooks/records.ts';
-import { webhookAcl } from './rights.ts';
+import { webhookNamesKey, readWebhookNames, readWebhook, webhookKey } from '../../../apply/webhooks/records.ts';
+import { resolveWebhookAcl } from './rights.ts';
 import { oldTokenPrefix } from '../../../request/old-identity.ts';
 
 interface Values {
@@ -23,13 +23,13 @@ interface Values {
   readonly max_attempts: number | undefined;
 }
 
-export const webhookFields: FieldsOf<Values> = {
+export const webhookFields: FieldSpecs<Values> = {
   name: textField({ description: 'The name of the webhook', required: true, max: limits.nameLengthMax }),
   url: textField({ description: 'Where events are posted: https, or http to a loopback address' }),
   secret: textField({ description: 'The signing key: whsec_ and 24 to 64 bytes in base64. Never returned' }),
-  event_types: textField({ description: 'The event types to send; * matches any text', max: typesLengthMax }),
+  event_types: textField({ description: 'The event types to send; * matches any text', max: eventTypesLengthMax }),
   path: textField({ description: 'Send only events at or below this path', max: pathLengthMax }),
-  ca_cert: textField({ description: 'PEM CA certificates to trust instead of the system\'s', max: limits.caLengthMax }),
+  ca_cert: textField({ description: "PEM CA certificates to trust instead of the system's", max: limits.caLengthMax }),
   timeout: durationField({ description: 'How long one attempt may take' }),
   max_attempts: integerField({ description: 'Attempts before an event is dropped', min: 1, max: limits.attemptsMax }),
 };
@@ -56,51 +56,51 @@ export function writeWebhook(host: Host, call: Call, values: Values): Decision<W
   const { name } = values;
   if (!/^[\w.-]+$/.test(name)) throw fieldError('name', 'may contain only letters, digits, "_", "." and "-"');
   const before = readWebhook(state, name);
-  if (before === undefined && readNames(state).length >= limits.webhooksMax)
+  if (before === undefined && readWebhookNames(state).length >= limits.webhooksMax)
     throw new LockstepError('failed-precondition', `a cluster may have at most ${limits.webhooksMax} webhooks`);
   // Every write replaces the webhook's policies. Otherwise a client could point a more privileged webhook at its own
   // receiver.
-  const webhook = { name, ...settingsOf(values, before), policies: caller.policies, entityId: caller.entityId };
-  if (webhookAcl(host, webhook) === undefined)
+  const webhook = { name, ...mergeSettings(values, before), policies: caller.policies, entityId: caller.entityId };
+  if (resolveWebhookAcl(host, webhook) === undefined)
     throw new LockstepError('denied', 'permission denied', {
       hint: `this webhook also needs read on sys/events/subscribe/${webhook.types}`,
     });
   return {
     facts: [{ type: 'webhookWritten', webhook, restoredMs: host.restoredMs }],
-    expects: [unchanged(state, namesKey), unchanged(state, webhookKey(name))],
+    expects: [expectUnchanged(state, webhookNamesKey), expectUnchanged(state, webhookKey(name))],
     reply: {},
   };
 }
 
-function settingsOf(values: Values, before: Webhook | undefined): Omit<Webhook, 'name' | 'policies' | 'entityId'> {
-  const kept = before ?? defaults;
-  const key = values.secret === undefined ? kept.key : keyOf(values.secret);
+function mergeSettings(values: Values, before: Webhook | undefined): Omit<Webhook, 'name' | 'policies' | 'entityId'> {
+  const current = before ?? defaults;
+  const key = values.secret === undefined ? current.key : parseSigningKey(values.secret);
   if (key === undefined) throw fieldError('secret', 'is required');
-  const timeoutSeconds = values.timeout ?? kept.timeoutSeconds;
+  const timeoutSeconds = values.timeout ?? current.timeoutSeconds;
   if (timeoutSeconds < 1 || timeoutSeconds > limits.timeoutSecondsMax)
     throw fieldError('timeout', `must be from 1s to ${limits.timeoutSecondsMax}s`);
-  const types = values.event_types ?? kept.types;
+  const types = values.event_types ?? current.types;
   if (!/^[\w*/-]+$/.test(types)) throw fieldError('event_types', 'must be one pattern, such as kv-v2/*');
-  const pathPrefix = values.path ?? kept.pathPrefix;
+  const pathPrefix = values.path ?? current.pathPrefix;
   if (/^\/|[/*]$/.test(pathPrefix)) throw fieldError('path', 'must not start with "/" or end with "/" or "*"');
   return {
-    url: urlOf(values.url ?? kept.url),
+    url: validateUrl(values.url ?? current.url),
     key,
-    ca: checkTlsCertificates(values.ca_cert ?? kept.ca, 'ca_cert'),
+    ca: checkTlsCertificates(values.ca_cert ?? current.ca, 'ca_cert'),
     types,
     pathPrefix,
     timeoutSeconds,
-    attemptsMax: values.max_attempts ?? kept.attemptsMax,
+    attemptsMax: values.max_attempts ?? current.attemptsMax,
   };
 }
 
-function keyOf(secret: string): Secret {
+function parseSigningKey(secret: string): Secret {
   const key = Buffer.from(/^whsec_([A-Za-z0-9+/]+={0,2})$/.exec(secret.trim())?.[1] ?? '', 'base64');
   if (key.length >= limits.keyBytesMin && key.length <= limits.keyBytesMax) return new Secret(key);
   throw fieldError('secret', `must be whsec_ and ${limits.keyBytesMin} to ${limits.keyBytesMax} bytes in base64`);
 }
 
-function urlOf(text: string): string {
+function validateUrl(text: string): string {
   const url = URL.parse(text);
   if (url === null) throw fieldError('url', 'must be a URL, such as https://host/path');
   const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { askedFor, fileName, receiptName } from './restores.ts';
+import { parseRestoreResource, restoreFileResourceName, restoreReceiptResourceName } from './restores.ts';
 
 test('restore file and receipt names do not collide with Raft snapshot ids', () => {
   const id = 'ef'.repeat(32);
-  expect(askedFor(fileName(id))).toEqual({ kind: 'file', id });
-  expect(askedFor(receiptName(id))).toEqual({ kind: 'receipt', id });
+  expect(parseRestoreResource(restoreFileResourceName(id))).toEqual({ kind: 'file', id });
+  expect(parseRestoreResource(restoreReceiptResourceName(id))).toEqual({ kind: 'receipt', id });
   for (const name of ['', id, `${'7'.padStart(16, '0')}-${id}`, `saved/${id}0`, `saved/../${id}`, `held/${id}\n`])
-    expect(askedFor(name)).toBeUndefined();
+    expect(parseRestoreResource(name)).toBeUndefined();
 });

@@ -2,10 +2,10 @@ import { createReadStream, statSync } from 'node:fs';
 import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
-import { SavedFileParser } from '@lockstep/storage/snapshot-archive/saved-file';
+import { SavedSnapshotParser } from '@lockstep/storage/snapshot-archive/saved-file';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import { syncPath } from '@lockstep/storage/state-directory';
-import { restoreReserveBytes, savedBytesMax, spaceCheckBytes } from './limits.ts';
+import { restoreReserveBytes, restoreFileBytesMax, freeSpaceCheckIntervalBytes } from './limits.ts';
 
 // Files in the restore directory:
 // - `<id>.saved`: a complete, verified file, whose id is its hash.
@@ -14,7 +14,7 @@ import { restoreReserveBytes, savedBytesMax, spaceCheckBytes } from './limits.ts
 // - `uploading`: a partial upload from an operator.
 
 /** Stores snapshot files for restores on this node and for download by peers. Works while the node is sealed. */
-export class RestoreFolder {
+export class RestoreFileStore {
   readonly #path: string;
   readonly #freeBytes: (directory: string) => Promise<number>;
 
@@ -28,20 +28,20 @@ export class RestoreFolder {
    *
    * @param freeBytes - Returns the bytes available to this process in a directory.
    */
-  static async open(path: string, freeBytes: (directory: string) => Promise<number>): Promise<RestoreFolder> {
+  static async open(path: string, freeBytes: (directory: string) => Promise<number>): Promise<RestoreFileStore> {
     await mkdir(path, { recursive: true, mode: 0o700 });
-    return new RestoreFolder(path, freeBytes);
+    return new RestoreFileStore(path, freeBytes);
   }
 
   has(id: string): boolean {
-    return sizeOf(this.savedPath(id)) !== undefined;
+    return getFileSize(this.savedPath(id)) !== undefined;
   }
 
   savedPath(id: string): string {
     return this.#file(id, 'saved');
   }
 
-  openedPath(id: string): string {
+  decryptedPath(id: string): string {
     return this.#file(id, 'opened');
   }
 
@@ -54,26 +54,26 @@ export class RestoreFolder {
    */
   async write(
     data: AsyncIterable<Uint8Array>,
-    admit: (saved: SavedSnapshot) => void,
+    validateHeader: (saved: SavedSnapshot) => void,
   ): Promise<{ readonly id: string; readonly saved: SavedSnapshot }> {
     const uploading = join(this.#path, 'uploading');
     await rm(uploading, { force: true });
     try {
-      const found = await this.#take(data, { uploading, admit });
-      await rename(uploading, this.savedPath(found.id));
+      const result = await this.#writeUpload(data, { uploading, validateHeader });
+      await rename(uploading, this.savedPath(result.id));
       await syncPath(this.#path);
-      return found;
+      return result;
     } catch (error) {
       await rm(uploading, { force: true });
       throw error;
     }
   }
 
-  async #take(
+  async #writeUpload(
     data: AsyncIterable<Uint8Array>,
-    to: { readonly uploading: string; readonly admit: (saved: SavedSnapshot) => void },
+    to: { readonly uploading: string; readonly validateHeader: (saved: SavedSnapshot) => void },
   ): Promise<{ readonly id: string; readonly saved: SavedSnapshot }> {
-    const parser = new SavedFileParser({ onHead: to.admit });
+    const parser = new SavedSnapshotParser({ onHeader: to.validateHeader });
     const file = await open(to.uploading, 'wx', 0o600);
     try {
       let bytes = 0;
@@ -82,17 +82,17 @@ export class RestoreFolder {
       for await (const piece of data) {
         parser.push(piece);
         bytes += piece.length;
-        if (bytes > savedBytesMax)
-          throw new LockstepError('too-large', `the file has more than ${savedBytesMax} bytes`);
-        if (bytes - checked >= spaceCheckBytes) {
+        if (bytes > restoreFileBytesMax)
+          throw new LockstepError('too-large', `the file has more than ${restoreFileBytesMax} bytes`);
+        if (bytes - checked >= freeSpaceCheckIntervalBytes) {
           checked = bytes;
           await this.requireSpace(0);
         }
         for (let at = 0; at < piece.length; ) at += (await file.write(piece, at)).bytesWritten;
       }
-      const found = parser.finish();
+      const result = parser.finish();
       await file.sync();
-      return found;
+      return result;
     } finally {
       await file.close();
     }
@@ -109,7 +109,7 @@ export class RestoreFolder {
   }
 
   receivedBytes(id: string): number {
-    return sizeOf(this.#file(id, 'part')) ?? 0;
+    return getFileSize(this.#file(id, 'part')) ?? 0;
   }
 
   /** Appends a chunk from a peer. Throws `invalid-input` for an unexpected offset, `too-large` or `disk-full`. */
@@ -120,9 +120,9 @@ export class RestoreFolder {
         'invalid-input',
         `chunk offset ${offset} does not match the ${this.receivedBytes(id)} bytes received`,
       );
-    if (offset + data.length > savedBytesMax)
-      throw new LockstepError('too-large', `the file has more than ${savedBytesMax} bytes`);
-    if (offset % spaceCheckBytes < data.length) await this.requireSpace(0);
+    if (offset + data.length > restoreFileBytesMax)
+      throw new LockstepError('too-large', `the file has more than ${restoreFileBytesMax} bytes`);
+    if (offset % freeSpaceCheckIntervalBytes < data.length) await this.requireSpace(0);
     const file = await open(this.#file(id, 'part'), 'a', 0o600);
     try {
       for (let done = 0; done < data.length; ) done += (await file.write(data, done)).bytesWritten;
@@ -136,7 +136,7 @@ export class RestoreFolder {
    */
   async complete(id: string): Promise<boolean> {
     const part = this.#file(id, 'part');
-    if ((await this.#idOf(part)) !== id) {
+    if ((await this.#computeId(part)) !== id) {
       await rm(part, { force: true });
       return false;
     }
@@ -152,7 +152,7 @@ export class RestoreFolder {
     readonly offset: number;
     readonly bytesMax: number;
   }): Promise<{ readonly data: Uint8Array; readonly total: number } | undefined> {
-    const total = sizeOf(this.savedPath(at.id));
+    const total = getFileSize(this.savedPath(at.id));
     if (total === undefined || at.offset > total) return undefined;
     const file = await open(this.savedPath(at.id), 'r');
     try {
@@ -168,8 +168,8 @@ export class RestoreFolder {
     for (const kind of ['saved', 'part', 'opened'] as const) await rm(this.#file(id, kind), { force: true });
   }
 
-  async removeOpened(id: string): Promise<void> {
-    await rm(this.openedPath(id), { force: true });
+  async removeDecrypted(id: string): Promise<void> {
+    await rm(this.decryptedPath(id), { force: true });
   }
 
   /** Deletes all files except those with the given ids and any upload in progress. */
@@ -180,8 +180,8 @@ export class RestoreFolder {
     }
   }
 
-  async #idOf(path: string): Promise<string | undefined> {
-    const parser = new SavedFileParser({ onHead: () => undefined });
+  async #computeId(path: string): Promise<string | undefined> {
+    const parser = new SavedSnapshotParser({ onHeader: () => undefined });
     try {
       const file: AsyncIterable<Buffer> = createReadStream(path);
       for await (const data of file) parser.push(data);
@@ -199,6 +199,6 @@ export class RestoreFolder {
   }
 }
 
-function sizeOf(path: string): number | undefined {
+function getFileSize(path: string): number | undefined {
   return statSync(path, { throwIfNoEntry: false })?.size;
 }

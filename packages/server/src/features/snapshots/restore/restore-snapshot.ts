@@ -8,28 +8,28 @@ import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { Barrier } from '@lockstep/seal/barrier';
 import { openRootKey } from '@lockstep/seal/open-root-key';
-import { decodeSealConfiguration, type SealConfiguration, sharesOf } from '@lockstep/seal/seal-configuration';
+import { decodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry } from '../../../apply/control-entry.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from '../../../apply/pending-writes.ts';
-import { openSaved } from '@lockstep/storage/snapshot-archive/open-saved';
+import { decryptSnapshotFile } from '@lockstep/storage/snapshot-archive/open-saved';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
-import type { SealKeeper } from '../../../apply/seal-keeper.ts';
+import type { SealController } from '../../../apply/seal-keeper.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../../limits.ts';
-import { replaceDeadlineMs, restoreCopies, spreadDeadlineMs } from './limits.ts';
-import type { RestoreFolder } from './restore-folder.ts';
-import type { Restores } from './restores.ts';
-import { spreadToQuorum } from './spread.ts';
+import { restoreInstallTimeoutMs, restoreDiskSpaceFactor, restoreReplicationTimeoutMs } from './limits.ts';
+import type { RestoreFileStore } from './restore-folder.ts';
+import type { RestoreInstaller } from './restores.ts';
+import { replicateRestoreFile } from './spread.ts';
 
-export interface RestorerParts {
+export interface SnapshotRestorerDependencies {
   readonly clusterId: string;
   readonly state: StateDb;
-  readonly keeper: SealKeeper;
+  readonly sealController: SealController;
   readonly consensus: ConsensusNode;
   readonly pendingWrites: PendingWrites;
-  readonly folder: RestoreFolder;
-  readonly restores: Restores;
+  readonly folder: RestoreFileStore;
+  readonly restores: RestoreInstaller;
   readonly pull: PullSnapshot;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   /** Returns the leader's API address, or undefined if there is no leader. */
@@ -38,7 +38,7 @@ export interface RestorerParts {
   readonly logTimeMs: () => Promise<number>;
 }
 
-export interface RestoreAsked {
+export interface RestoreRequest {
   readonly data: AsyncIterable<Uint8Array>;
   /**
    * Accepts a file that this cluster's keys cannot decrypt, such as one from another cluster or from before a forced
@@ -51,7 +51,7 @@ export interface RestoreAsked {
   readonly signal: AbortSignal;
 }
 
-export interface RestoreDone {
+export interface RestoreResult {
   /** Log index at which the state was replaced. */
   readonly index: LogIndex;
   readonly saved: SavedSnapshot;
@@ -63,37 +63,38 @@ export interface RestoreDone {
  * Runs a restore on the leader: verifies the file, replicates it to a quorum, commits the restore entry and waits for
  * local installation.
  */
-export class Restorer {
-  readonly #parts: RestorerParts;
-  #isUnderWay = false;
+export class SnapshotRestorer {
+  readonly #deps: SnapshotRestorerDependencies;
+  #isRestoring = false;
 
-  constructor(parts: RestorerParts) {
-    this.#parts = parts;
+  constructor(deps: SnapshotRestorerDependencies) {
+    this.#deps = deps;
   }
 
   /**
    * Restores a snapshot. Throws `outcome-unknown` if the restore may still take effect. Any other rejection leaves the
    * cluster unchanged.
    */
-  async restore(asked: RestoreAsked): Promise<RestoreDone> {
+  async restore(request: RestoreRequest): Promise<RestoreResult> {
     this.#requireReady();
-    if (this.#isUnderWay) throw new LockstepError('failed-precondition', 'another restore is in progress on this node');
-    this.#isUnderWay = true;
+    if (this.#isRestoring)
+      throw new LockstepError('failed-precondition', 'another restore is in progress on this node');
+    this.#isRestoring = true;
     try {
-      return await this.#restore(asked);
+      return await this.#restore(request);
     } finally {
-      this.#isUnderWay = false;
+      this.#isRestoring = false;
     }
   }
 
-  async #restore({ data, force, verifiedId, signal }: RestoreAsked): Promise<RestoreDone> {
-    const { folder, clusterId } = this.#parts;
-    const { id, saved } = await folder.write(data, (head) => admit(head, { clusterId, force }));
+  async #restore({ data, force, verifiedId, signal }: RestoreRequest): Promise<RestoreResult> {
+    const { folder, clusterId } = this.#deps;
+    const { id, saved } = await folder.write(data, (head) => validateHeader(head, { clusterId, force }));
     const seal = await this.#prepare(saved, { id, force, verifiedId, signal }).catch(async (error: unknown) => {
-      if (this.#parts.state.restored?.savedId !== id) await folder.remove(id);
+      if (this.#deps.state.restored?.savedId !== id) await folder.remove(id);
       throw error;
     });
-    const index = await this.#order({ id, saved, seal });
+    const index = await this.#commit({ id, saved, seal });
     return { index, saved, isSealed: seal !== undefined };
   }
 
@@ -103,26 +104,26 @@ export class Restorer {
    */
   async #prepare(
     saved: SavedSnapshot,
-    of: { readonly id: string } & Pick<RestoreAsked, 'force' | 'verifiedId' | 'signal'>,
+    options: { readonly id: string } & Pick<RestoreRequest, 'force' | 'verifiedId' | 'signal'>,
   ): Promise<SealConfiguration | undefined> {
-    await this.#parts.folder.requireSpace(restoreCopies * saved.bytes);
-    const seal = of.force ? this.#foreignSeal(saved) : undefined;
-    if (seal === undefined) await this.#requireOpens(of.id, this.#parts.keeper.barrier);
-    else if (!(await this.#verifyWithSeal(of.id, seal)) && of.verifiedId !== of.id)
-      await this.#verifyWithoutShares(of.id, saved);
-    await this.#spread(of.id, of.signal);
+    await this.#deps.folder.requireSpace(restoreDiskSpaceFactor * saved.bytes);
+    const seal = options.force ? this.#buildRestoredSeal(saved) : undefined;
+    if (seal === undefined) await this.#requireDecrypts(options.id, this.#deps.sealController.barrier);
+    else if (!(await this.#verifyWithSeal(options.id, seal)) && options.verifiedId !== options.id)
+      await this.#verifyWithoutShares(options.id, saved);
+    await this.#replicate(options.id, options.signal);
     this.#requireReady();
     return seal;
   }
 
   /** Returns the leader's address, or undefined if this node is the leader or none is known. */
-  leaderElsewhere(): string | undefined {
-    return this.#parts.consensus.status().raft.role === 'leader' ? undefined : this.#parts.leaderAddress();
+  getRedirectAddress(): string | undefined {
+    return this.#deps.consensus.status().raft.role === 'leader' ? undefined : this.#deps.leaderAddress();
   }
 
   /** Throws unless this node is the unsealed leader and no restore or membership change is pending. */
   #requireReady(): void {
-    const { consensus, keeper, restores, leaderAddress } = this.#parts;
+    const { consensus, sealController, restores, leaderAddress } = this.#deps;
     const { raft, membership } = consensus.status();
     if (raft.role !== 'leader') {
       const address = leaderAddress();
@@ -133,7 +134,7 @@ export class Restorer {
           : `this node is not the leader; send the restore to ${address}`,
       );
     }
-    if (keeper.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
+    if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
     if (restores.pending !== undefined)
       throw new LockstepError('failed-precondition', 'a restore is being installed; wait for it to finish');
     if (membership.votersOutgoing.length > 0 || raft.isMembershipPending)
@@ -144,13 +145,13 @@ export class Restorer {
   }
 
   /** Builds the seal configuration that a forced restore adopts from the file. */
-  #foreignSeal(saved: SavedSnapshot): SealConfiguration {
-    const { clusterId, keeper, consensus } = this.#parts;
-    const found = decodeSealConfiguration(saved.seal);
-    const version = Math.max(found.version, keeper.configuration?.version ?? 0) + 1;
+  #buildRestoredSeal(saved: SavedSnapshot): SealConfiguration {
+    const { clusterId, sealController, consensus } = this.#deps;
+    const fileSeal = decodeSealConfiguration(saved.seal);
+    const version = Math.max(fileSeal.version, sealController.configuration?.version ?? 0) + 1;
     // The file's newest key version encrypts this cluster's log from this index on.
     const keyFromIndex = consensus.status().raft.lastIndex;
-    return { ...found, version, restoredInto: clusterId, keyFromIndex };
+    return { ...fileSeal, version, restoredInto: clusterId, keyFromIndex };
   }
 
   /**
@@ -158,10 +159,10 @@ export class Restorer {
    * would leave nothing to serve. Returns false if only key shares can unwrap the file's root key.
    */
   async #verifyWithSeal(id: string, seal: SealConfiguration): Promise<boolean> {
-    const { clusterId, keeper } = this.#parts;
+    const { clusterId, sealController } = this.#deps;
     const signal = AbortSignal.timeout(requestDeadlineMs);
-    const rootKey = await openRootKey(seal, keeper.autoSeals, signal).catch((cause: unknown) => {
-      if (sharesOf(seal) !== undefined) return undefined;
+    const rootKey = await openRootKey(seal, sealController.autoSeals, signal).catch((cause: unknown) => {
+      if (findShamirSeal(seal) !== undefined) return undefined;
       throw new LockstepError(
         'failed-precondition',
         `the file's keys are protected by seals that this node can't open (${seal.seals.map(({ name }) => name).join(', ')}); configure one of them on the nodes first`,
@@ -172,7 +173,7 @@ export class Restorer {
     const barrier = new Barrier({ clusterId, random: randomBytes });
     try {
       barrier.unseal(seal, rootKey);
-      await this.#requireOpens(id, barrier);
+      await this.#requireDecrypts(id, barrier);
       return true;
     } catch (cause) {
       if (!(cause instanceof LockstepError)) throw cause;
@@ -188,11 +189,11 @@ export class Restorer {
    * procedure: a new cluster, which has no mounts to lose, accepts another cluster's file and is unsealed afterwards.
    */
   async #verifyWithoutShares(id: string, saved: SavedSnapshot): Promise<void> {
-    const { state, keeper, clusterId } = this.#parts;
+    const { state, sealController, clusterId } = this.#deps;
     const { mounts } = readMountTable(state.mountState(rootNamespace, rootMounts.system));
     if (mounts.length === 0 && saved.clusterId !== clusterId) return;
     try {
-      await this.#requireOpens(id, keeper.barrier);
+      await this.#requireDecrypts(id, sealController.barrier);
     } catch (cause) {
       if (!(cause instanceof LockstepError) || cause.code !== 'failed-precondition') throw cause;
       throw new LockstepError(
@@ -204,38 +205,38 @@ export class Restorer {
   }
 
   /** Decrypts the whole file once, to ensure that every node with the keys can install it. */
-  async #requireOpens(id: string, barrier: Barrier): Promise<void> {
-    const { folder } = this.#parts;
+  async #requireDecrypts(id: string, barrier: Barrier): Promise<void> {
+    const { folder } = this.#deps;
     const sealer = barrier.snapshots();
     if (sealer === undefined) throw new LockstepError('sealed', 'Vault is sealed');
-    const target = `${folder.openedPath(id)}.check`;
+    const target = `${folder.decryptedPath(id)}.check`;
     try {
-      await openSaved({ path: folder.savedPath(id), target, sealer });
+      await decryptSnapshotFile({ path: folder.savedPath(id), target, sealer });
     } finally {
       await rm(target, { force: true });
     }
   }
 
-  async #spread(id: string, signal: AbortSignal): Promise<void> {
-    const { consensus, restores, pull, setTimer } = this.#parts;
-    await restores.hold(id);
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(spreadDeadlineMs)]);
+  async #replicate(id: string, signal: AbortSignal): Promise<void> {
+    const { consensus, restores, pull, setTimer } = this.#deps;
+    await restores.retainFile(id);
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(restoreReplicationTimeoutMs)]);
     const membership = (): ReturnType<ConsensusNode['status']>['membership'] => consensus.status().membership;
     const { id: self } = consensus.status();
-    if (!(await spreadToQuorum({ id, self, membership, pull, setTimer, signal: deadline })))
+    if (!(await replicateRestoreFile({ id, self, membership, pull, setTimer, signal: deadline })))
       throw new LockstepError(
         'unavailable',
         'the file did not reach a quorum of nodes; nothing was changed, try again',
       );
   }
 
-  async #order(of: {
+  async #commit(options: {
     readonly id: string;
     readonly saved: SavedSnapshot;
     readonly seal: SealConfiguration | undefined;
   }): Promise<LogIndex> {
-    const { consensus, pendingWrites, logTimeMs } = this.#parts;
-    const { id, saved, seal } = of;
+    const { consensus, pendingWrites, logTimeMs } = this.#deps;
+    const { id, saved, seal } = options;
     const timeMs = await logTimeMs();
     this.#requireReady();
     const restore = { savedId: id, timeMs, versionOffset: this.#versionOffset(saved) };
@@ -245,7 +246,7 @@ export class Restorer {
       'the restore was proposed but not confirmed, and may still take effect: check the cluster before trying again',
     );
     return await pendingWrites.waits.until<LogIndex>(
-      performance.now() + replaceDeadlineMs,
+      performance.now() + restoreInstallTimeoutMs,
       (resolve, reject) =>
         consensus.proposeControl(data, (outcome) => {
           if (outcome.kind === 'refused')
@@ -276,15 +277,15 @@ export class Restorer {
 
   /** Returns an offset that keeps the versions of later writes above all versions in the snapshot. */
   #versionOffset(saved: SavedSnapshot): number {
-    const { state, consensus } = this.#parts;
-    const own = state.restored?.versionOffset ?? 0;
+    const { state, consensus } = this.#deps;
+    const currentOffset = state.restored?.versionOffset ?? 0;
     const newest = saved.index + saved.versionOffset;
-    return newest <= consensus.status().raft.lastIndex + own ? own : newest;
+    return newest <= consensus.status().raft.lastIndex + currentOffset ? currentOffset : newest;
   }
 }
 
 /** Rejects a file whose header has an unsupported fact version or, unless forced, another cluster's id. */
-function admit(saved: SavedSnapshot, to: { readonly clusterId: string; readonly force: boolean }): void {
+function validateHeader(saved: SavedSnapshot, to: { readonly clusterId: string; readonly force: boolean }): void {
   if (saved.factVersion > newestFactVersion)
     throw new LockstepError(
       'failed-precondition',

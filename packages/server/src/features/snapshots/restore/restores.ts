@@ -3,14 +3,14 @@ import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
 import { startSnapshotPull } from '@lockstep/core/snapshot/snapshot-pull';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
-import { encodeControlEntry, sealInForce, type PendingRestore } from '../../../apply/control-entry.ts';
-import { openSaved } from '@lockstep/storage/snapshot-archive/open-saved';
+import { encodeControlEntry, decodeActiveSeal, type PendingRestore } from '../../../apply/control-entry.ts';
+import { decryptSnapshotFile } from '@lockstep/storage/snapshot-archive/open-saved';
 import type { StateDb } from '@lockstep/storage/state-db';
-import { promiseMs, restoreRetryMs } from './limits.ts';
-import type { RestoreFolder } from './restore-folder.ts';
+import { restoreFileRetentionMs, restoreRetryMs } from './limits.ts';
+import type { RestoreFileStore } from './restore-folder.ts';
 
-export interface RestoresOptions {
-  readonly folder: RestoreFolder;
+export interface RestoreInstallerOptions {
+  readonly folder: RestoreFileStore;
   readonly state: StateDb;
   /** Returns the sealer that decrypts saved snapshots, or undefined while the node is sealed. */
   readonly sealer: () => RecordSealer | undefined;
@@ -40,18 +40,18 @@ export interface RestorePeers {
  * The new state is built separately and swapped in atomically and durably at the entry's index. A crash before the swap
  * leaves the old state, and replaying the log repeats the restore.
  */
-export class Restores {
-  readonly #options: RestoresOptions;
+export class RestoreInstaller {
+  readonly #options: RestoreInstallerOptions;
   #peers: RestorePeers | undefined;
   #pending: PendingRestore | undefined;
   #isRunning = false;
   #isClosed = false;
   #stopPause: () => void = () => undefined;
-  readonly #holding = new Map<string, Promise<boolean>>();
+  readonly #downloads = new Map<string, Promise<boolean>>();
   /** Retention deadline of each file that a restore may need, by id, in monotonic milliseconds. */
-  readonly #promised = new Map<string, number>();
+  readonly #retainUntilMs = new Map<string, number>();
 
-  constructor(options: RestoresOptions) {
+  constructor(options: RestoreInstallerOptions) {
     this.#options = options;
   }
 
@@ -75,7 +75,7 @@ export class Restores {
   }
 
   /** Drops the pending restore if a Raft snapshot at `index` already covers it. */
-  overtaken(index: LogIndex): void {
+  onSnapshotInstalled(index: LogIndex): void {
     if (this.#pending !== undefined && this.#pending.index <= index) this.#pending = undefined;
   }
 
@@ -87,22 +87,25 @@ export class Restores {
   }
 
   /** Serves a peer's request for a file chunk or a receipt. Returns undefined if the file is unavailable. */
-  async read(asked: AskedFor, at: { readonly offset: number; readonly bytesMax: number }): Promise<Chunk | undefined> {
-    if (asked.kind === 'file') return await this.#options.folder.read({ id: asked.id, ...at });
-    if (at.offset >= receipt.length) return { data: receipt.subarray(receipt.length), total: receipt.length };
-    return (await this.hold(asked.id)) ? { data: receipt, total: receipt.length } : undefined;
+  async read(
+    resource: RestoreResource,
+    range: { readonly offset: number; readonly bytesMax: number },
+  ): Promise<Chunk | undefined> {
+    if (resource.kind === 'file') return await this.#options.folder.read({ id: resource.id, ...range });
+    if (range.offset >= receipt.length) return { data: receipt.subarray(receipt.length), total: receipt.length };
+    return (await this.retainFile(resource.id)) ? { data: receipt, total: receipt.length } : undefined;
   }
 
   /**
    * Downloads the file if needed and retains it for the duration of a restore. Returns false if no node can supply it.
    */
-  hold(id: string): Promise<boolean> {
-    this.#promised.set(id, this.#options.nowMs() + promiseMs);
-    const underWay = this.#holding.get(id);
-    if (underWay !== undefined) return underWay;
-    const holding = this.#hold(id).finally(() => this.#holding.delete(id));
-    this.#holding.set(id, holding);
-    return holding;
+  retainFile(id: string): Promise<boolean> {
+    this.#retainUntilMs.set(id, this.#options.nowMs() + restoreFileRetentionMs);
+    const inFlight = this.#downloads.get(id);
+    if (inFlight !== undefined) return inFlight;
+    const download = this.#fetchIfMissing(id).finally(() => this.#downloads.delete(id));
+    this.#downloads.set(id, download);
+    return download;
   }
 
   close(): void {
@@ -114,7 +117,7 @@ export class Restores {
     try {
       for (let pending = this.#pending; pending !== undefined && !this.#isClosed; pending = this.#pending)
         // Recheck the sealer synchronously before exiting, so that a concurrent `wake` is not lost.
-        if (!(await this.#goOn(pending)) && this.#options.sealer() === undefined) return;
+        if (!(await this.#tryInstall(pending)) && this.#options.sealer() === undefined) return;
     } finally {
       this.#isRunning = false;
     }
@@ -123,12 +126,12 @@ export class Restores {
   /**
    * Makes one installation attempt. Returns false if the node is sealed, in which case `wake` resumes after unsealing.
    */
-  async #goOn(pending: PendingRestore): Promise<boolean> {
+  async #tryInstall(pending: PendingRestore): Promise<boolean> {
     try {
-      if (await this.hold(pending.restore.savedId)) {
+      if (await this.retainFile(pending.restore.savedId)) {
         const sealer = this.#options.sealer();
         if (sealer === undefined) return false;
-        await this.#putInPlace(pending, sealer);
+        await this.#install(pending, sealer);
       } else await this.#pause();
     } catch (error) {
       this.#options.onFailure(error);
@@ -140,12 +143,12 @@ export class Restores {
     return true;
   }
 
-  async #putInPlace(pending: PendingRestore, sealer: RecordSealer): Promise<void> {
+  async #install(pending: PendingRestore, sealer: RecordSealer): Promise<void> {
     const { folder, state, onRestored } = this.#options;
     const { index, restore } = pending;
     const { savedId, timeMs, versionOffset } = restore;
-    const target = folder.openedPath(savedId);
-    const { saved } = await openSaved({ path: folder.savedPath(savedId), target, sealer });
+    const target = folder.decryptedPath(savedId);
+    const { saved } = await decryptSnapshotFile({ path: folder.savedPath(savedId), target, sealer });
     if (this.#pending !== pending) return;
     await state.restore({
       snapshotPath: target,
@@ -156,23 +159,23 @@ export class Restores {
     if (this.#pending === pending) this.#pending = undefined;
     onRestored(pending);
     // Keep the encrypted file, because a lagging peer may still need it.
-    await folder.removeOpened(savedId);
-    await this.#makeRoom();
+    await folder.removeDecrypted(savedId);
+    await this.#pruneFiles();
   }
 
   /** Builds the control record of the restored state, which must include a seal configuration. */
   #controlRecord({ seal }: PendingRestore): Uint8Array {
     const before = this.#options.state.controlRecord;
-    const inForce = seal ?? (before === undefined ? undefined : sealInForce(before));
-    if (inForce === undefined)
+    const activeSeal = seal ?? (before === undefined ? undefined : decodeActiveSeal(before));
+    if (activeSeal === undefined)
       throw new LockstepError('failed-precondition', 'a restore without keys needs a cluster that is initialized');
-    return encodeControlEntry({ seal: inForce, bootstrap: new Uint8Array(0), restore: undefined });
+    return encodeControlEntry({ seal: activeSeal, bootstrap: new Uint8Array(0), restore: undefined });
   }
 
-  async #hold(id: string): Promise<boolean> {
+  async #fetchIfMissing(id: string): Promise<boolean> {
     const { folder } = this.#options;
     if (folder.has(id)) return true;
-    await this.#makeRoom();
+    await this.#pruneFiles();
     for (const from of this.#peers?.others() ?? []) {
       if (this.#isClosed) return false;
       if ((await this.#pullFrom(from, id)) && (await folder.complete(id))) return true;
@@ -181,11 +184,11 @@ export class Restores {
   }
 
   /** Deletes restore files that are no longer needed. */
-  async #makeRoom(): Promise<void> {
+  async #pruneFiles(): Promise<void> {
     const { folder, state, nowMs } = this.#options;
-    for (const [id, untilMs] of this.#promised) if (untilMs <= nowMs()) this.#promised.delete(id);
-    const kept = [...this.#promised.keys(), this.#pending?.restore.savedId, state.restored?.savedId];
-    await folder.keepOnly(new Set(kept.filter((id) => id !== undefined)));
+    for (const [id, untilMs] of this.#retainUntilMs) if (untilMs <= nowMs()) this.#retainUntilMs.delete(id);
+    const retained = [...this.#retainUntilMs.keys(), this.#pending?.restore.savedId, state.restored?.savedId];
+    await folder.keepOnly(new Set(retained.filter((id) => id !== undefined)));
   }
 
   #pullFrom(from: NodeId, id: string): Promise<boolean> {
@@ -194,8 +197,8 @@ export class Restores {
     if (peers === undefined) return Promise.resolve(false);
     const machine = {
       receivedBytes: () => folder.receivedBytes(id),
-      receiveSnapshot: (at: { offset: number; data: Uint8Array }, done: (ok: boolean) => void) => {
-        folder.receive({ ...at, id }).then(
+      receiveSnapshot: (range: { offset: number; data: Uint8Array }, done: (ok: boolean) => void) => {
+        folder.receive({ ...range, id }).then(
           () => done(true),
           (error: unknown) => {
             onFailure(error);
@@ -205,7 +208,7 @@ export class Restores {
       },
     };
     return new Promise((resolve) => {
-      startSnapshotPull({ pull: peers.pull, machine, setTimer }, { from, id: fileName(id) }, resolve);
+      startSnapshotPull({ pull: peers.pull, machine, setTimer }, { from, id: restoreFileResourceName(id) }, resolve);
     });
   }
 
@@ -224,7 +227,7 @@ const filePrefix = 'saved/';
 const receiptPrefix = 'held/';
 
 /** Returns the resource name for downloading a restore file from a peer. */
-export function fileName(id: string): string {
+export function restoreFileResourceName(id: string): string {
   return `${filePrefix}${id}`;
 }
 
@@ -232,11 +235,11 @@ export function fileName(id: string): string {
  * Returns the resource name that makes a peer store a restore file. The peer responds with a one-byte receipt once it
  * has the file.
  */
-export function receiptName(id: string): string {
+export function restoreReceiptResourceName(id: string): string {
   return `${receiptPrefix}${id}`;
 }
 
-export interface AskedFor {
+export interface RestoreResource {
   readonly kind: 'file' | 'receipt';
   readonly id: string;
 }
@@ -249,7 +252,7 @@ interface Chunk {
 const receipt: Uint8Array = Uint8Array.of(1);
 
 /** Parses a restore resource name. Returns undefined for other names, such as Raft snapshot ids. */
-export function askedFor(name: string): AskedFor | undefined {
-  const found = /^(saved|held)\/([0-9a-f]{64})$/.exec(name);
-  return found === null ? undefined : { kind: found[1] === 'saved' ? 'file' : 'receipt', id: found[2] ?? '' };
+export function parseRestoreResource(name: string): RestoreResource | undefined {
+  const match = /^(saved|held)\/([0-9a-f]{64})$/.exec(name);
+  return match === null ? undefined : { kind: match[1] === 'saved' ? 'file' : 'receipt', id: match[2] ?? '' };
 }

@@ -1,10 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
-import type { PullHandlers } from '@lockstep/core/peers/snapshot-transfer';
+import type { SnapshotPullHandlers } from '@lockstep/core/peers/snapshot-transfer';
 import type { Membership } from '@lockstep/core/raft/types';
 import { expect, test } from 'vitest';
-import { receiptName } from './restores.ts';
-import { spreadToQuorum } from './spread.ts';
+import { restoreReceiptResourceName } from './restores.ts';
+import { replicateRestoreFile } from './spread.ts';
 
 const id = 'ab'.repeat(32);
 const voters = (...nodes: number[]): Membership => ({
@@ -16,77 +16,84 @@ const voters = (...nodes: number[]): Membership => ({
 });
 
 /** Starts replication from node 1 over a fake network in which the test controls the peers' responses. */
-function spread(membership: Membership) {
-  const asked = new Map<number, PullHandlers>();
+function startReplication(membership: Membership) {
+  const requests = new Map<number, SnapshotPullHandlers>();
   const names: string[] = [];
   const timers: (() => void)[] = [];
   const cancelled: number[] = [];
-  const gone = new AbortController();
+  const controller = new AbortController();
   let current = membership;
-  const done = spreadToQuorum({
+  const done = replicateRestoreFile({
     id,
     self: NodeId(1),
     membership: () => current,
     pull: (from, name, _offset, handlers) => {
       names.push(name);
-      asked.set(from, handlers);
+      requests.set(from, handlers);
       return { cancel: () => void cancelled.push(from) };
     },
     setTimer: (_ms, run) => {
       timers.push(run);
       return () => void timers.splice(timers.indexOf(run), 1);
     },
-    signal: gone.signal,
+    signal: controller.signal,
   });
   let result: boolean | undefined;
-  void done.then((isSpread) => (result = isSpread));
+  void done.then((isReplicated) => (result = isReplicated));
   return {
     done,
-    asked,
+    asked: requests,
     names,
     timers,
     cancelled,
-    gone,
+    gone: controller,
     result: async () => {
       await new Promise((resolve) => setImmediate(resolve));
       return result;
     },
-    holds: (node: number) => asked.get(node)?.onChunk(Uint8Array.of(1), 0, 1, () => asked.get(node)?.onEnd()),
-    fails: (node: number) => asked.get(node)?.onEnd(new LockstepError('unavailable', 'the stream broke')),
+    holds: (node: number) => requests.get(node)?.onChunk(Uint8Array.of(1), 0, 1, () => requests.get(node)?.onEnd()),
+    fails: (node: number) => requests.get(node)?.onEnd(new LockstepError('unavailable', 'the stream broke')),
     change: (next: Membership) => (current = next),
   };
 }
 
 test('waits without a quorum, and cancels its requests when aborted', async () => {
-  const { holds, result, gone, done, cancelled } = spread(voters(1, 2, 3, 4, 5));
+  const { holds, result, gone: controller, done, cancelled } = startReplication(voters(1, 2, 3, 4, 5));
   holds(2);
   expect(await result()).toBeUndefined();
-  gone.abort();
+  controller.abort();
   expect(await done).toBe(false);
   expect(cancelled.length).toBeGreaterThan(0);
 });
 
 test('sends no requests if already aborted', async () => {
-  const gone = new AbortController();
-  gone.abort();
+  const controller = new AbortController();
+  controller.abort();
   const pull = (): never => expect.unreachable();
-  const options = { id, self: NodeId(1), membership: () => voters(1, 2), pull, setTimer: pull, signal: gone.signal };
-  expect(await spreadToQuorum(options)).toBe(false);
+  const options = {
+    id,
+    self: NodeId(1),
+    membership: () => voters(1, 2),
+    pull,
+    setTimer: pull,
+    signal: controller.signal,
+  };
+  expect(await replicateRestoreFile(options)).toBe(false);
 });
 
 test('requests a receipt from each voter and succeeds with a majority, counting the leader', async () => {
-  const { holds, done, names, asked } = spread(voters(1, 2, 3));
-  expect([[...asked.keys()], new Set(names)]).toEqual([[2, 3], new Set([receiptName(id)])]);
+  const { holds, done, names, asked: requests } = startReplication(voters(1, 2, 3));
+  expect([[...requests.keys()], new Set(names)]).toEqual([[2, 3], new Set([restoreReceiptResourceName(id)])]);
   holds(3);
   expect(await done).toBe(true);
 });
 
 test('succeeds immediately in a single-node cluster', async () => {
-  expect(await spread(voters(1)).done).toBe(true);
+  expect(await startReplication(voters(1)).done).toBe(true);
 });
 
 test('retries a peer whose stream failed', async () => {
-  const { fails, holds, timers, result, done, names } = spread(voters(1, 2, 3));
+  const { fails, holds, timers, result, done, names } = startReplication(voters(1, 2, 3));
   fails(2);
   fails(3);
   expect([await result(), timers.length, names.length]).toEqual([undefined, 2, 2]);
@@ -98,11 +105,11 @@ test('retries a peer whose stream failed', async () => {
 
 test('requires a majority of both halves of a joint configuration', async () => {
   const joint = { ...voters(1, 2, 3), votersOutgoing: [1, 4, 5].map(NodeId) };
-  const { holds, asked, result, done, gone } = spread(joint);
-  expect([...asked.keys()]).toEqual([2, 3, 4, 5]);
+  const { holds, asked: requests, result, done, gone: controller } = startReplication(joint);
+  expect([...requests.keys()]).toEqual([2, 3, 4, 5]);
   holds(2);
   expect(await result()).toBeUndefined();
   holds(4);
   expect(await done).toBe(true);
-  gone.abort();
+  controller.abort();
 });

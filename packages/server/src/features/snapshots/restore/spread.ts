@@ -1,10 +1,10 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
 import type { Membership } from '@lockstep/core/raft/types';
-import { receiptRetryMs } from './limits.ts';
-import { receiptName } from './restores.ts';
+import { restoreReceiptRetryMs } from './limits.ts';
+import { restoreReceiptResourceName } from './restores.ts';
 
-export interface SpreadOptions {
+export interface RestoreReplicationOptions {
   readonly id: string;
   /** Id of the local node, which already has the file. */
   readonly self: NodeId;
@@ -19,33 +19,34 @@ export interface SpreadOptions {
  * Requests that every voter store a restore file durably, and retries until a quorum confirms. Resolves with false if
  * aborted first.
  */
-export function spreadToQuorum(options: SpreadOptions): Promise<boolean> {
+export function replicateRestoreFile(options: RestoreReplicationOptions): Promise<boolean> {
   const { id, self, membership, pull, setTimer, signal } = options;
   const holders = new Set<NodeId>([self]);
-  const stops: (() => void)[] = [];
+  const cleanups: (() => void)[] = [];
   return new Promise((resolve) => {
-    const end = (isSpread: boolean): void => {
-      for (const stop of stops.splice(0)) stop();
-      resolve(isSpread);
+    const end = (isReplicated: boolean): void => {
+      for (const stop of cleanups.splice(0)) stop();
+      resolve(isReplicated);
     };
     if (hasQuorum(membership(), holders)) return end(true);
     if (signal.aborted) return end(false);
     signal.addEventListener('abort', () => end(false), { once: true });
-    const ask = (node: NodeId): void => {
-      const { cancel } = pull(node, receiptName(id), 0, {
+    const requestReceipt = (node: NodeId): void => {
+      const { cancel } = pull(node, restoreReceiptResourceName(id), 0, {
         onChunk: (_data, _offset, _total, next) => {
           holders.add(node);
           next();
           if (hasQuorum(membership(), holders)) end(true);
         },
         onEnd: () => {
-          if (!holders.has(node) && !signal.aborted) stops.push(setTimer(receiptRetryMs, () => ask(node)));
+          if (!holders.has(node) && !signal.aborted)
+            cleanups.push(setTimer(restoreReceiptRetryMs, () => requestReceipt(node)));
         },
       });
-      stops.push(cancel);
+      cleanups.push(cancel);
     };
     const { voters, votersOutgoing } = membership();
-    for (const node of new Set([...voters, ...votersOutgoing])) if (node !== self) ask(node);
+    for (const node of new Set([...voters, ...votersOutgoing])) if (node !== self) requestReceipt(node);
   });
 }
 

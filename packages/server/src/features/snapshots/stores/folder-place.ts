@@ -2,32 +2,32 @@ import { createReadStream } from 'node:fs';
 import { access, type FileHandle, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
-import { isOwnName } from './own-name.ts';
-import type { KeptFile, Place, Take } from './place.ts';
+import { isBackupFileName } from './own-name.ts';
+import type { BackupFile, BackupStore, ChunkSink } from './place.ts';
 
-const partial = '.part';
+const partialSuffix = '.part';
 
-export function folderPlace(folder: string): Place {
+export function createDirectoryBackupStore(folder: string): BackupStore {
   return {
-    at: folder,
+    location: folder,
     list: async () => {
-      const names = (await readdir(folder)).filter((name) => !name.endsWith(partial)).toSorted();
-      const files: KeptFile[] = [];
+      const names = (await readdir(folder)).filter((name) => !name.endsWith(partialSuffix)).toSorted();
+      const files: BackupFile[] = [];
       for (const name of names) {
-        const found = await stat(join(folder, name));
-        if (found.isFile()) files.push({ name, bytes: found.size });
+        const stats = await stat(join(folder, name));
+        if (stats.isFile()) files.push({ name, bytes: stats.size });
       }
       return files;
     },
-    add: async (name, fill) => await writeWhole(join(folder, name), fill),
-    read: async (name, take) => {
+    add: async (name, fill) => await writeNewFileAtomically(join(folder, name), fill),
+    read: async (name, sink) => {
       const file: AsyncIterable<Buffer> = createReadStream(join(folder, name));
-      for await (const data of file) await take(data);
+      for await (const data of file) await sink(data);
     },
     remove: async (name) => await rm(join(folder, name), { force: true }),
-    clean: async (beforeMs) => {
+    removeIncomplete: async (beforeMs) => {
       for (const name of await readdir(folder)) {
-        if (!name.endsWith(partial) || !isOwnName(name.slice(0, -partial.length))) continue;
+        if (!name.endsWith(partialSuffix) || !isBackupFileName(name.slice(0, -partialSuffix.length))) continue;
         const file = join(folder, name);
         if ((await stat(file)).mtimeMs < beforeMs) await rm(file, { force: true });
       }
@@ -39,24 +39,24 @@ export function folderPlace(folder: string): Place {
  * Creates a file by writing a temporary file, syncing it and renaming it. Throws `failed-precondition` if the file
  * exists.
  */
-export async function writeWhole(file: string, fill: (take: Take) => Promise<void>): Promise<void> {
-  if (await isThere(file))
+export async function writeNewFileAtomically(file: string, fill: (sink: ChunkSink) => Promise<void>): Promise<void> {
+  if (await fileExists(file))
     throw new LockstepError('failed-precondition', `${file} already exists`, {
       hint: 'Backups are never overwritten. Choose another name.',
     });
-  const part = `${file}${partial}`;
+  const part = `${file}${partialSuffix}`;
   const target = await openNew(part);
   try {
     await writeSynced(target, fill);
     await rename(part, file);
     await syncFolder(dirname(file));
-  } catch (fault) {
+  } catch (error) {
     await rm(part, { force: true });
-    throw fault;
+    throw error;
   }
 }
 
-async function isThere(file: string): Promise<boolean> {
+async function fileExists(file: string): Promise<boolean> {
   return await access(file).then(
     () => true,
     () => false,
@@ -64,10 +64,10 @@ async function isThere(file: string): Promise<boolean> {
 }
 
 /** Writes the content, then syncs and closes the file. */
-async function writeSynced(target: FileHandle, fill: (take: Take) => Promise<void>): Promise<void> {
+async function writeSynced(target: FileHandle, fill: (sink: ChunkSink) => Promise<void>): Promise<void> {
   try {
     await fill(async (data) => {
-      for (let at = 0; at < data.length; ) at += (await target.write(data, at)).bytesWritten;
+      for (let offset = 0; offset < data.length; ) offset += (await target.write(data, offset)).bytesWritten;
     });
     await target.sync();
   } finally {

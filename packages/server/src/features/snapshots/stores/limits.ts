@@ -8,12 +8,12 @@ export const uploadPartBytes: number = 16 * MiB;
 export const uploadPartsMax = 10_000;
 
 /** Maximum number of files listed from a backup store. Each snapshot has at most two. */
-export const keptNamesMax = 20_000;
+export const backupFilesMax = 20_000;
 
 /** Age at which an incomplete upload is considered abandoned. A save takes hours at most. */
-export const abandonedMs: number = 24 * 60 * 60_000;
+export const abandonedUploadAgeMs: number = 24 * 60 * 60_000;
 
 /** Timeout for connecting to an S3 server. */
-export const s3ConnectMs = 10_000;
+export const s3ConnectTimeoutMs = 10_000;
 /** Timeout for an idle S3 connection. */
-export const s3IdleMs = 120_000;
+export const s3IdleTimeoutMs = 120_000;

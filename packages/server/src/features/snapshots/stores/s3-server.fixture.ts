@@ -16,8 +16,8 @@ export interface S3Server {
   readonly close: () => Promise<void>;
 }
 
-const readyWithinMs = 60_000;
-const askEveryMs = 100;
+const readyTimeoutMs = 60_000;
+const pollIntervalMs = 100;
 const [id, secret] = ['backup', 'canary-s3-secret'];
 
 /**
@@ -67,8 +67,8 @@ async function weedArguments(folder: string, port: number): Promise<readonly str
   const credentials = [{ accessKey: id, secretKey: secret }];
   writeFileSync(config, JSON.stringify({ identities: [{ name: 'backup', credentials, actions: ['Admin'] }] }));
   const ports: string[] = [];
-  for (const one of ['master', 'volume', 'filer'])
-    ports.push(`-${one}.port=${await freePort()}`, `-${one}.port.grpc=${await freePort()}`);
+  for (const service of ['master', 'volume', 'filer'])
+    ports.push(`-${service}.port=${await freePort()}`, `-${service}.port.grpc=${await freePort()}`);
   const s3 = ['-s3', `-s3.port=${port}`, `-s3.port.grpc=${await freePort()}`, `-s3.config=${config}`];
   return [
     'server',
@@ -85,14 +85,14 @@ async function makeBucket(server: ChildProcess, endpoint: string): Promise<void>
   const { S3Client, CreateBucketCommand } = await import('@aws-sdk/client-s3');
   const credentials = { accessKeyId: id, secretAccessKey: secret };
   const client = new S3Client({ region: 'us-east-1', endpoint, forcePathStyle: true, credentials, maxAttempts: 1 });
-  const deadline = performance.now() + readyWithinMs;
+  const deadline = performance.now() + readyTimeoutMs;
   for (;;) {
     try {
       await client.send(new CreateBucketCommand({ Bucket: 'backups' }));
       return;
-    } catch (fault) {
-      if (server.exitCode !== null || performance.now() > deadline) throw fault;
-      await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+    } catch (error) {
+      if (server.exitCode !== null || performance.now() > deadline) throw error;
+      await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
     }
   }
 }
