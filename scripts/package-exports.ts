@@ -7,7 +7,7 @@ export const publicModules: readonly string[] = [
   '@lockstep/client/client',
   '@lockstep/client/grpc-client',
   '@lockstep/client/http-client',
-  '@lockstep/client/logged-in',
+  '@lockstep/client/authenticated-client',
   '@lockstep/contract/errors',
   '@lockstep/contract/fields',
   '@lockstep/contract/secret',

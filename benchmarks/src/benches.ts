@@ -1,13 +1,13 @@
 import { tmpdir } from 'node:os';
 import { benchAccounts } from './database/bench-accounts.ts';
-import type { BenchmarkArgs } from '@lockstep/test/support/choices';
+import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
 import { benchLeases } from './leases/bench-leases.ts';
 import { transports } from '@lockstep/test/support/pki-cluster';
 import { benchRaft } from './raft/bench-raft.ts';
 import { benchCatchUp } from './raft/catch-up.ts';
 import { benchEndurance } from './raft/endurance.ts';
 import { benchFailover } from './raft/failover.ts';
-import { benchRaftClusterSize } from './raft/width.ts';
+import { benchRaftClusterSize } from './raft/cluster-size.ts';
 import { benchStorage } from './storage/bench-storage.ts';
 import { vaultApiBenchmarks } from './vault/benches.ts';
 

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { type Benchmark, benchmarks } from './benches.ts';
-import { BenchmarkArgs, UsageError } from '@lockstep/test/support/choices';
+import { BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
 
 const usage = `usage: npm run bench -- NAME [options]
 

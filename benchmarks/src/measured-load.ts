@@ -2,9 +2,9 @@ import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { readCpuSeconds, readThreadCpuSeconds } from '@lockstep/test/support/cpu-time';
 import type { LoadResult } from './load.ts';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
-import { sumByCategory } from './profile/sum-by-part.ts';
+import { sumByCategory } from './profile/sum-by-category.ts';
 import { startProfiles, type CpuProfiles } from './profile/take-profiles.ts';
-import { computeCpuBreakdown } from './profile/where-time-goes.ts';
+import { computeCpuBreakdown } from './profile/cpu-breakdown.ts';
 
 export interface MeasuredLoad {
   readonly result: LoadResult;

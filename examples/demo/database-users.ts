@@ -3,7 +3,7 @@ import type { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { AccountLoad } from '@lockstep/test/faults/database/account-load';
 import { checkAccounts } from '@lockstep/test/faults/database/check-accounts';
 import { enableAccounts } from '@lockstep/test/faults/database/enable-accounts';
-import { wrapDevPostgresql } from '@lockstep/test/faults/database/outside-database';
+import { wrapDevPostgresql } from '@lockstep/test/faults/database/external-database';
 
 /** Pause between account requests, so that they do not slow down the certificate load. */
 const thinkTimeMs = 250;

@@ -5,7 +5,7 @@ import { setUpPki } from '@lockstep/test/support/pki-cluster';
 import { createSeededRandom } from '@lockstep/test/support/random';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { startDatabaseUsers } from './database-users.ts';
-import { IssuanceLoad } from './demand.ts';
+import { IssuanceLoad } from './issuance-load.ts';
 import { type KillRound, killLeader, failoverTimeoutMs } from './kill-round.ts';
 import { CertificateLedger } from '@lockstep/test/faults/chaos/ledger';
 import { findLostCertificates } from '@lockstep/test/faults/chaos/read-back';

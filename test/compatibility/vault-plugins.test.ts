@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { generateAlphanumeric } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { Secret } from '@lockstep/contract/secret';
 import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
 import { openPlugin, type PluginDatabaseKind } from '@lockstep/database-plugin/open-plugin';

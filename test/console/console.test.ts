@@ -7,7 +7,7 @@ import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findChromium, logIn, openBrowser, type ConsolePage, openConsolePage } from './browser.ts';
-import { seedCluster } from './made-up.ts';
+import { seedCluster } from './seed-cluster.ts';
 
 // Tests the console in a real browser against real nodes. Elements are located by their visible text and role.
 const executable = findChromium();

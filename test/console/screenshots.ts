@@ -8,7 +8,7 @@ import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, Page } from 'playwright-core';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { findChromium, logIn, openBrowser, openConsolePage } from './browser.ts';
-import { seedCluster } from './made-up.ts';
+import { seedCluster } from './seed-cluster.ts';
 
 const folder = join(repositoryRoot, 'docs', 'images');
 const shots: readonly { readonly name: string; readonly hash: string; readonly ready: string }[] = [

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { TestCertificate } from '@lockstep/auth/cert/trial-authority.fixture';
+import { TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
 import { openRealNode } from '../support/real-node.fixture.ts';
 import { expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';

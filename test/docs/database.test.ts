@@ -7,7 +7,7 @@ import {
   type DatabaseTestServer,
   databaseTestServers,
 } from '@lockstep/engine-database/test-servers/real-databases.fixture';
-import { createTestCa } from '@lockstep/engine-database/test-servers/trial-authority.fixture';
+import { createTestCa } from '@lockstep/engine-database/test-servers/test-ca.fixture';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';

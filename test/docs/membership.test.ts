@@ -3,10 +3,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { readStartConfig } from '@lockstep/server/node/config';
-import { type DynamicTestNode, DynamicTestCluster } from '../support/kept-nodes.fixture.ts';
+import { type DynamicTestNode, DynamicTestCluster } from '../support/dynamic-cluster.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
-import { startNodeControlServer } from './page-machines.ts';
+import { startNodeControlServer } from './node-control-server.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of docs/operations/membership.md on four nodes. The first bootstraps the cluster and later leaves.

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { DynamicTestCluster } from '../support/kept-nodes.fixture.ts';
+import { DynamicTestCluster } from '../support/dynamic-cluster.fixture.ts';
 import { expect, test } from 'vitest';
 import { extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';

@@ -2,11 +2,11 @@ import { execFile } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { bootstrapCluster } from '@lockstep/server/node/bootstrap/found-cluster';
-import { type DynamicTestNode, DynamicTestCluster } from '../support/kept-nodes.fixture.ts';
+import { bootstrapCluster } from '@lockstep/server/node/bootstrap/bootstrap-cluster';
+import { type DynamicTestNode, DynamicTestCluster } from '../support/dynamic-cluster.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
-import { startNodeControlServer } from './page-machines.ts';
+import { startNodeControlServer } from './node-control-server.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of docs/operations/recovery.md after killing two of three nodes and deleting their data.

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openAzureSealedNode, type AzureSealedNode } from '../support/vault-sealed-node.fixture.ts';
+import { openAzureSealedNode, type AzureSealedNode } from '../support/azure-sealed-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';

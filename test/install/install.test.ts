@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
-import { DynamicTestCluster } from '../support/kept-nodes.fixture.ts';
+import { DynamicTestCluster } from '../support/dynamic-cluster.fixture.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { extractShellScript } from '../docs/page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';

@@ -120,7 +120,7 @@ export const serverLayers: readonly string[] = [
   'disk',
   'telemetry',
   'config-reader.ts',
-  'outside-fetch.ts',
+  'outbound-fetch.ts',
   'engines.ts',
   'limits.ts',
   'version.ts',

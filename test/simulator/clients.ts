@@ -1,4 +1,4 @@
-import type { EventScheduler } from './agenda.ts';
+import type { EventScheduler } from './event-scheduler.ts';
 import type { ClientOperation } from './history.ts';
 import type { WriteOutcome } from './key-value.ts';
 import { clientTimeoutMs, retriesMax } from './limits.ts';

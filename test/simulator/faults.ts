@@ -1,11 +1,11 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
-import type { EventScheduler } from './agenda.ts';
+import type { EventScheduler } from './event-scheduler.ts';
 import type { SeededRandom } from './random.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { SwarmConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
-import type { NetworkLinks } from './wires.ts';
+import type { NetworkLinks } from './network-links.ts';
 
 /** Maximum wall clock jump in either direction. Longer than any lease. */
 const clockJumpMsMax = 120_000;

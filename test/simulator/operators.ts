@@ -1,8 +1,8 @@
 import { NodeId } from '@lockstep/contract/ids';
 import type { MembershipOutcome, MembershipRequest } from '@lockstep/core/port';
 import type { Member, MembershipStep } from '@lockstep/core/raft/types';
-import type { EventScheduler } from './agenda.ts';
-import type { CommittedHistory } from './check/committed.ts';
+import type { EventScheduler } from './event-scheduler.ts';
+import type { CommittedHistory } from './check/committed-history.ts';
 import type { VotingConfig } from './check/membership-model.ts';
 import { nodesMax } from './limits.ts';
 import type { SeededRandom } from './random.ts';

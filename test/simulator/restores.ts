@@ -1,4 +1,4 @@
-import type { EventScheduler } from './agenda.ts';
+import type { EventScheduler } from './event-scheduler.ts';
 import type { SimulatedClients } from './clients.ts';
 import { savedStatesMax } from './limits.ts';
 import type { SeededRandom } from './random.ts';

@@ -1,5 +1,5 @@
 import type { CommittedEntry, ProposeOutcome, ReadOutcome } from '@lockstep/core/port';
-import type { CommittedHistory } from './check/committed.ts';
+import type { CommittedHistory } from './check/committed-history.ts';
 import type { AppliedTransaction, WriteOutcome, VersionedValue } from './key-value.ts';
 import { encodeRestore, encodeTransaction, type Transaction } from './machine-entry.ts';
 import type { SimulatedNode } from './simulated-node.ts';

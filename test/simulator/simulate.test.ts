@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { CommittedHistory } from './check/committed.ts';
+import { CommittedHistory } from './check/committed-history.ts';
 import { hashBytes } from './hashing.ts';
 import { getMutant, applySourceEdit } from './load-mutant.ts';
 import { mutants } from './mutants/mutants.ts';

@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
-import { EventScheduler } from './agenda.ts';
+import { EventScheduler } from './event-scheduler.ts';
 import { InvariantChecker } from './check/checker.ts';
 import { type CoreObserver, observeCores } from './check/observe-core.ts';
 import { SimulatedClients } from './clients.ts';
@@ -20,8 +20,8 @@ import { generateSwarmConfig, getRaftLimits, type SwarmConfig } from './swarm.ts
 import { SimulationTrace } from './trace.ts';
 import { uniqueValueRegisterModel } from './versioned-register.ts';
 import { assertInvariant, InvariantViolation } from './violation.ts';
-import { type FrameKind, NetworkLinks } from './wires.ts';
-import type { SimulatedNodeOptions, SimulationContext } from './world.ts';
+import { type FrameKind, NetworkLinks } from './network-links.ts';
+import type { SimulatedNodeOptions, SimulationContext } from './simulation-context.ts';
 
 export interface SimulationOptions {
   readonly seed: number;

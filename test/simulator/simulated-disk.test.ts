@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EventScheduler } from './agenda.ts';
+import { EventScheduler } from './event-scheduler.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
 
 function disk(): { readonly disk: SimulatedDisk; readonly done: string[]; readonly pass: (ms: number) => string[] } {

@@ -1,4 +1,4 @@
-import type { EventScheduler } from './agenda.ts';
+import type { EventScheduler } from './event-scheduler.ts';
 
 interface Job {
   readonly run: () => void;

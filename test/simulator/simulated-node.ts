@@ -6,17 +6,17 @@ import {
   type MemoryLogOperation,
 } from '@lockstep/core/log/memory-log.fixture';
 import type { HighWaterMark } from '@lockstep/core/members/member-reports';
-import type { BootstrapMember } from '@lockstep/core/members/founding';
+import type { BootstrapMember } from '@lockstep/core/members/bootstrap';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import type { DiskLevel } from '@lockstep/core/peers/node-report';
 import type { MembershipOutcome, MembershipRequest, ProposeOutcome, ReadOutcome } from '@lockstep/core/port';
 import { createStateMachineDisk, SimulatedStateMachine, type StateMachineDisk } from './machine.ts';
-import { SimulatedCrashError } from './process-died.ts';
+import { SimulatedCrashError } from './simulated-crash-error.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
 import { startSimulatedDriver } from './start-driver.ts';
 import { InvariantViolation } from './violation.ts';
-import type { InstrumentationHooks } from './watched-parts.ts';
-import type { SimulatedNodeOptions, ProcessEventKind, SimulationContext } from './world.ts';
+import type { InstrumentationHooks } from './instrumentation.ts';
+import type { SimulatedNodeOptions, ProcessEventKind, SimulationContext } from './simulation-context.ts';
 
 const emptyMembership = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 

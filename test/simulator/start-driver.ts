@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { MemoryLog } from '@lockstep/core/log/memory-log.fixture';
 import type { HighWaterMark } from '@lockstep/core/members/member-reports';
-import type { BootstrapMember } from '@lockstep/core/members/founding';
+import type { BootstrapMember } from '@lockstep/core/members/bootstrap';
 import { startNode } from '@lockstep/core/node';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import type { MemoryEndpoint } from '@lockstep/core/peers/memory-peers.fixture';
@@ -16,8 +16,8 @@ import {
   instrumentStateMachine,
   instrumentPeers,
   instrumentLogStore,
-} from './watched-parts.ts';
-import type { ProcessEventKind, SimulationContext } from './world.ts';
+} from './instrumentation.ts';
+import type { ProcessEventKind, SimulationContext } from './simulation-context.ts';
 
 /** Initial simulated wall clock time, a date in 2026. */
 const wallStartMs = 1_780_000_000_000;

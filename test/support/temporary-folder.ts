@@ -1,7 +1,7 @@
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { registerExitCleanup } from './at-end.ts';
+import { registerExitCleanup } from './exit-cleanup.ts';
 
 export interface TemporaryFolder {
   /** Absolute path with symbolic links resolved. */

@@ -1,12 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '@lockstep/client/client';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { requestOrThrow } from '@lockstep/test/faults/grants/root';
+import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
 import { Histogram, roundToHundredths } from '@lockstep/test/support/histogram';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { openNodeClient } from '@lockstep/test/support/pki-cluster';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { requireStringField } from '@lockstep/test/support/text-in';
+import { requireStringField } from '@lockstep/test/support/require-string-field';
 
 export interface LeaseBenchOptions {
   readonly leases: number;

@@ -1,8 +1,8 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { runtimeArguments, runtimeEnvironment } from '@lockstep/dev-cluster/runtime-options';
-import type { IpcResponse } from './answering.ts';
-import type { RaftLoadStats, BenchCommand, NodeUsage } from './question.ts';
+import type { IpcResponse } from './ipc.ts';
+import type { RaftLoadStats, BenchCommand, NodeUsage } from './protocol.ts';
 
 /** Time to wait for a child's response before failing the benchmark. */
 const responseTimeoutMs = 120_000;

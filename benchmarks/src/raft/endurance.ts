@@ -5,7 +5,7 @@ import { BackgroundCpuMeter } from '../busy-cores.ts';
 import { pause } from '@lockstep/test/support/wait';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { roundToTenths } from './phase.ts';
-import type { NodeUsage } from './question.ts';
+import type { NodeUsage } from './protocol.ts';
 import { RaftCluster } from './raft-cluster.ts';
 
 export interface EnduranceOptions {

@@ -6,7 +6,7 @@ import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { measureDiskRate } from './disk-rate.ts';
 import { roundToTenths } from './phase.ts';
-import { type RaftLoadStats, monotonicNowMs } from './question.ts';
+import { type RaftLoadStats, monotonicNowMs } from './protocol.ts';
 import { type Member, RaftCluster } from './raft-cluster.ts';
 
 export interface FailoverOptions {

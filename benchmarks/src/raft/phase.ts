@@ -4,7 +4,7 @@ import { BackgroundCpuMeter } from '../busy-cores.ts';
 import { Histogram } from '@lockstep/test/support/histogram';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { type DiskRate, measureDiskRate } from './disk-rate.ts';
-import type { RaftLoadOptions, LoadPace, NodeUsage } from './question.ts';
+import type { RaftLoadOptions, LoadPace, NodeUsage } from './protocol.ts';
 
 export interface PhaseTimes {
   /** Duration of the disk measurement before each phase. */

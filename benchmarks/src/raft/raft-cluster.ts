@@ -8,7 +8,7 @@ import type { PeerTls } from '@lockstep/core/peers/pinned-credentials';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { pause } from '@lockstep/test/support/wait';
 import { BenchProcess } from './child.ts';
-import type { NodeUsage } from './question.ts';
+import type { NodeUsage } from './protocol.ts';
 
 /** Configuration passed to a node process as a JSON file. */
 export interface BenchNodeConfig {

@@ -2,7 +2,7 @@ import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import type { LoadResult } from '../load.ts';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { type RatioSummary, summarizeRatios, computeRoundRatios } from '../width-ratio.ts';
+import { type RatioSummary, summarizeRatios, computeRoundRatios } from '../ratios.ts';
 import { type BenchmarkOutput, withScenarios } from './bench-scenario.ts';
 import { LoadClients, type LoadShape } from './clients.ts';
 import { buildLoadSeries } from './page.ts';

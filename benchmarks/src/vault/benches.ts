@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Benchmark } from '../benches.ts';
-import { type BenchmarkArgs, UsageError } from '@lockstep/test/support/choices';
+import { type BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
 import { type ComparisonOptions, runComparison } from './bench-against.ts';
 import {
   benchExternalCluster,
@@ -8,7 +8,7 @@ import {
   type BenchmarkOutput,
   type ScenarioOptions,
 } from './bench-scenario.ts';
-import { benchClusterSize } from './bench-width.ts';
+import { benchClusterSize } from './bench-cluster-size.ts';
 import { findOpenBaoExecutable } from '@lockstep/test/support/targets/find-bao';
 import { renderHtmlReport } from './page.ts';
 import { type Scenario, scenarios } from './scenarios.ts';

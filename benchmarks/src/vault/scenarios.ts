@@ -1,4 +1,4 @@
-import type { AdminClient } from '@lockstep/test/support/targets/administrator';
+import type { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import type { TokenReviewServer } from './review-server.ts';
 import type { VaultRequest } from '@lockstep/test/support/targets/target';
 

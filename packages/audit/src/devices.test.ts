@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type AuditDevice, AuditBroker } from './devices.ts';
 import { openFileSink } from './file/file-sink.ts';
-import { defaultLineFormat } from './line-form.ts';
+import { defaultLineFormat } from './line-format.ts';
 import { AuditTrail } from './trail.ts';
 import { verifyAuditTrail } from './verify-trail.ts';
 

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { AuditLineFormat } from './line-form.ts';
+import type { AuditLineFormat } from './line-format.ts';
 import type { AuditLineType, AuditTrail, AuditChainHead } from './trail.ts';
 
 /** An audit log destination and its line format. */

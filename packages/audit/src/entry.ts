@@ -4,9 +4,9 @@ import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { fingerprintWholeObject, fingerprintValues } from './audited-data.ts';
 import type { AuditHasher } from './fingerprint.ts';
-import { fingerprintTokens } from './hidden-tokens.ts';
+import { fingerprintTokens } from './fingerprint-tokens.ts';
 import { unauthenticatedTextLengthMax } from './limits.ts';
-import { type AuditLineFormat, defaultLineFormat } from './line-form.ts';
+import { type AuditLineFormat, defaultLineFormat } from './line-format.ts';
 
 // Formats audit entries in Vault's layout. Operations, paths, IDs, policies, display names, addresses, field names,
 // numbers, booleans and error messages (which contain no secrets) are logged as is. Tokens, accessors and all strings

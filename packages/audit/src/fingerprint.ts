@@ -1,6 +1,6 @@
 import { createHmac, type KeyObject } from 'node:crypto';
 import { fingerprintCacheSize, fingerprintCandidateCacheSize, cachedValueCharsMax } from './limits.ts';
-import { GenerationalCache } from './recent.ts';
+import { GenerationalCache } from './generational-cache.ts';
 
 /**
  * Computes the fingerprints that replace sensitive values in the audit log: `hmac-sha256:` followed by the hex HMAC

@@ -1,7 +1,7 @@
 import { fieldError } from '@lockstep/contract/errors';
-import { listFilesNewestFirst } from './file/old-files.ts';
+import { listFilesNewestFirst } from './file/rotated-files.ts';
 import { responseLookaheadLines, searchBlockBytes, searchedBytesMax, unmatchedRequestsMax } from './limits.ts';
-import { resolveAuditFile, readLinesFrom } from './lines-onwards.ts';
+import { resolveAuditFile, readLinesFrom } from './read-lines-from.ts';
 import { parseAuditedAction, type AuditedAction, createActionFilter, type AuditQuery } from './query-trail.ts';
 import { readFirstChainLink, stripLinePrefix } from './read-trail.ts';
 

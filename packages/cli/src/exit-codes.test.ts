@@ -1,5 +1,5 @@
 import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
-import { type HttpListener, startHttpListener } from '@lockstep/server/listeners/http/http-door';
+import { type HttpListener, startHttpListener } from '@lockstep/server/listeners/http/http-server';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from './program.ts';
 

@@ -2,7 +2,7 @@
 import { homedir } from 'node:os';
 import { stdin } from 'node:process';
 import { text } from 'node:stream/consumers';
-import { promptHidden } from './ask-hidden.ts';
+import { promptHidden } from './prompt-hidden.ts';
 import { openUrl } from './open-url.ts';
 import { run } from './program.ts';
 import type { Terminal } from './terminal.ts';

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { Command, CommanderError, Option } from 'commander';
 import { command, type Connect, createConnector } from './command.ts';
-import { genericCommands } from './commands/any-path.ts';
+import { genericCommands } from './commands/generic.ts';
 import { auditCommand } from './commands/audit.ts';
 import { clusterFileCommands } from './commands/declared.ts';
 import { clusterCommand } from './commands/cluster.ts';

@@ -4,7 +4,7 @@ import { type AttemptResult, RequestRetrier, type AttemptContext } from './attem
 import type { AppliedOutcome, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
 import { decodeErrorCode, decodeInvalidField } from './error-code.ts';
 import { replyBytesMax } from './limits.ts';
-import { parseWrapInfo } from './wrapped.ts';
+import { parseWrapInfo } from './wrap-info.ts';
 import { toGrpcDeadline, waitForConnection, loadGrpcMethods, type GrpcMethod, openChannel } from './grpc-channel.ts';
 
 interface Message {

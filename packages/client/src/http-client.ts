@@ -2,7 +2,7 @@ import { loadCaPem, parseAddress } from './addresses.ts';
 import { type AttemptResult, RequestRetrier, type AttemptContext } from './attempts.ts';
 import type { AppliedOutcome, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
 import { sendHttpRequest, type HttpExchange, type HttpNode, type HttpRequest, openHttpNode } from './http-exchange.ts';
-import { type WrapInfo, parseWrapInfo } from './wrapped.ts';
+import { type WrapInfo, parseWrapInfo } from './wrap-info.ts';
 
 const defaultPort = 8200;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { buildKvGetCommand } from './api/kv.ts';
-import { parseHashRoute } from './place.ts';
-import { bucketByExpiry } from './pages/certificate-horizon.tsx';
+import { parseHashRoute } from './router.ts';
+import { bucketByExpiry } from './pages/expiry-histogram.tsx';
 import { secretToRows, rowsToSecret } from './pages/edit-secret.tsx';
 import { classifyFieldChange } from './pages/secret-versions.tsx';
 import { formatDuration } from './components/time.tsx';

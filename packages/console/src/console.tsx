@@ -1,10 +1,10 @@
 import type { JSX } from 'preact';
 import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { type ApiResponse, callApi, ApiError } from './api/ask.ts';
+import { type ApiResponse, callApi, ApiError } from './api/request.ts';
 import { type JsonObject, asNumber, asString } from './api/fields.ts';
 import { lookUpSelf, type Session, SessionContext } from './api/session.ts';
-import { useQuery } from './api/use-read.ts';
-import { Layout } from './frame.tsx';
+import { useQuery } from './api/use-query.ts';
+import { Layout } from './layout.tsx';
 import { LoginPage } from './pages/login.tsx';
 import { UnsealPage } from './pages/unseal.tsx';
 import { ApiErrorNotice } from './components/notices.tsx';

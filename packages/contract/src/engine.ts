@@ -1,15 +1,15 @@
-import type { PasswordPolicy } from './draw-password.ts';
+import type { PasswordPolicy } from './generate-password.ts';
 import type { Fields, FieldValues } from './fields.ts';
 import type { TemplateIdentity } from './identity-template.ts';
 import type { LogIndex, MountId, NamespaceId, TimeMs } from './ids.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { EngineGauge } from './engine-gauge.ts';
 import type { LockstepError } from './errors.ts';
-import type { EngineEvent } from './happening.ts';
+import type { EngineEvent } from './engine-event.ts';
 import type { PluginFile } from './plugin-file.ts';
 import type { JsonObject } from './json.ts';
 import type { LockoutSettings } from './lockout.ts';
-import type { OutboundRequest } from './outside-request.ts';
+import type { OutboundRequest } from './outbound-request.ts';
 import type { ScheduledJob } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
 import type { ReadableState, WritableState } from './state.ts';

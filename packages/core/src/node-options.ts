@@ -1,12 +1,12 @@
 import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { AutopilotHost } from './autopilot/autopilot.ts';
-import type { ClusterHealth } from './autopilot/condition.ts';
+import type { ClusterHealth } from './autopilot/autopilot-state.ts';
 import type { CompactionPolicy } from './state/compaction.ts';
 import type { DiskSpace } from './disk/free-space.ts';
 import type { NodeLoad } from './driver/node-load.ts';
 import type { LogStore, StoredLog } from './log/log-store.ts';
 import type { HighWaterMarkStore } from './members/member-reports.ts';
-import type { BootstrapMember } from './members/founding.ts';
+import type { BootstrapMember } from './members/bootstrap.ts';
 import type { BuildInfo } from './peers/node-report.ts';
 import type { PeerEvents, PeerTransport } from './peers/peers.ts';
 import type { PullSnapshot } from './peers/snapshot-transfer.ts';

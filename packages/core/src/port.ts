@@ -1,11 +1,11 @@
 import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import type { AutopilotReport } from './autopilot/condition.ts';
+import type { AutopilotReport } from './autopilot/autopilot-state.ts';
 import type { LogStoreStats } from './log/log-store.ts';
 import type { MemberStatusReport } from './members/member-reports.ts';
 import type { MembersView } from './members/members-view.ts';
 import type { RequestedMembershipChange } from './members/plan-change.ts';
-import type { MembershipStatus } from './members/standing.ts';
-import type { LeaderRefusalReason } from './peers/leader-asks.ts';
+import type { MembershipStatus } from './members/membership-status.ts';
+import type { LeaderRefusalReason } from './peers/leader-messages.ts';
 import type { StateCheckpoint } from './peers/node-report.ts';
 import type { RefusedReason } from './peers/peers.ts';
 import type { EntryType, Member, Membership, RaftStatus, SnapshotMeta } from './raft/types.ts';

@@ -8,7 +8,7 @@ import {
   type StaticRole,
   staticRoleCodec,
 } from './facts.generated.ts';
-import { resolveUsername } from './credentials/given-name.ts';
+import { resolveUsername } from './credentials/resolve-username.ts';
 import {
   connectionKey,
   extraSweepKey,

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type DatabaseOperation, EngineFaultHarness } from './test-servers/disturbed-engine.fixture.ts';
-import { faultScenarios } from './test-servers/disturbances.fixture.ts';
+import { type DatabaseOperation, EngineFaultHarness } from './test-servers/fault-harness.fixture.ts';
+import { faultScenarios } from './test-servers/fault-scenarios.fixture.ts';
 import { type DatabaseTestServer, databaseTestServers } from './test-servers/real-databases.fixture.ts';
 
 // Injects a connection failure, database failure or request abort at each step of every operation. Afterwards, the

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
-import { buildFakePluginSource, writePluginExecutable } from '@lockstep/database-plugin/vault/odd-program.fixture';
+import { buildFakePluginSource, writePluginExecutable } from '@lockstep/database-plugin/vault/fake-plugin.fixture';
 import { expect, test } from 'vitest';
 import { database } from './engine.ts';
-import { keyAuthPluginMethods, startKeyAuthServer } from './test-servers/keyed-system.fixture.ts';
-import { createTestCa } from './test-servers/trial-authority.fixture.ts';
+import { keyAuthPluginMethods, startKeyAuthServer } from './test-servers/key-auth-server.fixture.ts';
+import { createTestCa } from './test-servers/test-ca.fixture.ts';
 
 const path = createRequire(import.meta.url).resolve('@lockstep/database-plugin/example/ledger');
 const sha256 = createHash('sha256').update(readFileSync(path)).digest('hex');

@@ -7,12 +7,7 @@ import { database } from './engine.ts';
 import { startMariadb } from './test-servers/mariadb.fixture.ts';
 import { startPostgresql } from './test-servers/postgresql.fixture.ts';
 import { startRedis } from './test-servers/redis.fixture.ts';
-import {
-  type KeyWithCertificate,
-  type ServerTls,
-  type TestCa,
-  createTestCa,
-} from './test-servers/trial-authority.fixture.ts';
+import { type KeyWithCertificate, type ServerTls, type TestCa, createTestCa } from './test-servers/test-ca.fixture.ts';
 
 // Each server presents a certificate from a test CA and accepts client certificates from the same CA.
 

@@ -9,7 +9,7 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, objectField } from '@lockstep/contract/fields';
-import { withEvent } from '@lockstep/contract/happening';
+import { withEvent } from '@lockstep/contract/engine-event';
 import { apply } from './apply.ts';
 import { createSecretEventBuilder, createVersionsEventBuilder, createWriteEventBuilder } from './events.ts';
 import { changeVersions, deleteLatestVersion, versionsField } from './change-versions.ts';

@@ -1,4 +1,4 @@
-import type { EngineEvent } from '@lockstep/contract/happening';
+import type { EngineEvent } from '@lockstep/contract/engine-event';
 
 interface PathFields {
   readonly path: string;

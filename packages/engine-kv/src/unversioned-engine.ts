@@ -5,7 +5,7 @@ import { type Call, type Decision, defineEngine, type Engine, createRouteFactory
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { withEvent } from '@lockstep/contract/happening';
+import { withEvent } from '@lockstep/contract/engine-event';
 import { apply } from './apply.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
 import { listFields, listSecrets, scanSecrets } from './list-secrets.ts';

@@ -9,7 +9,7 @@ import { applyPki } from './apply.ts';
 import { pki } from './engine.ts';
 import { type Revocation, parseRevocationKey, revokedKey } from './keys.ts';
 import { type Issuer, type PkiFact, pkiFacts, roleCodec, tidyRunCodec } from './facts.generated.ts';
-import type { RawFields } from './trial-pki.fixture.ts';
+import type { RawFields } from './pki-mount.fixture.ts';
 
 const id = fc.constantFrom('a', 'b', 'c');
 const bytes = fc.uint8Array({ maxLength: 8 });

@@ -7,8 +7,8 @@ import { runDueAcmeWork } from './acme/due.ts';
 import { authorizationPrefix } from './acme/keys.ts';
 import { acmeRoutes } from './acme/routes.ts';
 import { applyPki } from './apply.ts';
-import { intermediateFields, keyFields, rootFields } from './issuers/authority-fields.ts';
-import { deleteIssuer, deleteRoot } from './issuers/delete-authorities.ts';
+import { intermediateFields, keyFields, rootFields } from './issuers/ca-fields.ts';
+import { deleteIssuer, deleteRoot } from './issuers/delete-issuers.ts';
 import { crossSign, crossSignFields, generateIntermediate } from './issuers/generate-intermediate.ts';
 import { generateRoot, rotateRoot } from './issuers/generate-root.ts';
 import { bundleFields, importBundle, importCertificates, importKey, keyImportFields } from './issuers/import-bundle.ts';
@@ -30,7 +30,7 @@ import { signVerbatim, signVerbatimFields } from './certificates/sign-verbatim.t
 import { type PkiFact, pkiFacts } from './facts.generated.ts';
 import { expiryScanKey, tidyKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
-import { handleOcspPost, handleOcspGet, ocspPathFields } from './revocation/answer-ocsp.ts';
+import { handleOcspPost, handleOcspGet, ocspPathFields } from './revocation/ocsp-responder.ts';
 import {
   readCrlDer,
   readCrlJson,
@@ -43,7 +43,7 @@ import {
 } from './revocation/read-crl.ts';
 import { revokeCertificate, revokeFields } from './revocation/revoke-certificate.ts';
 import { revokeWithKey, revokeWithKeyFields } from './revocation/revoke-with-key.ts';
-import { resignCrls, resignCrlsFields, signCrlFields, signRevocationList } from './revocation/sign-lists.ts';
+import { resignCrls, resignCrlsFields, signCrlFields, signRevocationList } from './revocation/sign-crls.ts';
 import { celRoutes } from './cel/cel-roles.ts';
 import { deleteRole, listRoles, readRole } from './roles/read-roles.ts';
 import { makeFieldsOptional, roleFields, unsupportedRoleFields } from './roles/role-fields.ts';

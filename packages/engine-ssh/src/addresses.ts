@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { networksMax } from './limits.ts';
-import { splitCommaList } from './parts-of.ts';
+import { splitCommaList } from './comma-list.ts';
 
 /** Parses a comma-separated list of CIDR blocks. Returns undefined if the list is empty. */
 export function parseCidrList(text: string, field: string): readonly string[] | undefined {

@@ -11,7 +11,7 @@ import { containsAddress, parseCidrList } from './addresses.ts';
 import type { Role, SshFact } from './facts.generated.ts';
 import { passwordKey, rolePrefix } from './keys.ts';
 import { rolesListedMax } from './limits.ts';
-import { splitCommaList } from './parts-of.ts';
+import { splitCommaList } from './comma-list.ts';
 import { readPassword, readRole, readZeroAddressRoles } from './records.ts';
 
 export interface OtpRequest {

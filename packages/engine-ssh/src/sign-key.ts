@@ -12,7 +12,7 @@ import { type SshCertificateFields, signCertificate, type CaSigner } from './cer
 import type { Issuer, Role, SshFact } from './facts.generated.ts';
 import { generateSshKeyPair, requireIssuer } from './issuers.ts';
 import { listTextLengthMax, optionsMax, principalsMax, publicKeyLengthMax } from './limits.ts';
-import { splitCommaList } from './parts-of.ts';
+import { splitCommaList } from './comma-list.ts';
 import { formatPrivateKey } from './private-key.ts';
 import { parsePublicKey, toSshPublicKey, type SshPublicKey } from './public-key.ts';
 import { readRole } from './records.ts';

@@ -3,7 +3,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { emptyIdentity, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Role } from './facts.generated.ts';
-import { splitCommaList } from './parts-of.ts';
+import { splitCommaList } from './comma-list.ts';
 
 /** Throws `invalid-input` if a template is malformed or is used in an OTP role. */
 export function checkTemplates(role: Role): void {

@@ -17,7 +17,7 @@ import { parseCidrList } from './addresses.ts';
 import type { KeyLengths, NamedText, Role, SshFact } from './facts.generated.ts';
 import { zeroAddressKey } from './keys.ts';
 import { listTextLengthMax, nameLengthMax } from './limits.ts';
-import { splitCommaList } from './parts-of.ts';
+import { splitCommaList } from './comma-list.ts';
 import { readZeroAddressRoles } from './records.ts';
 import { checkTemplates } from './templates.ts';
 

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { describe, expect, it } from 'vitest';
-import { systemEngine } from './trial-system.fixture.ts';
+import { systemEngine } from './system-engine.fixture.ts';
 import { autopilotQuorumMax } from './limits.ts';
 
 const path = 'storage/raft/autopilot/configuration';

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
-import { systemEngine } from './trial-system.fixture.ts';
+import { systemEngine } from './system-engine.fixture.ts';
 import { mountsMax } from './limits.ts';
 import { mountsKey } from './keys.ts';
 import { findMountByPath, findMountById, readMountTable } from './mount-table.ts';

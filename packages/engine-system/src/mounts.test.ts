@@ -5,7 +5,7 @@ import type { Operation } from '@lockstep/contract/engine';
 import { LogIndex, TimeMs } from '@lockstep/contract/ids';
 import { MemoryState } from '@lockstep/contract/memory-state';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
-import { systemEngine } from './trial-system.fixture.ts';
+import { systemEngine } from './system-engine.fixture.ts';
 import { raiseFactVersion, readFactVersion } from './fact-version.ts';
 import { mountDefaults } from './facts.ts';
 import { type MountRecord, type SystemFact, systemFacts } from './facts.generated.ts';

@@ -3,7 +3,7 @@ import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, it } from 'vitest';
 import { apply } from './apply.ts';
 import { versionHistoryMax } from './limits.ts';
-import { systemEngine } from './trial-system.fixture.ts';
+import { systemEngine } from './system-engine.fixture.ts';
 import { buildVersionHistoryFact } from './version-history.ts';
 
 it('records when each version first became leader, and its predecessor', async () => {

@@ -9,7 +9,7 @@ import { decodeBase64 } from './base64.ts';
 import { requireKeySize } from './create-key.ts';
 import type { KeySettings, KeyVersion, NumberedVersion } from './facts.generated.ts';
 import { type KeyMaterial, parsePrivateKeyMaterial, requireMatchingKeyType } from './import-key.ts';
-import { mapWithDeadline } from './in-turns.ts';
+import { mapWithDeadline } from './map-with-deadline.ts';
 import { validateAutoRotatePeriod } from './key-rules.ts';
 import { findKeyType, isLockstepOnlyType, type KeyType, findKeyTypeByNumber } from './key-types.ts';
 import { keyVersionsMax, restoredVersionMax } from './limits.ts';

@@ -11,7 +11,7 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { mapWithDeadline } from './in-turns.ts';
+import { mapWithDeadline } from './map-with-deadline.ts';
 import { nameField } from './input-fields.ts';
 import { batchItemsMax } from './limits.ts';
 

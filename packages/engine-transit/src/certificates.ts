@@ -14,7 +14,7 @@ import type { KeyType } from './key-types.ts';
 import { settingsKey } from './keys.ts';
 import { chainLengthMax } from './limits.ts';
 import { runCryptoOperation } from './run-work.ts';
-import { x509SignatureScheme } from './signature-work.ts';
+import { x509SignatureScheme } from './signature-job.ts';
 import {
   type SelectedKeyVersion,
   loadPrivateKey,

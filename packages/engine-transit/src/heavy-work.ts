@@ -4,7 +4,7 @@ import { constants, generateKeyPairSync, type KeyObject, privateDecrypt, sign, v
 import type { KeyVersion } from './facts.generated.ts';
 import { isSlhDsa } from './key-types.ts';
 import { verifyDigest, signDigest, normalizeLowS } from './sign-digest.ts';
-import type { SignatureJob } from './signature-work.ts';
+import type { SignatureJob } from './signature-job.ts';
 
 /** Signs the input. Returns undefined if it cannot be signed with the given key and parameters. */
 export function makeSignature(work: SignatureJob): Uint8Array | undefined {

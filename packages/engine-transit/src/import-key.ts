@@ -21,7 +21,7 @@ import { hmacKeyBytesMax, hmacKeyBytesMin } from './limits.ts';
 import { buildMlDsaMaterial, extractMlDsaSeed } from './ml-dsa.ts';
 import { readSettings, readVersion, readWrappingKey } from './records.ts';
 import { runCryptoOperation } from './run-work.ts';
-import { x509SignatureScheme } from './signature-work.ts';
+import { x509SignatureScheme } from './signature-job.ts';
 import { requireNotDeleted, getKeyType } from './usable-key.ts';
 
 interface MaterialRequest {

@@ -4,7 +4,7 @@ import { pem } from '@lockstep/x509/pem';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { requireBase64 } from './base64.ts';
 import type { BackupRecord, KeySettings, KeyVersion, NumberedVersion } from './facts.generated.ts';
-import { mapWithDeadline } from './in-turns.ts';
+import { mapWithDeadline } from './map-with-deadline.ts';
 import type { KeyType } from './key-types.ts';
 import { getOldestVersion, readSettings, readVersion } from './records.ts';
 import { deriveContextKey, loadEd25519Key, loadPublicKey, getKeyType } from './usable-key.ts';

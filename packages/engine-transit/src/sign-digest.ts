@@ -12,7 +12,7 @@ import {
 import { brainpoolP256r1, brainpoolP384r1, brainpoolP512r1 } from '@noble/curves/misc.js';
 import { p256, p384, p521 } from '@noble/curves/nist.js';
 import { secp256k1 } from '@noble/curves/secp256k1.js';
-import type { SignatureJob } from './signature-work.ts';
+import type { SignatureJob } from './signature-job.ts';
 
 const curves = {
   prime256v1: p256,

@@ -13,7 +13,7 @@ import { isSlhDsa, type KeyType } from './key-types.ts';
 import { batchSignatureBytesMax, batchSigningMicrosecondsMax } from './limits.ts';
 import { derivePublicKey } from './read-key.ts';
 import { runCryptoOperation } from './run-work.ts';
-import type { SignatureJob } from './signature-work.ts';
+import type { SignatureJob } from './signature-job.ts';
 import {
   deriveContextKey,
   loadEd25519Key,

@@ -1,7 +1,7 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { isListOperation } from '@lockstep/contract/operation';
 import type { CompiledPolicy, TemplateRule } from './compile.ts';
-import { findConstraintViolation, type AclRequestInput } from './demands.ts';
+import { findConstraintViolation, type AclRequestInput } from './constraints.ts';
 import { matchesGlob } from '@lockstep/contract/glob';
 import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 import { RuleMatcher, pickMoreSpecificRule } from './matcher.ts';

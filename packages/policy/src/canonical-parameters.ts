@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type Fields, type FieldSpec, isObject, isUnset } from '@lockstep/contract/fields';
 import type { Json } from '@lockstep/contract/json';
 import { chargeWork } from '@lockstep/contract/work-budget';
-import type { RuleConstraints, AclRequestInput } from './demands.ts';
+import type { RuleConstraints, AclRequestInput } from './constraints.ts';
 import { matchesParameterValue, isScalar } from './match-value.ts';
 
 const activity = "checking the policy's parameter constraints";

@@ -1,7 +1,7 @@
 import { chargeWork } from '@lockstep/contract/work-budget';
 import { PrefixTable } from './prefix-table.ts';
 import { comparePatterns, mergePermissions, type Rule } from './rule.ts';
-import { mergeAll } from './join-all.ts';
+import { mergeAll } from './merge-all.ts';
 
 /**
  * An index that finds the most specific rule for a path without scanning all rules. Rules with the same pattern are

@@ -1,11 +1,11 @@
 import { parseDuration } from '@lockstep/contract/duration';
 import type { Capability } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type RuleConstraints, mergeParameterValues, type ParameterValues } from './demands.ts';
+import { type RuleConstraints, mergeParameterValues, type ParameterValues } from './constraints.ts';
 import { hclToJson, requireHclList, requireHclString } from './hcl-values.ts';
 import { type HclBlock, type HclEntry, quoteTruncated, createPolicySyntaxError, type HclValue } from './hcl.ts';
 import { denyPermissions, type Permissions } from './rule.ts';
-import { mergeAll } from './join-all.ts';
+import { mergeAll } from './merge-all.ts';
 
 export const capabilityNames: readonly Capability[] = [
   'create',

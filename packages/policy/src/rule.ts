@@ -1,6 +1,6 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { chargeWork } from '@lockstep/contract/work-budget';
-import { type RuleConstraints, mergeConstraints } from './demands.ts';
+import { type RuleConstraints, mergeConstraints } from './constraints.ts';
 
 /** The capabilities and constraints of a rule, without its path. */
 export interface Permissions {

@@ -1,14 +1,14 @@
 // Entry point of a node process. Usage: `node main.ts --config FILE`.
 import { parseArgs } from 'node:util';
-import { handleUncaughtDriverError } from '@lockstep/contract/foreign-code';
+import { handleUncaughtDriverError } from '@lockstep/contract/driver-errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ConfigSource, type NodeConfig, readStartConfig } from './node/config.ts';
 import { OutdatedBuild } from './apply/outdated-build.ts';
 import { stopMsMax } from './limits.ts';
 import { exitCodeDiskFailure, exitCodeOutdated } from './node/exit-codes.ts';
 import { toErrorLogFields, type Logger, createLogger } from './telemetry/log.ts';
-import { resolveNodeConfig } from './node/bootstrap/enter-cluster.ts';
-import { deriveInitialRootToken } from './features/cluster/auto-join/first-root-token.ts';
+import { resolveNodeConfig } from './node/bootstrap/resolve-node-config.ts';
+import { deriveInitialRootToken } from './features/cluster/auto-join/initial-root-token.ts';
 import { type RunningNode, openNode } from './node/open-node.ts';
 import { describeStartFailure } from './node/start-failure.ts';
 import { exitCodeInterrupted, onStopSignals } from './node/stop-signals.ts';

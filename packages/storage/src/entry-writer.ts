@@ -5,7 +5,7 @@ import { valueBytesMax } from './limits.ts';
 import { validateStateKey, mountPrefix } from './state-key.ts';
 import type { VersionedValue } from './stored-value.ts';
 import { hostMount } from './mounts.ts';
-import { setDueTime } from './wakes.ts';
+import { setDueTime } from './schedule-index.ts';
 
 interface UndoRecord {
   readonly fullKey: string;

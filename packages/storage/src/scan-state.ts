@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
-import { digestBytes, type StateRecordHasher } from './element-hash.ts';
+import { digestBytes, type StateRecordHasher } from './state-record-hasher.ts';
 import { scanChunkBytes, scanRecordsPerRead } from './limits.ts';
 import type { StateDatabase } from './state-directory.ts';
 import { prefixUpperBound, statePrefix } from './state-key.ts';

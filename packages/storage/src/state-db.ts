@@ -4,7 +4,7 @@ import { LogIndex, type MountId, type NamespaceId } from '@lockstep/contract/ids
 import type { KeyRange, ReadableState } from '@lockstep/contract/state';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { EntryWriter } from './entry-writer.ts';
-import { StateValueReader } from './cell-reader.ts';
+import { StateValueReader } from './state-value-reader.ts';
 import { buildDatabase, buildFromSnapshot } from './install-snapshot.ts';
 import { cachedMountStatesMax } from './limits.ts';
 import { listKeysInRange } from './range-keys.ts';
@@ -23,7 +23,7 @@ import {
   type StateDatabase,
   type StateMetadata,
 } from './state-directory.ts';
-import { CorruptionMarker } from './state-damage.ts';
+import { CorruptionMarker } from './corruption-marker.ts';
 import { StateIntegrity } from './state-integrity.ts';
 import { mountPrefix } from './state-key.ts';
 import type { ControlRecord, RestoredRecord } from './state-records.ts';

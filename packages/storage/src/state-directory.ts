@@ -7,7 +7,7 @@ import { scanLevelDb } from '@lockstep/core/log/scan-leveldb';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { Level } from 'level';
 import { blockCacheBytes, quarantinedLogFilesMax, tableFileBytes, writeBufferBytes } from './limits.ts';
-import { digestBytes } from './element-hash.ts';
+import { digestBytes } from './state-record-hasher.ts';
 import { appliedKey, controlKey, digestKey, identityKey, installedKey, restoredKey } from './state-key.ts';
 import {
   appliedRecordCodec,

@@ -1,6 +1,6 @@
 import type { KeyObject } from 'node:crypto';
 import type { StateCheckpoint } from '@lockstep/core/peers/node-report';
-import { digestBytes, StateRecordHasher, xorDigest } from './element-hash.ts';
+import { digestBytes, StateRecordHasher, xorDigest } from './state-record-hasher.ts';
 import { recentDigestsMax } from './limits.ts';
 import type { VersionedValue } from './stored-value.ts';
 

@@ -10,7 +10,7 @@ import { RecordSealer } from '@lockstep/seal/record-sealer';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { afterEach, describe, expect, it } from 'vitest';
-import { digestBytes, StateRecordHasher } from './element-hash.ts';
+import { digestBytes, StateRecordHasher } from './state-record-hasher.ts';
 import { recentDigestsMax } from './limits.ts';
 import { type EntryWriter, openState, type StateDb } from './state-db.ts';
 import { mostAlignedIndex, StateHash } from './state-hash.ts';

@@ -4,7 +4,7 @@ import { getRootCauseMessage, isLevelDbCorruption } from '@lockstep/core/log/lev
 import type { StateCheckpoint } from '@lockstep/core/peers/node-report';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import { type ScanKeyProvider, scanState } from './scan-state.ts';
-import { CorruptionMarker } from './state-damage.ts';
+import { CorruptionMarker } from './corruption-marker.ts';
 import { decodeDigestAt, type StateDatabase, type StateMetadata } from './state-directory.ts';
 import { StateHash } from './state-hash.ts';
 import { appliedKey, digestKey } from './state-key.ts';

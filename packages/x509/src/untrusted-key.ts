@@ -7,7 +7,7 @@ import { DerReader } from './der-reader.ts';
 import { checkJwk, checkPkcs1PublicKey, checkPrivateKey, checkSpki, unsupportedAlgorithm } from './key-checks.ts';
 import { certificateBytesMax, pemBlocksMax } from './limits.ts';
 import { pem, type PemBlock, parsePemBlocks } from './pem.ts';
-import { isConsistentKey } from './sound-key.ts';
+import { isConsistentKey } from './key-consistency.ts';
 
 // Key checks for the formats that node:crypto does not parse: SSH and OpenPGP.
 export { checkEdwardsPoint, checkRsaNumbers } from './key-checks.ts';

@@ -30,7 +30,7 @@ import {
   openssl,
   type TestKeyPair,
   generateTestKeyPair,
-} from './trial-csr.fixture.ts';
+} from './csr.fixture.ts';
 import { verifyCsr, verifyCsrDer } from './verify-csr.ts';
 
 let key: TestKeyPair;

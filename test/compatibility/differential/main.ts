@@ -1,6 +1,6 @@
 // npm run test:system -- differential: checks that Lockstep never allows a request that OpenBao denies.
 import { parseArgs } from 'node:util';
-import { BenchmarkArgs, UsageError } from '../../support/choices.ts';
+import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { type CheckOptions, checkScenario } from './check-scenario.ts';
 import { createSecrets } from './probes.ts';
 import { revertedFixes } from './reverted-fixes.ts';

@@ -2,7 +2,7 @@ import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { openOldVault } from '../../support/old-vault.fixture.ts';
-import { registerExitCleanup } from '../../support/at-end.ts';
+import { registerExitCleanup } from '../../support/exit-cleanup.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { type Issuer, startIssuer } from './issuer.ts';
 import type { Server } from './session.ts';

@@ -2,7 +2,7 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { generateKeyPairSync, hash, X509Certificate } from 'node:crypto';
 import type { Json } from '@lockstep/client/client';
-import type { AdminClient } from '../../support/targets/administrator.ts';
+import type { AdminClient } from '../../support/targets/admin-client.ts';
 
 type Body = { readonly [field: string]: Json };
 type KeyKind = {

@@ -2,7 +2,7 @@
 import { ok } from 'node:assert/strict';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { AdminClient } from '../../support/targets/administrator.ts';
+import { AdminClient } from '../../support/targets/admin-client.ts';
 import { findOpenBaoExecutable } from '../../support/targets/find-bao.ts';
 import type { RunningTarget } from '../../support/targets/running-target.ts';
 import { startLockstep } from '../../support/targets/start-lockstep.ts';

@@ -17,7 +17,7 @@ import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { parseDocument } from 'yaml';
 import { getJsonField } from '../../compatibility/migration/client.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
-import { ServerProcesses } from './machines.ts';
+import { ServerProcesses } from './server-processes.ts';
 
 const { values } = parseArgs({ options: { kills: { type: 'boolean', default: false } } });
 const killSteps = [

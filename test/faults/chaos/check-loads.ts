@@ -1,7 +1,7 @@
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { findLostCertificates } from './read-back.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
-import { openRetryingClients } from './patient-clients.ts';
+import { openRetryingClients } from './retrying-clients.ts';
 import type { Workloads } from './workers.ts';
 
 export interface WorkloadCheckResult {

@@ -1,5 +1,5 @@
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import type { ChaosHarness } from './arena.ts';
+import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import type { ClockFault } from './fault-file.ts';
 import { pollUntil, pickRandom } from '../../support/wait.ts';

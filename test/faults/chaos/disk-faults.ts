@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { exitCodeDiskFailure } from '@lockstep/server/node/exit-codes';
-import type { ChaosHarness } from './arena.ts';
+import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { pollUntil, pickRandom } from '../../support/wait.ts';
 

@@ -1,4 +1,4 @@
-import type { ChaosHarness } from './arena.ts';
+import type { ChaosHarness } from './chaos-harness.ts';
 
 /** A fault that the chaos test can inject. */
 export interface Fault {

@@ -1,4 +1,4 @@
-import type { ChaosHarness } from './arena.ts';
+import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import {
   faultDurationMs,

@@ -1,9 +1,9 @@
 import type { Client } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { revocationMethods, createGrant, prepareGrants } from '../grants/grant.ts';
-import { type ProbeResult, sendProbe, type AccessProbe } from '../grants/use.ts';
+import { type ProbeResult, sendProbe, type AccessProbe } from '../grants/access-probe.ts';
 import { singleAttemptDeadlineMs } from './limits.ts';
-import { openRetryingClients } from './patient-clients.ts';
+import { openRetryingClients } from './retrying-clients.ts';
 import { pickRandom } from '../../support/wait.ts';
 
 /** Number of requests sent with a token before its access is revoked, and again afterwards. */

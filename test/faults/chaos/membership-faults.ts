@@ -1,6 +1,6 @@
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import type { ChaosHarness } from './arena.ts';
+import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { pollUntil, pause, pickRandom } from '../../support/wait.ts';
 

@@ -1,5 +1,5 @@
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import type { ChaosHarness } from './arena.ts';
+import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { isProcessStopped } from './process-state.ts';
 import { pollUntil, pause, pickRandom, shuffle } from '../../support/wait.ts';

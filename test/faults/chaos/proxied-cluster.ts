@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { registerExitCleanup } from '../../support/at-end.ts';
+import { registerExitCleanup } from '../../support/exit-cleanup.ts';
 import { createHealthyFaultFile, writeFaultFile } from './fault-file.ts';
 import { PeerNetwork, type PeerEndpoint } from './peer-network.ts';
 import { mountSmallDisk, type SmallDisk } from './small-disk.ts';

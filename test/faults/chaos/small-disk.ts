@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { registerExitCleanup } from '../../support/at-end.ts';
+import { registerExitCleanup } from '../../support/exit-cleanup.ts';
 
 /** A dedicated file system for a node's data, which can be filled without affecting the host. */
 export interface SmallDisk {

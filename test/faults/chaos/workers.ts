@@ -5,7 +5,7 @@ import { CertificateLoad } from './certificate-load.ts';
 import { GrantLoad } from './grant-load.ts';
 import { certificateWorkers, registerWorkers, singleAttemptDeadlineMs } from './limits.ts';
 import { RegisterLoad } from './register-load.ts';
-import { openRetryingClients } from './patient-clients.ts';
+import { openRetryingClients } from './retrying-clients.ts';
 import { pause, pickRandom } from '../../support/wait.ts';
 
 export interface Workloads {

@@ -1,9 +1,13 @@
 import type { Client, Outcome } from '@lockstep/client/client';
-import { type AuthenticatedClient, createAuthenticatedClient, type LoginConfig } from '@lockstep/client/logged-in';
+import {
+  type AuthenticatedClient,
+  createAuthenticatedClient,
+  type LoginConfig,
+} from '@lockstep/client/authenticated-client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pause, pickRandom } from '../../support/wait.ts';
 import { openFailoverClient, transports } from '../../support/pki-cluster.ts';
-import type { ExternalDatabase } from './outside-database.ts';
+import type { ExternalDatabase } from './external-database.ts';
 
 /** A database account issued to a service, with the last known state of its lease. */
 export interface Account {

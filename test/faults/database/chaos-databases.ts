@@ -1,4 +1,4 @@
-import type { LoginConfig } from '@lockstep/client/logged-in';
+import type { LoginConfig } from '@lockstep/client/authenticated-client';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { Database } from '@lockstep/database-plugin/database';
@@ -7,7 +7,7 @@ import {
   databaseTestServers,
 } from '@lockstep/engine-database/test-servers/real-databases.fixture';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import type { ExternalDatabase } from './outside-database.ts';
+import type { ExternalDatabase } from './external-database.ts';
 
 /** A real database server that the chaos test can kill and pause. */
 export interface ChaosDatabase extends ExternalDatabase {

@@ -3,7 +3,7 @@ import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pollUntil } from '../../support/wait.ts';
 import { openFailoverClient } from '../../support/pki-cluster.ts';
 import type { Account } from './account-load.ts';
-import type { ExternalDatabase } from './outside-database.ts';
+import type { ExternalDatabase } from './external-database.ts';
 
 /** Time allowed for pending revocations to finish after the load stops, including retries after the last kill. */
 const settleTimeoutMs = 90_000;

@@ -1,4 +1,4 @@
-import type { LoginConfig } from '@lockstep/client/logged-in';
+import type { LoginConfig } from '@lockstep/client/authenticated-client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { type DevPostgresql, enableDatabase } from '@lockstep/dev-cluster/dev-postgresql';
 import pg from 'pg';

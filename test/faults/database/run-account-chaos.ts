@@ -6,7 +6,7 @@ import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { AccountLoad } from './account-load.ts';
 import { checkAccounts } from './check-accounts.ts';
 import { enableDatabases, startDatabases } from './chaos-databases.ts';
-import { DatabaseFaultInjector } from './database-strikes.ts';
+import { DatabaseFaultInjector } from './database-fault-injector.ts';
 
 export interface AccountChaosOptions {
   readonly kills: number;

@@ -1,5 +1,5 @@
 // Runs the unauthenticated clients in a separate process, so that their overhead does not distort the measurements.
-import { floodAttacks, type NodeAddresses } from './stranger.ts';
+import { floodAttacks, type NodeAddresses } from './attacks.ts';
 
 /** Options passed to this process as a JSON argument. */
 export interface FloodProcessOptions {

@@ -1,8 +1,8 @@
 // npm run test:system -- flood: a crowd without a token does all that strangers can do, and costs nobody else their place.
 import { parseArgs } from 'node:util';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
-import { BenchmarkArgs, UsageError } from '../../support/choices.ts';
-import { runFlood } from './run-strangers.ts';
+import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
+import { runFlood } from './run-flood.ts';
 
 const usage = `usage: npm run test:system -- flood [--strangers 1000] [--seconds 60]
 

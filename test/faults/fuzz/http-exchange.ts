@@ -1,4 +1,4 @@
-import type { FuzzGenerator } from './draw.ts';
+import type { FuzzGenerator } from './fuzz-generator.ts';
 import type { FuzzExchange } from './exchange.ts';
 import { generateRequest } from './routes.ts';
 import { encodeFuzzedJson } from './values.ts';

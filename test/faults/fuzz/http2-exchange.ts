@@ -1,5 +1,5 @@
 import type { Operation } from '@lockstep/contract/engine';
-import type { FuzzGenerator } from './draw.ts';
+import type { FuzzGenerator } from './fuzz-generator.ts';
 import type { FuzzExchange, FuzzPort } from './exchange.ts';
 import { generateRequest } from './routes.ts';
 import { encodeFuzzedJson } from './values.ts';

@@ -1,7 +1,7 @@
 // npm run test:system -- fuzz: no request may crash a node or block its event loop.
 import { parseArgs } from 'node:util';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
-import { BenchmarkArgs, UsageError } from '../../support/choices.ts';
+import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { runExpensiveRequests } from './run-expensive.ts';
 import { type FuzzOutcome, runFuzz } from './run-fuzz.ts';
 

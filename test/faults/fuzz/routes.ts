@@ -1,7 +1,7 @@
 import type { Operation } from '@lockstep/contract/engine';
 import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import * as engines from '@lockstep/server/engines';
-import type { FuzzGenerator } from './draw.ts';
+import type { FuzzGenerator } from './fuzz-generator.ts';
 import { generateObject, generateValue, fuzzPaths, fuzzStrings } from './values.ts';
 
 /** A generated request, before it is encoded for HTTP or gRPC. */

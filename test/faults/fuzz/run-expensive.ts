@@ -3,7 +3,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { type AdminResponse, adminCall, HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { FuzzGenerator } from './draw.ts';
+import { FuzzGenerator } from './fuzz-generator.ts';
 import { generateLargeRequest, mountRequests } from './routes.ts';
 import { readInternalErrors, type FuzzOptions, type FuzzOutcome } from './run-fuzz.ts';
 import { type JsonBody, type ScenarioClient, expensiveScenarios } from './scenarios.ts';

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { FuzzGenerator } from './draw.ts';
+import { FuzzGenerator } from './fuzz-generator.ts';
 import { type FuzzExchange, formatExchange } from './exchange.ts';
 import { generateHttp2Exchange } from './http2-exchange.ts';
 import { generateHttpExchange } from './http-exchange.ts';

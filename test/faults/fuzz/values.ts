@@ -1,4 +1,4 @@
-import type { FuzzGenerator } from './draw.ts';
+import type { FuzzGenerator } from './fuzz-generator.ts';
 
 /** API paths that can receive arbitrary data without breaking the cluster. */
 export const fuzzPaths: readonly string[] = [

@@ -2,9 +2,9 @@ import type { Client } from '@lockstep/client/client';
 import { identityGrants } from './identity-grants.ts';
 import { leaseGrants } from './lease-grants.ts';
 import { loginGrants } from './login-grants.ts';
-import { requestOrThrow } from './root.ts';
+import { requestOrThrow } from './request-or-throw.ts';
 import { probePath, tokenGrants } from './token-grants.ts';
-import type { Grant, GrantFactories } from './use.ts';
+import type { Grant, GrantFactories } from './access-probe.ts';
 
 const grants: GrantFactories = { ...tokenGrants, ...identityGrants, ...loginGrants, ...leaseGrants };
 

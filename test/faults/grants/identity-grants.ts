@@ -1,8 +1,8 @@
 import type { Client } from '@lockstep/client/client';
 import { createAppRole, logInWithAppRole } from './login-grants.ts';
-import { requestOrThrow } from './root.ts';
+import { requestOrThrow } from './request-or-throw.ts';
 import { buildReadProbe, writePolicy } from './token-grants.ts';
-import type { Grant, GrantFactories } from './use.ts';
+import type { Grant, GrantFactories } from './access-probe.ts';
 
 /** Grants in which an entity can read the probe secret only through group membership. */
 export const identityGrants: GrantFactories = {

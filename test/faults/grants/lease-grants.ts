@@ -1,7 +1,7 @@
 import type { Client } from '@lockstep/client/client';
-import { requestOrThrow } from './root.ts';
+import { requestOrThrow } from './request-or-throw.ts';
 import { probePath } from './token-grants.ts';
-import type { GrantFactories, AccessProbe } from './use.ts';
+import type { GrantFactories, AccessProbe } from './access-probe.ts';
 
 /** Grants for leases and wrapping tokens, which are invalidated before they expire. */
 export const leaseGrants: GrantFactories = {

@@ -1,9 +1,9 @@
 import type { Client, JsonObject } from '@lockstep/client/client';
 import { PodTokenSigner } from '../pod-tokens.ts';
-import { requestOrThrow } from './root.ts';
+import { requestOrThrow } from './request-or-throw.ts';
 import { buildReadProbe, writePolicy } from './token-grants.ts';
-import type { GrantFactories, AccessProbe } from './use.ts';
-import { requireStringField } from '../../support/text-in.ts';
+import type { GrantFactories, AccessProbe } from './access-probe.ts';
+import { requireStringField } from '../../support/require-string-field.ts';
 
 /** Grants for login credentials and the tokens they produce. Roles and users are named after the grant. */
 export const loginGrants: GrantFactories = {

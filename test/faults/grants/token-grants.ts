@@ -1,6 +1,6 @@
 import type { Client, JsonObject } from '@lockstep/client/client';
-import { requestOrThrow } from './root.ts';
-import type { GrantFactories, AccessProbe } from './use.ts';
+import { requestOrThrow } from './request-or-throw.ts';
+import type { GrantFactories, AccessProbe } from './access-probe.ts';
 
 /** Path of the secret that is read to test a token's access. */
 export const probePath = 'secret/data/probe';

@@ -5,7 +5,7 @@ import { openNodeClient } from '../../support/pki-cluster.ts';
 import { type ExpectedLifetime, lateApplyMsMax, type RequestSpan } from './lifetime.ts';
 import type { HeldLease, LoginLedger } from './login-ledger.ts';
 import { type LostRequest, type UnownedCredential, findUnexplainedCredentials } from './unclaimed.ts';
-import { requireStringField } from '../../support/text-in.ts';
+import { requireStringField } from '../../support/require-string-field.ts';
 
 /** Time allowed for expired tokens to be deleted and their leases revoked. */
 const settleTimeoutMs = 60_000;

@@ -5,7 +5,7 @@ import { openFailoverClient, transports } from '../../support/pki-cluster.ts';
 import { leaseRoleCount, type ServiceJwtSigner, type TtlClass, ttlSecondsByClass } from './enable-logins.ts';
 import { ExpectedLifetime, type RequestSpan } from './lifetime.ts';
 import { type HeldLease, type HeldToken, LoginLedger } from './login-ledger.ts';
-import { requireStringField } from '../../support/text-in.ts';
+import { requireStringField } from '../../support/require-string-field.ts';
 
 export interface LoginLoadOptions {
   /** Total number of simulated services. */

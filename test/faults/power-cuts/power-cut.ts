@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type DirectoryDurabilityModel, findSurvivingEntries } from './remains.ts';
+import { type DirectoryDurabilityModel, findSurvivingEntries } from './surviving-entries.ts';
 import { type DirectoryEntry, type DirectoryTree, readSyncJournal } from './sync-journal.ts';
 
 /** A node's files at power-on, all of which are considered durable. */

@@ -1,6 +1,6 @@
 // npm run test:system -- revocation: what was revoked or tightened holds at once, on every node, paused and lagging ones included.
 import { parseArgs } from 'node:util';
-import { trialFaults } from './hindrance.ts';
+import { trialFaults } from './trial-fault.ts';
 import { runRevocationTrials } from './run-trials.ts';
 
 const usage = `usage: npm run test:system -- revocation [--trials N] [--seed N] [--sabotage stale-reads]

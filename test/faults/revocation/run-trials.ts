@@ -1,12 +1,12 @@
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { type ProxiedCluster, startProxiedCluster } from '../chaos/proxied-cluster.ts';
 import { revocationMethods, createGrant, prepareGrants } from '../grants/grant.ts';
-import type { AccessProbe } from '../grants/use.ts';
+import type { AccessProbe } from '../grants/access-probe.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
 import { createSeededRandom } from '../../support/random.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { openProbeClients } from './askers.ts';
-import { type TrialFault, trialFaults } from './hindrance.ts';
+import { openProbeClients } from './probe-clients.ts';
+import { type TrialFault, trialFaults } from './trial-fault.ts';
 import { runTrial, type TrialContext, type TrialPlan } from './trial.ts';
 
 export interface RevocationOptions {

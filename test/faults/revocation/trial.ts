@@ -2,9 +2,9 @@ import type { Client } from '@lockstep/client/client';
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
 import { createGrant } from '../grants/grant.ts';
-import type { ProbeResult, AccessProbe } from '../grants/use.ts';
-import type { ProbeClient } from './askers.ts';
-import { type FaultedNode, injectTrialFault, type TrialFault } from './hindrance.ts';
+import type { ProbeResult, AccessProbe } from '../grants/access-probe.ts';
+import type { ProbeClient } from './probe-clients.ts';
+import { type FaultedNode, injectTrialFault, type TrialFault } from './trial-fault.ts';
 
 export interface TrialPlan {
   readonly name: string;

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { defaultLockout } from '@lockstep/contract/lockout';
-import type { Advisory, AdvisoryTarget } from './place.fixture.ts';
-import { getStringField } from './text.fixture.ts';
+import type { Advisory, AdvisoryTarget } from './advisory-target.fixture.ts';
+import { getStringField } from './string-field.fixture.ts';
 
 interface RoleLogin {
   readonly [name: string]: string;

@@ -1,6 +1,6 @@
-import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
-import type { Advisory, AdvisoryTarget } from './place.fixture.ts';
-import { getStringField } from './text.fixture.ts';
+import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
+import type { Advisory, AdvisoryTarget } from './advisory-target.fixture.ts';
+import { getStringField } from './string-field.fixture.ts';
 
 /** Mounts a PKI engine with a root CA and a role for subdomains of example.com. Returns the mount path. */
 async function mountPki(target: AdvisoryTarget, role: { readonly [name: string]: unknown } = {}): Promise<string> {

@@ -1,5 +1,5 @@
-import { getStringField } from './text.fixture.ts';
-import type { Advisory, AdvisoryTarget } from './place.fixture.ts';
+import { getStringField } from './string-field.fixture.ts';
+import type { Advisory, AdvisoryTarget } from './advisory-target.fixture.ts';
 
 /** Creates a user with the policy and logs in. Returns the token and entity ID. */
 async function createUserAndLogIn(

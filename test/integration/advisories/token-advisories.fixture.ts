@@ -1,6 +1,6 @@
 import { tokenBytesMax } from '@lockstep/server/listeners/limits';
-import { getStringField } from './text.fixture.ts';
-import type { Advisory, AdvisoryTarget } from './place.fixture.ts';
+import { getStringField } from './string-field.fixture.ts';
+import type { Advisory, AdvisoryTarget } from './advisory-target.fixture.ts';
 
 const otp = { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' };
 

@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { isObject } from '@lockstep/contract/fields';
 import { readBody, certificate, listenTls, sendJson } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { fetchTimeoutMs } from '@lockstep/auth/signed-token/limits';
-import type { Advisory } from './place.fixture.ts';
+import type { Advisory } from './advisory-target.fixture.ts';
 
 type Responder = (response: ServerResponse) => void;
 

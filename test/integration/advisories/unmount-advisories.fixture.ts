@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import type { Advisory, AdvisoryTarget } from './place.fixture.ts';
+import type { Advisory, AdvisoryTarget } from './advisory-target.fixture.ts';
 
 const leaseCount = 100;
 /** Concurrent requests, kept low enough to avoid long waits for the connection pool. */

@@ -1,6 +1,6 @@
 import { openHttpClient } from '@lockstep/client/http-client';
 import type { Client, Outcome } from '@lockstep/client/client';
-import { createAuthenticatedClient } from '@lockstep/client/logged-in';
+import { createAuthenticatedClient } from '@lockstep/client/authenticated-client';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type DynamicTestNode, DynamicTestCluster } from '../../support/kept-nodes.fixture.ts';
+import { type DynamicTestNode, DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 
 // Tests autopilot and its status API against node processes. Dead server cleanup is tested in `core`, because it would
 // take a minute here.

@@ -8,8 +8,8 @@ import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { rootMounts } from '@lockstep/storage/mounts';
-import { DynamicTestCluster } from '../../support/kept-nodes.fixture.ts';
-import { NodeImpersonator } from './thief.fixture.ts';
+import { DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { NodeImpersonator } from './node-impersonator.fixture.ts';
 
 // A fourth node joins a statically configured three-node cluster with a token, then an original node leaves.
 const cluster = new DynamicTestCluster();

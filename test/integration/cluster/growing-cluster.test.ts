@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest';
-import { DynamicTestCluster } from '../../support/kept-nodes.fixture.ts';
+import { DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 
 // One node bootstraps a cluster, two more join by invitation, and the first node leaves.
 const cluster = new DynamicTestCluster();

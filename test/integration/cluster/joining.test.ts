@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { decodeJoinToken, encodeJoinToken } from '@lockstep/server/features/cluster/join-token';
 import { failedJoinsMax, invitesMax } from '@lockstep/server/features/cluster/limits';
-import { type DynamicTestNode, DynamicTestCluster } from '../../support/kept-nodes.fixture.ts';
+import { type DynamicTestNode, DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 
 // Tests node admission, rejection and dry runs. Each node runs in its own process.
 const cluster = new DynamicTestCluster();

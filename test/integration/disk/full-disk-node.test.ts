@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { ballastFileName } from '@lockstep/server/disk/ballast';
-import { highWaterMarkFileName } from '@lockstep/server/disk/footprint-file';
+import { highWaterMarkFileName } from '@lockstep/server/disk/high-water-mark-file';
 import { quarantineFileName } from '@lockstep/server/disk/quarantine-file';
 
 const MiB = 1024 * 1024;

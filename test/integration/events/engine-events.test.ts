@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { FakeExternalSystem, externalSystemPlugin } from '../leases/interrupted/outside-system.fixture.ts';
+import { FakeExternalSystem, externalSystemPlugin } from '../leases/interrupted/external-system.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { type ReceivedEvent, subscribeToEvents } from '../../support/listener.fixture.ts';
+import { type ReceivedEvent, subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
 const externalSystem = new FakeExternalSystem();
 let node: RealNode;

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import { readBody, certificate, listenTls } from '@lockstep/auth/signed-token/tls-server.fixture';
-import type { ReceivedEvent } from '../../support/listener.fixture.ts';
+import type { ReceivedEvent } from '../../support/subscriber.fixture.ts';
 
 export const webhookSigningKey: Buffer = Buffer.from('a signing key of thirty-two bytes');
 

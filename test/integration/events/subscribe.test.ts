@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { subscriberBytesMax } from '@lockstep/server/listeners/limits';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { type ReceivedEvent, subscribeToEvents } from '../../support/listener.fixture.ts';
+import { type ReceivedEvent, subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
 let node: RealNode;
 beforeAll(async () => {

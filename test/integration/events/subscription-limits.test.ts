@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { subscriptionsPerClientMax, subscriptionsPerTokenMax } from '@lockstep/server/features/events/limits';
-import { subscribeToEvents } from '../../support/listener.fixture.ts';
+import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
 const password = 'a long password';
 const policy = `

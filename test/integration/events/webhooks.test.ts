@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { subscribeToEvents } from '../../support/listener.fixture.ts';
+import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 import { responseBytesMax, webhooksMax } from '@lockstep/server/features/events/webhooks/limits';
 import { keptBytesMax } from '@lockstep/server/limits';
 import { webhookSigningKey, startWebhookReceiver } from './receiver.fixture.ts';

@@ -2,7 +2,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { ForwardingLimiter } from '@lockstep/server/features/forwarding/line';
+import { ForwardingLimiter } from '@lockstep/server/features/forwarding/forwarding-limiter';
 import { type OldVault, openOldVault } from '../../support/old-vault.fixture.ts';
 
 // Tests forwarding from one node to a real OpenBao and to a scriptable stub server.

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
-import { externalSystemPlugin, FakeExternalSystem } from './interrupted/outside-system.fixture.ts';
+import { externalSystemPlugin, FakeExternalSystem } from './interrupted/external-system.fixture.ts';
 
 const external = new FakeExternalSystem();
 let node: RealNode;

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { afterAll, expect, test } from 'vitest';
-import { type DynamicTestNode, DynamicTestCluster } from '../../support/kept-nodes.fixture.ts';
+import { type DynamicTestNode, DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 
 const cluster = new DynamicTestCluster();
 afterAll(() => cluster.close());

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
+import { buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 

@@ -9,12 +9,12 @@ import { encodeMembershipChange } from '@lockstep/core/raft/membership-codec';
 import { encodeMembers } from '@lockstep/core/raft/roster-codec';
 import type { Entry, Membership, MembershipChange, SnapshotMeta } from '@lockstep/core/raft/types';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
-import { prepareClusterInitialization } from '@lockstep/server/node/initialise-cluster';
+import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { snapshotsDirectory } from '@lockstep/storage/state-directory';
 import { openRecordedNode, type RecordedNode, recordedNodeId, until } from '../../support/recorded-node.fixture.ts';
 import { computeSnapshotDigest, type Recording, writeRecording } from '../../support/recording.fixture.ts';
-import { RecordingScenario } from './story.fixture.ts';
+import { RecordingScenario } from './scenario.fixture.ts';
 
 const membership: Membership = {
   voters: [recordedNodeId],

@@ -207,7 +207,7 @@ describe('the set of recordings', () => {
     expect(kinds.filter((kind) => !(kind in codecs))).toEqual([]);
   });
 
-  it('has every kind of fact (add it to story.fixture.ts, then: npm run generate -- recording)', async () => {
+  it('has every kind of fact (add it to scenario.fixture.ts, then: npm run generate -- recording)', async () => {
     const recorded = collectFactKinds(await transactions());
     const missing = Object.entries(codecs).flatMap(([kind, codec]) =>
       Array.from({ length: factNumberMax }, (_, at) => at + 1)

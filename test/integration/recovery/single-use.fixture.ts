@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { type AdminResponse, type AdminCall, adminCall } from '@lockstep/dev-cluster/admin-call';
-import { generateNodeKey, createNodeCsr } from '@lockstep/server/features/cluster/authority';
+import { generateNodeKey, createNodeCsr } from '@lockstep/server/features/cluster/cluster-ca';
 import { decodeJoinToken, deriveJoinKey, computeJoinProof } from '@lockstep/server/features/cluster/join-token';
 
 type Admin = Pick<AdminCall, 'address' | 'caFile' | 'token' | 'headers'>;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
-import { openAzureSealedNode, type AzureSealedNode } from '../../support/vault-sealed-node.fixture.ts';
+import { openAzureSealedNode, type AzureSealedNode } from '../../support/azure-sealed-node.fixture.ts';
 
 // Uses one node with three seals: a key file, Azure Key Vault and Shamir shares. The tests share state and run in
 // order.

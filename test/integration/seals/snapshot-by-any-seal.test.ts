@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
-import { openAzureSealedNode, type AzureSealedNode } from '../../support/vault-sealed-node.fixture.ts';
+import { openAzureSealedNode, type AzureSealedNode } from '../../support/azure-sealed-node.fixture.ts';
 
 // Restores a snapshot protected by a key file, Azure Key Vault and key shares into a cluster that lacks the key file.
 const timeoutMs = 120_000;

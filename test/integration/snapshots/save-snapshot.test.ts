@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
-import { inspectSnapshotFile } from '@lockstep/storage/snapshot-archive/inspect-saved';
+import { inspectSnapshotFile } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import { savedSnapshotChunkBytes } from '@lockstep/storage/snapshot-archive/limits';
 
 const path = 'sys/storage/raft/snapshot';

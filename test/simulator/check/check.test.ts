@@ -5,7 +5,7 @@ import type { Entry, Membership, MembershipChange, Message, PersistBatch } from 
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkAcknowledgement, checkVote } from './acknowledgements.ts';
-import { CommittedHistory } from './committed.ts';
+import { CommittedHistory } from './committed-history.ts';
 import { checkCrashImage } from './disk-images.ts';
 import { ElectionHistory } from './elections.ts';
 import { applyConfigChange, formatVotingConfig } from './membership-model.ts';

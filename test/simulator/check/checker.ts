@@ -7,7 +7,7 @@ import type { KeyValueState } from '../key-value.ts';
 import { assertInvariant } from '../violation.ts';
 import { checkAcknowledgement, checkVote } from './acknowledgements.ts';
 import { checkBounds } from './bounds.ts';
-import { CommittedHistory } from './committed.ts';
+import { CommittedHistory } from './committed-history.ts';
 import { ElectionHistory } from './elections.ts';
 import { formatVotingConfig } from './membership-model.ts';
 import { checkCrashImage, checkRestart, checkTermOfEntries } from './disk-images.ts';

@@ -4,7 +4,7 @@ import type { PersistBatch, RaftStatus } from '@lockstep/core/raft/types';
 import { LogView } from './log-view.ts';
 import type { VotingConfig } from './membership-model.ts';
 import { ReadIndexChecker } from './read-rounds.ts';
-import { FollowerCommitBound } from './shown-commits.ts';
+import { FollowerCommitBound } from './follower-commit-bound.ts';
 
 /** The checker's state for one node since its last start. */
 export interface NodeView {

@@ -95,12 +95,12 @@ export const electionMutants: readonly Mutant[] = [
     description: 'a process that was paused ticks once for every tick it missed',
     edits: [
       {
-        file: 'packages/core/src/driver/turn-loop.ts',
+        file: 'packages/core/src/driver/driver-loop.ts',
         from: '    const isLate = nowMs - this.#lastTimerMs > this.#options.tickMs * lateTicksMax;',
         to: '    const missed = Math.floor((nowMs - this.#lastTimerMs) / this.#options.tickMs); const isLate = missed > lateTicksMax;',
       },
       {
-        file: 'packages/core/src/driver/turn-loop.ts',
+        file: 'packages/core/src/driver/driver-loop.ts',
         from: '    this.#options.schedule(() => this.#options.schedule(() => this.#tickDue()));',
         to: '    const again = (left) => { if (left > 0) this.#options.schedule(() => { this.#tickDue(); again(left - 1); }); }; again(missed);',
       },

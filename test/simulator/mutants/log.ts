@@ -98,7 +98,7 @@ export const logMutants: readonly Mutant[] = [
     description: 'installs a snapshot older than its commit index',
     edits: [
       {
-        file: 'packages/core/src/raft/following.ts',
+        file: 'packages/core/src/raft/follower.ts',
         from: '  if (meta.index > log.commit && isMember(core, meta)) {',
         to: '  if (isMember(core, meta)) {',
       },
@@ -160,12 +160,12 @@ export const logMutants: readonly Mutant[] = [
     description: 'writes the term and vote in a batch after the one with the entries',
     edits: [
       {
-        file: 'packages/core/src/raft/output.ts',
+        file: 'packages/core/src/raft/ready.ts',
         from: '  core.handedHardState = hardState;',
         to: '  if (write.entries.length === 0) core.handedHardState = hardState;',
       },
       {
-        file: 'packages/core/src/raft/output.ts',
+        file: 'packages/core/src/raft/ready.ts',
         from: '  return { sequence, hardState: isChanged ? hardState : undefined, ...write, mustSync };',
         to: '  return { sequence, hardState: isChanged && write.entries.length === 0 ? hardState : undefined, ...write, mustSync };',
       },

@@ -13,7 +13,7 @@ export const readMutants: readonly Mutant[] = [
     description: 'confirms a read without asking a quorum',
     edits: [
       {
-        file: 'packages/core/src/raft/output.ts',
+        file: 'packages/core/src/raft/ready.ts',
         from: '    core.reads.confirm(core.voters, core.id);',
         to: '    core.reads.confirm({ incoming: [core.id], outgoing: [] }, core.id);',
       },
@@ -47,7 +47,7 @@ export const readMutants: readonly Mutant[] = [
     description: 'a new leader confirms reads before an entry of its term is committed (thesis §6.4)',
     edits: [
       {
-        file: 'packages/core/src/raft/output.ts',
+        file: 'packages/core/src/raft/ready.ts',
         from: "  return core.reads.hasWaiting && core.role === 'leader' && hasCommittedInTerm(core);",
         to: "  return core.reads.hasWaiting && core.role === 'leader';",
       },

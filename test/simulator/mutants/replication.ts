@@ -20,7 +20,7 @@ export const replicationMutants: readonly Mutant[] = [
     description: 'acknowledges entries before they are on the disk',
     edits: [
       {
-        file: 'packages/core/src/raft/following.ts',
+        file: 'packages/core/src/raft/follower.ts',
         from: "  core.messagesAfterPersist.push({ type: 'append-reply', from, to: to.from, term, index, rejected: false, ...noHint });",
         to: "  core.messages.push({ type: 'append-reply', from, to: to.from, term, index, rejected: false, ...noHint });",
       },
@@ -79,7 +79,7 @@ export const replicationMutants: readonly Mutant[] = [
     description: "accepts entries without checking the preceding entry's term (Raft §5.3)",
     edits: [
       {
-        file: 'packages/core/src/raft/following.ts',
+        file: 'packages/core/src/raft/follower.ts',
         from: '  if (!log.matches(prevIndex, prevTerm)) {',
         to: '  if (prevIndex > log.lastIndex) {',
       },
@@ -91,7 +91,7 @@ export const replicationMutants: readonly Mutant[] = [
     description: 'a follower commits beyond the last entry known to match the leader (Raft figure 2)',
     edits: [
       {
-        file: 'packages/core/src/raft/following.ts',
+        file: 'packages/core/src/raft/follower.ts',
         from: '  log.commitTo(append.commit < matched ? append.commit : matched);',
         to: '  log.commitTo(append.commit < log.lastIndex ? append.commit : log.lastIndex);',
       },

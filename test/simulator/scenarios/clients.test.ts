@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { ScenarioHarness } from './stage.fixture.ts';
+import { ScenarioHarness } from './scenario-harness.fixture.ts';
 
 describe('a client', () => {
   test('gets the original outcome on retry if the leader crashes between commit and response', () => {

@@ -2,7 +2,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import type { Member, MembershipStep } from '@lockstep/core/raft/types';
 import { describe, expect, test } from 'vitest';
 import type { SimulatedNode } from '../simulated-node.ts';
-import { ScenarioHarness } from './stage.fixture.ts';
+import { ScenarioHarness } from './scenario-harness.fixture.ts';
 
 const addVoter = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
 const addLearner = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });

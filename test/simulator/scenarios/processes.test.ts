@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { simulate } from '../simulate.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
-import { createFaultFreeConfig, getRaftRole, ScenarioHarness } from './stage.fixture.ts';
+import { createFaultFreeConfig, getRaftRole, ScenarioHarness } from './scenario-harness.fixture.ts';
 
 describe('a leader paused for three seconds', () => {
   test('causes at most one election and steps down before serving requests', () => {

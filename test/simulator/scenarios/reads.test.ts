@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { electionTimeoutMs, getRaftRole, ScenarioHarness } from './stage.fixture.ts';
+import { electionTimeoutMs, getRaftRole, ScenarioHarness } from './scenario-harness.fixture.ts';
 
 describe('reads', () => {
   test('queued on a paused leader do not return stale data', () => {

@@ -3,7 +3,7 @@ import { entryOverheadBytes } from '@lockstep/core/raft/limits';
 import { encodeText, createLogEntries, createMembership, TestCluster } from '@lockstep/core/raft/test-cluster.fixture';
 import type { Message } from '@lockstep/core/raft/types';
 import { describe, expect, test } from 'vitest';
-import { ScenarioHarness } from './stage.fixture.ts';
+import { ScenarioHarness } from './scenario-harness.fixture.ts';
 
 type Append = Extract<Message, { type: 'append' }>;
 

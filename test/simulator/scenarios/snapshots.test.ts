@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ScenarioHarness } from './stage.fixture.ts';
+import { ScenarioHarness } from './scenario-harness.fixture.ts';
 
 /**
  * Crashes a follower at I/O step `count` of a snapshot install and checks recovery. Returns false if the install

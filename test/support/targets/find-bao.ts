@@ -1,6 +1,6 @@
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { UsageError } from '../choices.ts';
+import { UsageError } from '../benchmark-args.ts';
 
 /**
  * Returns `explicitPath`, or else the first `bao` in the search path. Throws `UsageError` if no executable is found.

@@ -1,6 +1,6 @@
 import { connect as connectPlain, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { type HttpResponse, parseHttpResponse } from './http-answer.ts';
+import { type HttpResponse, parseHttpResponse } from './http-response.ts';
 
 /** Time after which a response counts as lost. Longer than two elections. */
 const responseTimeoutMs = 10_000;

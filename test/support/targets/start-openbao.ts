@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { type DevCa } from '@lockstep/dev-cluster/node-certificates';
-import { registerExitCleanup } from '../at-end.ts';
-import { AdminClient } from './administrator.ts';
+import { registerExitCleanup } from '../exit-cleanup.ts';
+import { AdminClient } from './admin-client.ts';
 import type { RunningTarget } from './running-target.ts';
 
 export interface OpenBaoTargetOptions {

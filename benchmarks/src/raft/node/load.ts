@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import { Histogram } from '@lockstep/test/support/histogram';
-import { type RaftLoadOptions, type RaftLoadStats, monotonicNowMs } from '../question.ts';
+import { type RaftLoadOptions, type RaftLoadStats, monotonicNowMs } from '../protocol.ts';
 import type { BenchStateMachine } from './bench-machine.ts';
 
 /** Minimum gap between acknowledgements that is reported. */

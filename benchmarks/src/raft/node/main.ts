@@ -1,6 +1,6 @@
 // One node of `npm run bench -- raft`.
 import { readFileSync } from 'node:fs';
-import { serveParentRequests } from '../answering.ts';
+import { serveParentRequests } from '../ipc.ts';
 import type { BenchNodeConfig } from '../raft-cluster.ts';
 import { BenchNode } from './bench-node.ts';
 

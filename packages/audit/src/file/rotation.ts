@@ -1,6 +1,6 @@
 import { rename, stat } from 'node:fs/promises';
 import { rotationRetryMs } from '../limits.ts';
-import { chooseRotatedFileName, type RetentionRules, cleanUpRotatedFiles } from './old-files.ts';
+import { chooseRotatedFileName, type RetentionRules, cleanUpRotatedFiles } from './rotated-files.ts';
 
 /** Size and age thresholds for rotating an audit file, plus retention settings. */
 export interface RotationRules extends RetentionRules {

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { type EngineHarness, tryEngine, type TryEngineOptions } from '@lockstep/contract/try-engine';
 import { describe, expect, it } from 'vitest';
-import { captureError } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/capture-error.fixture.ts';
 import { approle } from './engine.ts';
 
 type Raw = { readonly [name: string]: unknown };

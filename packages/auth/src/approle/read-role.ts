@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { restoreTokenTerms } from '@lockstep/contract/token-terms';
-import { formatTermsWithLegacyNames } from '../roles/old-terms.ts';
+import { formatTermsWithLegacyNames } from '../roles/legacy-token-fields.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles } from './find-role.ts';
 

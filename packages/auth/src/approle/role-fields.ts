@@ -9,7 +9,7 @@ import {
 } from '@lockstep/contract/fields';
 import { tokenTermFields } from '@lockstep/contract/token-terms';
 import { aliasField } from '@lockstep/contract/canonical';
-import { legacyTokenFields } from '../roles/old-terms.ts';
+import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
 import { idLengthMax, usesMax } from './limits.ts';
 
 /** Writable fields of a role, excluding its name. Omitted fields keep their values. */

@@ -2,7 +2,7 @@ import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { requireCidr } from '@lockstep/contract/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { updateTokenTerms, restoreTokenTerms, type TokenTerms } from '@lockstep/contract/token-terms';
-import { trackLegacyNames, resolveLegacyFields } from '../roles/old-terms.ts';
+import { trackLegacyNames, resolveLegacyFields } from '../roles/legacy-token-fields.ts';
 import { roleKey } from '../roles/role-name.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';

@@ -6,7 +6,7 @@ import { type EngineHarness, type TryEngineOptions, tryEngine } from '@lockstep/
 import { nameConstraints } from '@lockstep/x509/extensions';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { cert } from './engine.ts';
-import { buildTextExtension, TestCertificate } from './trial-authority.fixture.ts';
+import { buildTextExtension, TestCertificate } from './test-certificate.fixture.ts';
 
 const nowMs = Date.UTC(2026, 0, 1);
 let root: TestCertificate;

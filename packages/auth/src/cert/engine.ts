@@ -8,7 +8,7 @@ import { crlRoutes, refreshCrl } from './crls.ts';
 import { type CertFact, certFacts } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { configRoutes } from './settings.ts';
-import { certRoles, certRoleFields, formatCertRole, writeCertRole } from './trusted.ts';
+import { certRoles, certRoleFields, formatCertRole, writeCertRole } from './roles.ts';
 
 const route = createRouteFactory<CertFact>();
 const nameFields = { name: roleNameField };

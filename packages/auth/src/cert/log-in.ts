@@ -11,14 +11,14 @@ import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
 import type { FoundRole } from '../roles/find-role.ts';
 import { roleKey, rolePrefix } from '../roles/role-name.ts';
 import { loadAnchors, parseSupportedCertificates } from './anchors.ts';
-import { passesOcspCheck } from './ask-responders.ts';
+import { passesOcspCheck } from './check-ocsp.ts';
 import { loadRevocations } from './crls.ts';
 import type { CertFact, TrustedCertificate } from './facts.generated.ts';
-import { buildExtensionMetadata, hasExtensions } from './holder-extensions.ts';
+import { buildExtensionMetadata, hasExtensions } from './leaf-extensions.ts';
 import { rolesTriedMax } from './limits.ts';
-import { type CertificateNames, readCertificateNames } from './names-of.ts';
+import { type CertificateNames, readCertificateNames } from './certificate-names.ts';
 import { readConfig } from './settings.ts';
-import { certRoles } from './trusted.ts';
+import { certRoles } from './roles.ts';
 
 /** The certificates that a client presented in its handshake. */
 interface PresentedChain {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { afterAll, expect, it } from 'vitest';
-import { captureError } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/capture-error.fixture.ts';
 import { cert } from './engine.ts';
 
 const cwd = mkdtempSync(join(tmpdir(), 'lockstep-chains-'));

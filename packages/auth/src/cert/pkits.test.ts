@@ -5,7 +5,7 @@ import { delimiter, join } from 'node:path';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { pem } from '@lockstep/x509/pem';
 import { expect, it } from 'vitest';
-import { captureError } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/capture-error.fixture.ts';
 import { cert } from './engine.ts';
 
 const folder = (process.env['PATH'] ?? '')

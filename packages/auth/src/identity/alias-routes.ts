@@ -11,7 +11,7 @@ import { mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { aliasField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { requireMetadata } from './checked-values.ts';
+import { requireMetadata } from './validate-fields.ts';
 import type { Alias, IdentityFact } from './facts.generated.ts';
 import { aliasKey, aliasLookupKeys, aliasPrefix, groupKey, aliasNameKey, membershipsKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';

@@ -4,7 +4,7 @@ import { booleanField, listField, mapField, textField } from '@lockstep/contract
 import { listPageFields } from '@lockstep/contract/list-page';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { requireMetadata, requirePolicies } from './checked-values.ts';
+import { requireMetadata, requirePolicies } from './validate-fields.ts';
 import type { Entity, IdentityFact } from './facts.generated.ts';
 import { entityKey, entityNameKey, entityPrefix } from './keys.ts';
 import { nameLengthMax } from './limits.ts';

@@ -6,7 +6,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { requireMetadata, requirePolicies } from './checked-values.ts';
+import { requireMetadata, requirePolicies } from './validate-fields.ts';
 import type { Group, IdentityFact } from './facts.generated.ts';
 import { groupKey, groupNameKey, groupPrefix } from './keys.ts';
 import { groupsPerMemberMax, memberChangesMax, nameLengthMax } from './limits.ts';

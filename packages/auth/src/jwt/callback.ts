@@ -1,7 +1,7 @@
 import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { renderConfirmationPage, loginSuccessPage } from './agreement-page.ts';
+import { renderConfirmationPage, loginSuccessPage } from './confirmation-page.ts';
 import { requireOidc } from './auth-url.ts';
 import { findConfig } from './config.ts';
 import { sanitizeErrorCode, exchangeCode } from './exchange-code.ts';

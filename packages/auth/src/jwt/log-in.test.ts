@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from 'jose';
 import { describe, expect, it } from 'vitest';
-import { captureError } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/capture-error.fixture.ts';
 import { jwt } from './engine.ts';
 
 const pair = await generateKeyPair('RS256', { extractable: true });

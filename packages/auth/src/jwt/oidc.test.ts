@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { LoginGrant } from '@lockstep/contract/engine';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { captureError } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/capture-error.fixture.ts';
 import { certificate, realFetch } from '../signed-token/tls-server.fixture.ts';
 import { oidc } from './engine.ts';
 import { flowTimeoutMs } from './limits.ts';

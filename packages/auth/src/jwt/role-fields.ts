@@ -10,7 +10,7 @@ import {
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { tokenTermFields } from '@lockstep/contract/token-terms';
-import { legacyTokenFields } from '../roles/old-terms.ts';
+import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
 import { roleNameField } from '../roles/role-name.ts';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { nameLengthMax, roleListMax } from './limits.ts';

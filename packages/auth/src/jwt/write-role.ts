@@ -4,7 +4,7 @@ import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { updateTokenTerms, restoreTokenTerms, type TokenTerms } from '@lockstep/contract/token-terms';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
-import { trackLegacyNames, formatTermsWithLegacyNames, resolveLegacyFields } from '../roles/old-terms.ts';
+import { trackLegacyNames, formatTermsWithLegacyNames, resolveLegacyFields } from '../roles/legacy-token-fields.ts';
 import { roleKey } from '../roles/role-name.ts';
 import { type ClaimMapping, type JwtFact, type JwtRole, jwtRoleCodec } from './facts.generated.ts';
 import { getCallbackMode } from './flow-state.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type EngineHarness, tryEngine, type TryEngineOptions } from '@lockstep/contract/try-engine';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { captureError } from '../roles/refusal.fixture.ts';
+import { captureError } from '../roles/capture-error.fixture.ts';
 import { certificate, realFetch } from '../signed-token/tls-server.fixture.ts';
 import { type FakeApiServer, startApiServer } from './api-server.fixture.ts';
 import { kubernetes } from './engine.ts';

@@ -12,7 +12,7 @@ import {
   type KubernetesRole,
 } from './facts.generated.ts';
 import { type Labels, parseLabelSelector } from './namespace-selector.ts';
-import { authenticateServiceAccount, type ServiceAccount } from './prove-account.ts';
+import { authenticateServiceAccount, type ServiceAccount } from './authenticate-account.ts';
 import { roles } from './write-role.ts';
 
 /**

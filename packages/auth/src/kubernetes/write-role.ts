@@ -9,7 +9,7 @@ import {
   legacyTokenFields,
   formatTermsWithLegacyNames,
   resolveLegacyFields,
-} from '../roles/old-terms.ts';
+} from '../roles/legacy-token-fields.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
 import { type KubernetesFact, type KubernetesRole, kubernetesRoleCodec } from './facts.generated.ts';
 import { boundNamesMax, selectorLengthMax } from './limits.ts';

@@ -12,7 +12,7 @@ import { buildFailedLogin, failuresKey, hasFailedLogins, isLockedOut } from '../
 import { findConfig } from './config.ts';
 import { withDirectory } from './directory.ts';
 import type { LdapConfig, LdapFact } from './facts.generated.ts';
-import { findDirectoryUser, usesUserSearch, type DirectoryUser, authenticateUser } from './find-person.ts';
+import { findDirectoryUser, usesUserSearch, type DirectoryUser, authenticateUser } from './directory-user.ts';
 import { groupPrefix, userPrefix } from './keys.ts';
 import { findGroup, findUser, normalizeName } from './policies.ts';
 

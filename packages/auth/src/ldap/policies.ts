@@ -2,7 +2,7 @@ import { type Call, type Decision, type Route, createRouteFactory, expectUnchang
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
-import { requirePolicies } from '../identity/checked-values.ts';
+import { requirePolicies } from '../identity/validate-fields.ts';
 import { listNames, pageFields } from '../roles/list-names.ts';
 import { findConfig } from './config.ts';
 import { type LdapFact, type LdapGroup, ldapGroupCodec, type LdapUser, ldapUserCodec } from './facts.generated.ts';

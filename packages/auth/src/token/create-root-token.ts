@@ -1,5 +1,5 @@
 import type { Secret } from '@lockstep/contract/secret';
-import { generateAccessor, generateToken } from './draw-token.ts';
+import { generateAccessor, generateToken } from './generate-token.ts';
 import { tokenDefaults } from './facts.ts';
 import { tokenFacts } from './facts.generated.ts';
 import { saltBytes } from './limits.ts';

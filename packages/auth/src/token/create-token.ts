@@ -7,7 +7,7 @@ import { restoreTokenTerms } from '@lockstep/contract/token-terms';
 import type { FieldValues } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import type { createTokenFields } from './create-fields.ts';
-import { generateAccessor, generateToken } from './draw-token.ts';
+import { generateAccessor, generateToken } from './generate-token.ts';
 import { generateBatchId, isBatchToken, sealBatchToken } from './batch-token.ts';
 import { tokenDefaults } from './facts.ts';
 import type { IssuedToken, TokenFact, TokenRole } from './facts.generated.ts';

@@ -10,7 +10,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { isExpectationMet, type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { createRootToken } from './create-root-token.ts';
 import { createTokenEngine } from './engine.ts';
-import { findInvalidatedTokens, findExpiredTokens } from './ended-tokens.ts';
+import { findInvalidatedTokens, findExpiredTokens } from './sweep-tokens.ts';
 import { tokenDefaults } from './facts.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
 import { pendingCleanupPrefix, saltKey } from './keys.ts';

@@ -5,7 +5,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import type { TokenKind } from '@lockstep/contract/token-terms';
 import { calculateTtl } from '@lockstep/contract/ttl';
 import { generateBatchId, sealBatchToken } from './batch-token.ts';
-import { generateAccessor, generateToken } from './draw-token.ts';
+import { generateAccessor, generateToken } from './generate-token.ts';
 import { tokenDefaults } from './facts.ts';
 import { type IssuedToken, tokenFacts } from './facts.generated.ts';
 import { tokenKey } from './keys.ts';

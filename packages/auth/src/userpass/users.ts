@@ -10,7 +10,7 @@ import {
   legacyTokenFields,
   formatTermsWithLegacyNames,
   resolveLegacyFields,
-} from '../roles/old-terms.ts';
+} from '../roles/legacy-token-fields.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
 import { type User, userCodec, type UserpassFact } from './facts.generated.ts';
 import { bcryptCostMax, passwordBytesMax, saltBytes } from './limits.ts';

@@ -7,7 +7,7 @@ import { parseWholeNumber } from '../option-values.ts';
 import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { autopilotCommand } from './cluster-autopilot.ts';
-import { bootstrapCommand } from './cluster-disk.ts';
+import { bootstrapCommand } from './cluster-bootstrap.ts';
 import { recoverCommand } from './cluster-recover.ts';
 
 /** Builds `cluster`, which manages cluster membership. */

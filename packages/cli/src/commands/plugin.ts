@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
-import { generateAlphanumeric } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/client/client';
 import { Secret } from '@lockstep/contract/secret';

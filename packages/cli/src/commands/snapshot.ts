@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-saved';
+import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import type { Command } from 'commander';
 import type { Api } from '../api.ts';
 import { command, type Connect, type Session } from '../command.ts';
@@ -18,8 +18,8 @@ import {
   withBucketOptions,
   withLocalCopy,
   withSnapshotFile,
-} from '../snapshots/place.ts';
-import { type UnsealMethod, withRestoredNode } from '../snapshots/aside.ts';
+} from '../snapshots/snapshot-store.ts';
+import { type UnsealMethod, withRestoredNode } from '../snapshots/temporary-node.ts';
 import { restorePaths } from '../snapshots/restore-paths.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -47,7 +47,7 @@ function save(connect: Connect): Command {
     .argument('<file>', 'the output file; must not exist yet')
     .action(async (file: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const { writeNewFileAtomically } = await import('@lockstep/server/features/snapshots/stores/folder-place');
+      const { writeNewFileAtomically } = await import('@lockstep/server/features/snapshots/stores/directory-store');
       let saved: InspectedSnapshot | undefined;
       await withStoreErrors(async () => {
         await writeNewFileAtomically(file, async (write) => {
@@ -302,7 +302,7 @@ async function connectToLeader(api: Api): Promise<Api> {
 
 /** Returns a snapshot's metadata. Throws if the file is incomplete or invalid. */
 async function inspectFile(file: string, location: string): Promise<JsonObject> {
-  const { inspectSnapshotFile } = await import('@lockstep/storage/snapshot-archive/inspect-saved');
+  const { inspectSnapshotFile } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');
   try {
     return snapshotToJson(await inspectSnapshotFile(file));
   } catch (error) {

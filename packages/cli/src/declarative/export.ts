@@ -4,9 +4,9 @@ import { stringify } from 'yaml';
 import { type Api, isObject } from '../api.ts';
 import { formatValue } from '../output.ts';
 import { identityHandler } from './kinds/identity.ts';
-import { readIfExists } from './kinds/kind.ts';
+import { readIfExists } from './kinds/resource-handler.ts';
 import { objectHandler } from './kinds/objects.ts';
-import { builtInPolicies, listLeafNames, listUserMounts } from './present.ts';
+import { builtInPolicies, listLeafNames, listUserMounts } from './list-resources.ts';
 import { isSensitive } from './sensitive.ts';
 import { type WritablePath, listWritablePaths } from './writable-paths.ts';
 

@@ -1,9 +1,9 @@
 import type { Api } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { type FieldDifference, diffFields, diffFieldsExactly } from './compare.ts';
-import { caHandler } from './kinds/authorities.ts';
+import { caHandler } from './kinds/certificate-authorities.ts';
 import { identityHandler } from './kinds/identity.ts';
-import type { ResourceHandler } from './kinds/kind.ts';
+import type { ResourceHandler } from './kinds/resource-handler.ts';
 import { auditDeviceHandler, mountHandler } from './kinds/mounts.ts';
 import { objectHandler, secretHandler } from './kinds/objects.ts';
 import type { DeclaredResource } from './read-file.ts';

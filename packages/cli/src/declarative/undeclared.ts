@@ -1,6 +1,6 @@
 import type { Api } from '../api.ts';
 import { formatValue } from '../output.ts';
-import { builtInPolicies, listEntries, listLeafNames, listUserMounts } from './present.ts';
+import { builtInPolicies, listEntries, listLeafNames, listUserMounts } from './list-resources.ts';
 import type { DeclaredResource } from './read-file.ts';
 
 /** Mount types that store secrets, which `--prune` never deletes. */

@@ -3,9 +3,9 @@ import type { JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
 import { getObjects, getStrings } from './identity.ts';
 import type { Mount } from './mounts.ts';
-import { forEachConcurrently, type Migration, listNames, reportLostRestriction } from './move.ts';
+import { forEachConcurrently, type Migration, listNames, reportLostRestriction } from './migration.ts';
 import { isEmpty } from './objects.ts';
-import { type MigrationClient, getString } from './side.ts';
+import { type MigrationClient, getString } from './migration-client.ts';
 
 /** The attributes that a login gets through one entity alias or group alias. They contain no ids, which differ between the servers. */
 interface Access {

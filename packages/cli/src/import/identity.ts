@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { forEachConcurrently, type Migration, listNames, withErrorReporting } from './move.ts';
+import { forEachConcurrently, type Migration, listNames, withErrorReporting } from './migration.ts';
 import { putObject } from './objects.ts';
-import { type MigrationClient, getString } from './side.ts';
+import { type MigrationClient, getString } from './migration-client.ts';
 
 const entities = 'identity/entity/name';
 const groups = 'identity/group/name';

@@ -6,7 +6,7 @@ import { type OldVault, openOldVault } from '@lockstep/test/support/old-vault.fi
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
-import { getString } from './side.ts';
+import { getString } from './migration-client.ts';
 
 // Imports from a real OpenBao into a real node. Set IMPORTED_SECRETS to change the number of secrets.
 const secrets = Number(process.env['IMPORTED_SECRETS'] ?? 60);

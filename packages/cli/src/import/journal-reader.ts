@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { exitRemoteError, CliError } from '../failure.ts';
 import { journalPollMs } from './limits.ts';
-import { type MigrationClient, getString } from './side.ts';
+import { type MigrationClient, getString } from './migration-client.ts';
 
 /**
  * Collects the paths that clients write to a forwarded mount. Every path up to `cursor` is pending or was returned by

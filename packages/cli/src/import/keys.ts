@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { forEachConcurrently, type Migration, listNames, deleteFromTarget } from './move.ts';
+import { forEachConcurrently, type Migration, listNames, deleteFromTarget } from './migration.ts';
 import { importRevocations } from './revocations.ts';
-import { getString } from './side.ts';
+import { getString } from './migration-client.ts';
 
 /** Imports all versions of the transit keys that allow backup, so that existing ciphertexts stay decryptable. */
 export async function importTransitKeys(migration: Migration, mount: string): Promise<void> {

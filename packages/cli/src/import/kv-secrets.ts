@@ -2,9 +2,15 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { batchBytesMax } from './limits.ts';
 import { type ListedSecret, walkVersionedSecrets } from './listed-secrets.ts';
-import { forEachConcurrently, type Migration, listNames, deleteFromTarget, reportLostRestriction } from './move.ts';
+import {
+  forEachConcurrently,
+  type Migration,
+  listNames,
+  deleteFromTarget,
+  reportLostRestriction,
+} from './migration.ts';
 import { importObject } from './objects.ts';
-import { ResponseError, type MigrationClient, getString } from './side.ts';
+import { ResponseError, type MigrationClient, getString } from './migration-client.ts';
 
 /** Imports all secrets of a KV version 1 or 2 mount. `mount` must end with a slash. */
 export async function importKvSecrets(migration: Migration, mount: string, isVersioned: boolean): Promise<void> {

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { listPageSize } from './limits.ts';
-import { type Migration, listNames } from './move.ts';
-import { ResponseError, type MigrationClient } from './side.ts';
+import { type Migration, listNames } from './migration.ts';
+import { ResponseError, type MigrationClient } from './migration-client.ts';
 
 /** A source secret, with any metadata that the listings included. Undefined metadata must be fetched separately. */
 export interface ListedSecret {

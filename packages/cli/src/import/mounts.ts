@@ -2,9 +2,9 @@ import type { JsonObject } from '@lockstep/client/client';
 import { importIssuers, importTransitKeys } from './keys.ts';
 import { authObjectKinds, engineObjectKinds } from './kinds.ts';
 import { importKvSecrets } from './kv-secrets.ts';
-import { type Migration, withErrorReporting } from './move.ts';
+import { type Migration, withErrorReporting } from './migration.ts';
 import { importObjects } from './objects.ts';
-import { getString } from './side.ts';
+import { getString } from './migration-client.ts';
 
 export interface Mount {
   /** The mount path, with a trailing slash. Auth methods have the `auth/` prefix. */

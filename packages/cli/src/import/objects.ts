@@ -2,7 +2,13 @@ import type { JsonObject } from '@lockstep/client/client';
 import { diffFields, withLegacyFieldNames } from '../declarative/compare.ts';
 import { formatValue } from '../output.ts';
 import type { ObjectKind } from './kinds.ts';
-import { forEachConcurrently, type Migration, listNames, deleteFromTarget, reportLostRestriction } from './move.ts';
+import {
+  forEachConcurrently,
+  type Migration,
+  listNames,
+  deleteFromTarget,
+  reportLostRestriction,
+} from './migration.ts';
 
 /** Imports all objects of one kind in a mount. `mount` must end with a slash. */
 export async function importObjects(migration: Migration, mount: string, kind: ObjectKind): Promise<void> {

@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type CompiledPolicy, compilePolicy } from '@lockstep/policy/compile';
 import { type Mount, parseMounts, prepareMount } from './mounts.ts';
-import { forEachConcurrently, type Migration, listNames, reportLostRestriction } from './move.ts';
+import { forEachConcurrently, type Migration, listNames, reportLostRestriction } from './migration.ts';
 import { putObject } from './objects.ts';
-import { type MigrationClient, getString } from './side.ts';
+import { type MigrationClient, getString } from './migration-client.ts';
 
 const acls = 'sys/policies/acl';
 const passwords = 'sys/policies/password';

@@ -4,11 +4,11 @@ import { compareIdentity } from './compare-identity.ts';
 import { getObjects, getStrings } from './identity.ts';
 import { findingsMax } from './limits.ts';
 import { normalizeAuthType, type Mount } from './mounts.ts';
-import { type Migration, listNames, reportLostRestriction } from './move.ts';
+import { type Migration, listNames, reportLostRestriction } from './migration.ts';
 import { isEmpty, importObjects } from './objects.ts';
 import { reportLostDenyRules, importPolicies } from './policies.ts';
 import { ImportReport } from './report.ts';
-import { ResponseError, type MigrationClient, getString } from './side.ts';
+import { ResponseError, type MigrationClient, getString } from './migration-client.ts';
 
 /** Fields that are not compared: they restrict no client, or the copy verifies them. Every other field must be equal. */
 // biome-ignore format: one row for each kind of object

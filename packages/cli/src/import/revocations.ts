@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import { forEachConcurrently, type Migration, listNames } from './move.ts';
-import { type MigrationClient, getString } from './side.ts';
+import { forEachConcurrently, type Migration, listNames } from './migration.ts';
+import { type MigrationClient, getString } from './migration-client.ts';
 
 /** Revokes the issuers and unexpired certificates that the source has revoked. The issuers must be imported first. */
 export async function importRevocations(migration: Migration, mount: string): Promise<void> {

@@ -6,10 +6,10 @@ import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fi
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { importIdentity } from './identity.ts';
 import { importMounts } from './mounts.ts';
-import type { Migration } from './move.ts';
+import type { Migration } from './migration.ts';
 import { importPolicies } from './policies.ts';
 import { ImportReport } from './report.ts';
-import { createMigrationClient, type MigrationClient, getString } from './side.ts';
+import { createMigrationClient, type MigrationClient, getString } from './migration-client.ts';
 import { switchOverMount } from './switch-over.ts';
 
 // Runs against a real OpenBao and a real node. Clients write at the worst time: after the last copy, once the write

@@ -2,14 +2,14 @@ import { hash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { exitRemoteError, CliError, localError } from '../failure.ts';
-import { findChangedResource, listResourcePaths } from './changed-things.ts';
+import { findChangedResource, listResourcePaths } from './changed-resources.ts';
 import { JournalReader } from './journal-reader.ts';
 import { catchUpRoundsMax, heldPathsMax, holdSeconds, writeDrainMs } from './limits.ts';
 import { type Mount, listSourceMounts, importMounts } from './mounts.ts';
-import { forEachConcurrently, type Migration } from './move.ts';
+import { forEachConcurrently, type Migration } from './migration.ts';
 import { ImportReport } from './report.ts';
 import { checkEngineSettings, checkRestrictions } from './restrictions.ts';
-import { ResponseError } from './side.ts';
+import { ResponseError } from './migration-client.ts';
 
 interface SwitchContext {
   readonly migration: Migration;

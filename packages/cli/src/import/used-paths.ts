@@ -3,8 +3,8 @@ import { createInterface } from 'node:readline';
 import type { JsonObject } from '@lockstep/client/client';
 import { localError } from '../failure.ts';
 import { pathsPerRequestMax, usedPathsMax } from './limits.ts';
-import type { Migration } from './move.ts';
-import { getString } from './side.ts';
+import type { Migration } from './migration.ts';
+import { getString } from './migration-client.ts';
 
 const operations: { readonly [audited: string]: string } = {
   create: 'write',

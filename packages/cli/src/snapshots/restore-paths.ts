@@ -3,14 +3,14 @@ import { concurrencyDefault } from '../import/limits.ts';
 import { authObjectKinds, engineObjectKinds } from '../import/kinds.ts';
 import { isJsonEqual, importKvV1Secret, walkSecrets } from '../import/kv-secrets.ts';
 import { normalizeAuthType, type Mount, parseMounts, getKvVersion } from '../import/mounts.ts';
-import { forEachConcurrently, type Migration, withErrorReporting } from '../import/move.ts';
+import { forEachConcurrently, type Migration, withErrorReporting } from '../import/migration.ts';
 import { importObject, importObjects } from '../import/objects.ts';
 import { importPolicy } from '../import/policies.ts';
 import { ImportReport } from '../import/report.ts';
-import { ResponseError, type MigrationClient, createClientFromSettings } from '../import/side.ts';
+import { ResponseError, type MigrationClient, createClientFromSettings } from '../import/migration-client.ts';
 import type { ClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
-import { type UnsealMethod, withRestoredNode } from './aside.ts';
+import { type UnsealMethod, withRestoredNode } from './temporary-node.ts';
 
 export interface RestorePathsOptions {
   readonly file: string;

@@ -1,4 +1,4 @@
-import { callApi } from './ask.ts';
+import { callApi } from './request.ts';
 import { type JsonObject, asString } from './fields.ts';
 
 const channelName = 'lockstep-login';

@@ -1,4 +1,4 @@
-import { ApiError } from './ask.ts';
+import { ApiError } from './request.ts';
 import { type JsonObject, asObject, asStringArray, asNumber, asString } from './fields.ts';
 import type { Session } from './session.ts';
 

@@ -1,6 +1,6 @@
 import { type Context, createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import { type ApiResponse, callApi, type RequestOptions, ApiError } from './ask.ts';
+import { type ApiResponse, callApi, type RequestOptions, ApiError } from './request.ts';
 import type { JsonObject } from './fields.ts';
 
 /** The current login. The token is held only in memory, so reloading the page ends the session. */

@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
-import { toApiError } from '../api/use-read.ts';
+import { toApiError } from '../api/use-query.ts';
 import { ErrorMessage } from './notices.tsx';
 
 interface TextFieldProps {

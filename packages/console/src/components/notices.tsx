@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact';
-import type { ApiError } from '../api/ask.ts';
-import { buildLink } from '../place.ts';
+import type { ApiError } from '../api/request.ts';
+import { buildLink } from '../router.ts';
 
 /** Splits an error message into its readable text and the ID for `policy explain`. */
 function parseErrorMessage(message: string): { readonly summary: string; readonly id: string | undefined } {

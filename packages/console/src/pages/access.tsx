@@ -3,12 +3,12 @@ import { useState } from 'preact/hooks';
 import { asObject, asStringArray, asString } from '../api/fields.ts';
 import { listKeys } from '../api/pki.ts';
 import { useSession } from '../api/session.ts';
-import { useQuery } from '../api/use-read.ts';
+import { useQuery } from '../api/use-query.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
-import { buildLink, type HashRoute } from '../place.ts';
+import { buildLink, type HashRoute } from '../router.ts';
 import { PolicyPage } from './policy.tsx';
-import { ExplainDenialPage } from './why.tsx';
+import { ExplainDenialPage } from './explain-denial.tsx';
 
 /** Renders `#/access`, `#/access/policy/NAME`, `#/access/why?id=…` and `#/access/method/MOUNT`. */
 export function AccessPage({ parts: [kind = '', name = ''], query }: HashRoute): JSX.Element {

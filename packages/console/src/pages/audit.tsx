@@ -2,11 +2,11 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type JsonObject, asObject, asString } from '../api/fields.ts';
 import { type Session, useSession } from '../api/session.ts';
-import { toApiError, useQuery } from '../api/use-read.ts';
+import { toApiError, useQuery } from '../api/use-query.ts';
 import { ActionForm, SelectField, TextField } from '../components/forms.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
 import { formatLocalTime } from '../components/time.tsx';
-import { navigate, buildLink, type HashRoute } from '../place.ts';
+import { navigate, buildLink, type HashRoute } from '../router.ts';
 
 const filterNames = ['path', 'operation', 'display_name', 'since'] as const;
 const operations = ['', 'read', 'list', 'scan', 'create', 'update', 'patch', 'delete'];

@@ -8,13 +8,13 @@ import {
   type CertificateFilter,
 } from '../api/pki.ts';
 import { useSession } from '../api/session.ts';
-import { useQuery } from '../api/use-read.ts';
+import { useQuery } from '../api/use-query.ts';
 import { ActionForm, Dialog } from '../components/forms.tsx';
-import { CopyButton } from '../components/hidden.tsx';
+import { CopyButton } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { ExpiryBar, formatLocalTime } from '../components/time.tsx';
-import { buildLink, type HashRoute } from '../place.ts';
-import { ExpiryHistogram, type TimeRange } from './certificate-horizon.tsx';
+import { buildLink, type HashRoute } from '../router.ts';
+import { ExpiryHistogram, type TimeRange } from './expiry-histogram.tsx';
 import { IssueCertificateDialog } from './issue-certificate.tsx';
 
 /** Renders `#/certificates/MOUNT`. */

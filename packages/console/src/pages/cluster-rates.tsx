@@ -2,8 +2,8 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { type MetricsSample, fetchMetrics, computeRates, type NodeRates as Rate } from '../api/metrics.ts';
 import { useSession } from '../api/session.ts';
-import type { ApiError } from '../api/ask.ts';
-import { toApiError } from '../api/use-read.ts';
+import type { ApiError } from '../api/request.ts';
+import { toApiError } from '../api/use-query.ts';
 import { Chart } from '../components/chart.tsx';
 import { ApiErrorNotice } from '../components/notices.tsx';
 

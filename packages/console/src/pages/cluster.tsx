@@ -2,10 +2,10 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type JsonObject, asObject, asStringArray, asNumber, asString } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
-import { useQuery } from '../api/use-read.ts';
+import { useQuery } from '../api/use-query.ts';
 import { ActionForm, Dialog } from '../components/forms.tsx';
 import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
-import type { HashRoute } from '../place.ts';
+import type { HashRoute } from '../router.ts';
 import { NodeCharts } from './cluster-rates.tsx';
 import { SaveSnapshot } from './save-snapshot.tsx';
 

@@ -1,14 +1,14 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ApiResponse } from '../api/ask.ts';
+import type { ApiResponse } from '../api/request.ts';
 import { asString } from '../api/fields.ts';
 import { listKeys, listMountsByType } from '../api/pki.ts';
 import { type Session, useSession } from '../api/session.ts';
-import { useQuery } from '../api/use-read.ts';
-import { MaskedValue } from '../components/hidden.tsx';
+import { useQuery } from '../api/use-query.ts';
+import { MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
 import { ExpiryBar } from '../components/time.tsx';
-import type { HashRoute } from '../place.ts';
+import type { HashRoute } from '../router.ts';
 import { LeaseList } from './leases.tsx';
 
 interface Role {

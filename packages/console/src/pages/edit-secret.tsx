@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { type JsonObject, isJsonObject } from '../api/fields.ts';
 import { type KvMount, formatValue, writeSecret } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
-import { toApiError } from '../api/use-read.ts';
+import { toApiError } from '../api/use-query.ts';
 import { ActionForm } from '../components/forms.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
 

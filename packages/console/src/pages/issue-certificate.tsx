@@ -3,9 +3,9 @@ import { useState } from 'preact/hooks';
 import { type JsonObject, asStringArray, asString } from '../api/fields.ts';
 import { listKeys } from '../api/pki.ts';
 import { useSession } from '../api/session.ts';
-import { useQuery } from '../api/use-read.ts';
+import { useQuery } from '../api/use-query.ts';
 import { ActionForm, SelectField, Dialog, TextField } from '../components/forms.tsx';
-import { CopyButton, MaskedValue } from '../components/hidden.tsx';
+import { CopyButton, MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 
 export function IssueCertificateDialog({

@@ -3,10 +3,10 @@ import { useState } from 'preact/hooks';
 import { asString } from '../api/fields.ts';
 import { listKeys } from '../api/pki.ts';
 import { type Session, useSession } from '../api/session.ts';
-import { toApiError, useQuery } from '../api/use-read.ts';
+import { toApiError, useQuery } from '../api/use-query.ts';
 import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
 import { ExpiryBar } from '../components/time.tsx';
-import { buildLink } from '../place.ts';
+import { buildLink } from '../router.ts';
 
 interface Lease {
   readonly id: string;

@@ -1,12 +1,12 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { callApi } from '../api/ask.ts';
+import { callApi } from '../api/request.ts';
 import { type JsonObject, asObject, asString } from '../api/fields.ts';
 import { loginWithOidc } from '../api/oidc.ts';
 import { lookUpSelf } from '../api/session.ts';
-import { toApiError } from '../api/use-read.ts';
+import { toApiError } from '../api/use-query.ts';
 import { TextField } from '../components/forms.tsx';
-import { ClusterLogo } from '../components/cluster-mark.tsx';
+import { ClusterLogo } from '../components/cluster-logo.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
 
 type LoginMethod = 'token' | 'userpass' | 'oidc';

@@ -2,10 +2,10 @@ import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { asString } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
-import { useQuery } from '../api/use-read.ts';
+import { useQuery } from '../api/use-query.ts';
 import { ActionForm, Dialog, TextField } from '../components/forms.tsx';
 import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
-import { navigate, buildLink } from '../place.ts';
+import { navigate, buildLink } from '../router.ts';
 
 const policyTemplate = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';
 

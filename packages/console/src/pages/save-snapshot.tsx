@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { useSession } from '../api/session.ts';
-import { toApiError } from '../api/use-read.ts';
+import { toApiError } from '../api/use-query.ts';
 import { ErrorMessage } from '../components/notices.tsx';
 
 const idle = { isSaving: false, errorMessage: '' };

@@ -2,10 +2,10 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type KvMount, listSecretNames } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
-import { useQuery } from '../api/use-read.ts';
+import { useQuery } from '../api/use-query.ts';
 import { ActionForm, Dialog, TextField } from '../components/forms.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
-import { navigate, buildLink } from '../place.ts';
+import { navigate, buildLink } from '../router.ts';
 
 /** Number of names rendered at a time, to keep large folders responsive. */
 const pageSize = 400;

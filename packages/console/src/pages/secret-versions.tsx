@@ -3,10 +3,10 @@ import { useState } from 'preact/hooks';
 import type { JsonObject } from '../api/fields.ts';
 import { type KvMount, kvPath, type SecretHistory, formatValue, readSecret, type SecretVersion } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
-import { toApiError, useQuery } from '../api/use-read.ts';
+import { toApiError, useQuery } from '../api/use-query.ts';
 import { LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
 import { formatDuration, formatLocalTime, useNow } from '../components/time.tsx';
-import { buildLink } from '../place.ts';
+import { buildLink } from '../router.ts';
 
 interface VersionsProps {
   readonly mount: KvMount;

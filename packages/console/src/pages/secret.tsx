@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { ApiError } from '../api/ask.ts';
+import { ApiError } from '../api/request.ts';
 import type { JsonObject } from '../api/fields.ts';
 import {
   buildKvGetCommand,
@@ -13,11 +13,11 @@ import {
   readSecret,
 } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
-import { type QueryState, useQuery } from '../api/use-read.ts';
+import { type QueryState, useQuery } from '../api/use-query.ts';
 import { ActionForm, Dialog } from '../components/forms.tsx';
-import { CopyButton, MaskedValue } from '../components/hidden.tsx';
+import { CopyButton, MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
-import { navigate, buildLink } from '../place.ts';
+import { navigate, buildLink } from '../router.ts';
 import { SecretEditor } from './edit-secret.tsx';
 import { SecretVersionList } from './secret-versions.tsx';
 

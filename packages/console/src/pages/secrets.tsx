@@ -1,9 +1,9 @@
 import type { JSX } from 'preact';
 import { getKvMount, listKvMounts } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
-import { useQuery } from '../api/use-read.ts';
+import { useQuery } from '../api/use-query.ts';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
-import { buildLink, type HashRoute } from '../place.ts';
+import { buildLink, type HashRoute } from '../router.ts';
 import { SecretFolderPage } from './secret-folder.tsx';
 import { SecretPage } from './secret.tsx';
 

@@ -1,8 +1,8 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { callApi } from '../api/ask.ts';
+import { callApi } from '../api/request.ts';
 import { type JsonObject, asNumber, asString } from '../api/fields.ts';
-import { toApiError } from '../api/use-read.ts';
+import { toApiError } from '../api/use-query.ts';
 import { TextField } from '../components/forms.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
 

@@ -2,15 +2,15 @@ import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
 import { autopilotApprovalTimeoutMs, autopilotIntervalMs, autopilotRetryMs } from '../limits.ts';
 import type { MembersView } from '../members/members-view.ts';
 import { type MembershipChangeRules, buildMembershipChange, getDefaultChangeRules } from '../members/plan-change.ts';
-import type { LeaderResponse, LeaderRequest } from '../peers/leader-asks.ts';
+import type { LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { MembershipStep } from '../raft/types.ts';
 import type { Clock, Timings } from '../clocks/timings.ts';
-import { type ClusterHealth, computeClusterHealth, type AutopilotMemberState } from './condition.ts';
-import type { MemberReportLookup } from './judge-member.ts';
+import { type ClusterHealth, computeClusterHealth, type AutopilotMemberState } from './autopilot-state.ts';
+import type { MemberReportLookup } from './member-health.ts';
 import { type AutopilotStep, planNextStep } from './next-step.ts';
 import type { AutopilotRules } from './rules.ts';
-import { type HealthHistory, updateHealthHistory } from './watch-members.ts';
+import { type HealthHistory, updateHealthHistory } from './health-history.ts';
 
 /** Result of an autopilot step. `dropped` means that the step was never proposed. */
 export type AutopilotStepOutcome =

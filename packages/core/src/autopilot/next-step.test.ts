@@ -10,7 +10,7 @@ import type { MemberStatusReport } from '../members/member-reports.ts';
 import { defaultTimings } from '../clocks/timings.ts';
 import { type AutopilotStep, planNextStep } from './next-step.ts';
 import type { AutopilotRules } from './rules.ts';
-import { type HealthHistory, updateHealthHistory } from './watch-members.ts';
+import { type HealthHistory, updateHealthHistory } from './health-history.ts';
 
 const hourMs = 3_600_000;
 const nowMs = 100 * hourMs;

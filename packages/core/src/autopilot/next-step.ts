@@ -4,7 +4,7 @@ import { type MembershipChangeRules, getMembershipIndex, planMembershipChange } 
 import { isJoint } from '../raft/membership.ts';
 import type { MembershipStep } from '../raft/types.ts';
 import type { AutopilotRules } from './rules.ts';
-import type { HealthHistory, MemberHealthRecord } from './watch-members.ts';
+import type { HealthHistory, MemberHealthRecord } from './health-history.ts';
 
 /** A planned promotion or removal. It is valid only for the membership at `membershipIndex`. */
 export interface AutopilotStep {

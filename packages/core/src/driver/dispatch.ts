@@ -1,14 +1,14 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { DiskHealthMonitor } from '../disk/disk-care.ts';
+import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { MemberClocks } from '../clocks/member-clocks.ts';
 import type { LeaderRequestService } from '../proposals/leader-requests.ts';
-import type { RosterAnnouncer } from '../members/introductions.ts';
-import type { LocalMembership } from '../members/own-membership.ts';
+import type { RosterAnnouncer } from '../members/roster-announcer.ts';
+import type { LocalMembership } from '../members/local-membership.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { ProposalQueue } from '../proposals/proposals.ts';
 import type { Message } from '../raft/types.ts';
 import type { ReadIndexQueue } from '../proposals/reads.ts';
-import type { StateHealthMonitor } from '../state/state-care.ts';
+import type { StateHealthMonitor } from '../state/state-health-monitor.ts';
 
 /** Driver components that handle peer messages. */
 export interface PeerMessageHandlers {

@@ -3,8 +3,8 @@ import type { ProposalQueue } from '../proposals/proposals.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { EntryApplier } from '../state/apply-feed.ts';
 import type { LogCompactor } from '../state/compaction.ts';
-import type { StateHealthMonitor } from '../state/state-care.ts';
-import type { DriverLoop } from './turn-loop.ts';
+import type { StateHealthMonitor } from '../state/state-health-monitor.ts';
+import type { DriverLoop } from './driver-loop.ts';
 
 /** Subset of the node status that is cheap enough to read on every loop iteration. */
 export interface NodeLoad extends Pick<DriverStatus, 'raft' | 'proposalsWaiting'> {

@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { AppendMessage, PeerMessage, PeerTransport } from '../peers/peers.ts';
-import { CommitUpdateTracker } from './quiet-commits.ts';
-import { HeartbeatFilter } from './quiet-heartbeats.ts';
+import { CommitUpdateTracker } from './commit-update-tracker.ts';
+import { HeartbeatFilter } from './heartbeat-filter.ts';
 import type { Message } from '../raft/types.ts';
 
 type AppendReply = Extract<Message, { type: 'append-reply' }>;

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { termMax } from '../limits.ts';
 import type { StoredLog } from '../log/log-store.ts';
-import { backfillRoster } from '../members/founding.ts';
+import { backfillRoster } from '../members/bootstrap.ts';
 import type { StateMachine } from '../port.ts';
 import type { HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 

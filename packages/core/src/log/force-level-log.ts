@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { type BootstrapMember, buildBootstrapMembership, backfillRoster } from '../members/founding.ts';
+import { type BootstrapMember, buildBootstrapMembership, backfillRoster } from '../members/bootstrap.ts';
 import { type ForcedMembership, planForcedMembership } from '../members/force-membership.ts';
 import { decodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Entry } from '../raft/types.ts';

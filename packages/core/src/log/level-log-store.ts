@@ -2,7 +2,7 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 import { deletesPerBatchMax, markerIntervalMs, queuedStoreCallsMax } from './limits.ts';
-import type { SpaceReclaimer } from './given-back.ts';
+import type { SpaceReclaimer } from './space-reclaimer.ts';
 import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
 import { encodeHardState, encodeLogMeta, EntryKey, hardStateKey, type LogMeta, metaKey } from './log-records.ts';
 import type { LogStore, LogStoreStats } from './log-store.ts';

@@ -6,7 +6,7 @@ import { Level } from 'level';
 import type { HardState, Membership } from '../raft/types.ts';
 import { LevelLog } from './level-log-store.ts';
 import { getRootCauseMessage, isLevelDbCorruption } from './leveldb-error.ts';
-import { SpaceReclaimer } from './given-back.ts';
+import { SpaceReclaimer } from './space-reclaimer.ts';
 import {
   blockBytes,
   blockCacheBytes,

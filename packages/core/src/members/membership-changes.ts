@@ -1,7 +1,7 @@
 import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
 import { findMostUpToDateVoter } from '../driver/leadership.ts';
 import { pendingLeaderRequestsMax } from '../limits.ts';
-import type { LeaderResponse, LeaderRequest } from '../peers/leader-asks.ts';
+import type { LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import { isJoint } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import { decodeMembers } from '../raft/roster-codec.ts';

@@ -1,6 +1,6 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
-import type { LeaderRequestOutcome } from '../proposals/leader-calls.ts';
-import type { LeaderRefusalReason } from '../peers/leader-asks.ts';
+import type { LeaderRequestOutcome } from '../proposals/leader-client.ts';
+import type { LeaderRefusalReason } from '../peers/leader-messages.ts';
 import type { RefusedReason } from '../peers/peers.ts';
 import type {
   AutopilotOutcome,

@@ -3,7 +3,7 @@ import type { Entry, Message } from '../raft/types.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import { appendEntriesMax } from './limits.ts';
-import { detachSmallEntries } from './unpinned.ts';
+import { detachSmallEntries } from './detach-small-entries.ts';
 
 /* Codec for append messages. See peer-codec.ts for the format. */
 

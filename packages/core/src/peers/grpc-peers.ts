@@ -12,7 +12,7 @@ import { ReceivingStream } from './receiving-stream.ts';
 import { type FrameStream, SendingStream } from './sending-stream.ts';
 import { pullSnapshotFromPeer, serveSnapshot } from './snapshot-call.ts';
 import type { SnapshotPullHandlers, PullSnapshot, SnapshotSource } from './snapshot-transfer.ts';
-import { FencingError } from './standing-refusal.ts';
+import { FencingError } from './fencing-refusal.ts';
 
 export interface GrpcPeersOptions {
   readonly self: PeerIdentity;

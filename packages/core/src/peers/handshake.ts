@@ -3,7 +3,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { protocolVersionMax, protocolVersionMin } from './limits.ts';
 import { decodeHello, encodeHello, type PeerHello } from './hello.ts';
 import type { PeerAddress } from './peers.ts';
-import { FencingError } from './standing-refusal.ts';
+import { FencingError } from './fencing-refusal.ts';
 
 /** Identity that this node presents to its peers. */
 export interface PeerIdentity {

@@ -1,6 +1,6 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { packFrames, requireSender } from './frames-of.ts';
+import { packFrames, requireSender } from './pack-frames.ts';
 import { snapshotChunkBytesMax } from './limits.ts';
 import { decodeMessages, encodeMessages } from './peer-codec.ts';
 import type { RemovedNodes, PeerAddress, PeerEvents, PeerMessage, PeerTransport, FencingRefusal } from './peers.ts';

@@ -2,11 +2,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { AutopilotReport } from '../autopilot/condition.ts';
+import type { AutopilotReport } from '../autopilot/autopilot-state.ts';
 import type { MembersView } from '../members/members-view.ts';
 import type { Entry, Membership, Message, SnapshotMeta } from '../raft/types.ts';
-import { packFrames, requireSender } from './frames-of.ts';
-import type { LeaderResponse, LeaderRequest } from './leader-asks.ts';
+import { packFrames, requireSender } from './pack-frames.ts';
+import type { LeaderResponse, LeaderRequest } from './leader-messages.ts';
 import {
   appendEntriesMax,
   frameBytesMax,

@@ -1,8 +1,13 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { CommitHint, Message } from '../raft/types.ts';
 import { readAppend, writeAppend } from './append-codec.ts';
-import { readLeaderResponse, readLeaderRequest, writeLeaderResponse, writeLeaderRequest } from './ask-codec.ts';
-import { readHealthMessage, writeHealthMessage } from './care-codec.ts';
+import {
+  readLeaderResponse,
+  readLeaderRequest,
+  writeLeaderResponse,
+  writeLeaderRequest,
+} from './leader-request-codec.ts';
+import { readHealthMessage, writeHealthMessage } from './health-codec.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { frameBytesMax, frameMessagesMax, proposeTransactionsMax } from './limits.ts';

@@ -3,8 +3,8 @@ import { Metadata, Server, ServerCredentials, type ServerWritableStream, status 
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import { BoundedConnections, getNetworkPrefix, formatRemoteAddress } from '@lockstep/net/bounded-connections';
-import { withErrorHandler } from './contained.ts';
-import { catchGrpcStreamErrors } from './contained-streams.ts';
+import { withErrorHandler } from './with-error-handler.ts';
+import { catchGrpcStreamErrors } from './catch-stream-errors.ts';
 import {
   connectionStreamsMax,
   frameBytesMax,
@@ -16,15 +16,15 @@ import {
   sessionMemoryMegabytesMax,
   unauthenticatedPeerConnectionsMax,
 } from './limits.ts';
-import { FrameEncoder } from './frame-scratch.ts';
-import { filterConnections } from './entrance.ts';
-import { HandshakeLimiter } from './newcomers.ts';
+import { FrameEncoder } from './frame-encoder.ts';
+import { filterConnections } from './filter-connections.ts';
+import { HandshakeLimiter } from './handshake-limiter.ts';
 import type { RefusalLog } from './peer-log.ts';
 import { passThroughBuffer, pullSnapshotMethodPath, receiveMethodPath, toBuffer } from './peer-method.ts';
 import { getPresentedKeyPin } from './peer-pin.ts';
 import type { PeerTls } from './pinned-credentials.ts';
 import type { FrameStream, OutgoingFrame } from './sending-stream.ts';
-import { encodeFencingMetadata, FencingError } from './standing-refusal.ts';
+import { encodeFencingMetadata, FencingError } from './fencing-refusal.ts';
 
 /** A call from a node whose certificate was checked. */
 export interface AuthenticatedPeerCall<Call> {

@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { Message, Roster, SnapshotMeta } from '../raft/types.ts';
-import type { LeaderResponse, LeaderRequest } from './leader-asks.ts';
+import type { LeaderResponse, LeaderRequest } from './leader-messages.ts';
 import type { NodeReport } from './node-report.ts';
 
 export type AppendMessage = Extract<Message, { type: 'append' }>;

@@ -1,6 +1,6 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import type { NodeId } from '@lockstep/contract/ids';
-import { requireSender } from './frames-of.ts';
+import { requireSender } from './pack-frames.ts';
 import { buildHelloFrame, type PeerIdentity } from './handshake.ts';
 import { handshakeTimeoutMs, reconnectMsMax, reconnectMsMin } from './limits.ts';
 import { decodeMessages } from './peer-codec.ts';
@@ -8,7 +8,7 @@ import type { PeerDialer } from './peer-dialer.ts';
 import type { PeerLog } from './peer-log.ts';
 import { passThroughBuffer, receiveMethodPath, toBuffer } from './peer-method.ts';
 import type { PeerAddress, PeerEvents } from './peers.ts';
-import { readFencingProof, parseFencingRefusal } from './standing-refusal.ts';
+import { readFencingProof, parseFencingRefusal } from './fencing-refusal.ts';
 
 export interface ReceivingStreamOptions {
   readonly self: PeerIdentity;

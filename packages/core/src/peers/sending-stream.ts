@@ -1,6 +1,6 @@
 import { status, type ServerDuplexStream } from '@grpc/grpc-js';
 import type { NodeId } from '@lockstep/contract/ids';
-import { type Frame, packFrames } from './frames-of.ts';
+import { type Frame, packFrames } from './pack-frames.ts';
 import { appendQueueBytesMax, peerQueueBytesMax } from './limits.ts';
 import type { PeerLog } from './peer-log.ts';
 import type { PeerMessage } from './peers.ts';

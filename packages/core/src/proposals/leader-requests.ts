@@ -1,9 +1,9 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { Autopilot, type AutopilotHost } from '../autopilot/autopilot.ts';
-import type { ClusterHealth } from '../autopilot/condition.ts';
-import type { DiskHealthMonitor } from '../disk/disk-care.ts';
-import { LeaderClient, type LeaderClientOptions } from './leader-calls.ts';
-import { LeaderTransfers } from '../members/hand-overs.ts';
+import type { ClusterHealth } from '../autopilot/autopilot-state.ts';
+import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
+import { LeaderClient, type LeaderClientOptions } from './leader-client.ts';
+import { LeaderTransfers } from '../members/leader-transfers.ts';
 import { IncarnationRecorder } from '../members/incarnations.ts';
 import { MembershipChanges, type MembershipChangesOptions } from '../members/membership-changes.ts';
 import {
@@ -16,7 +16,7 @@ import {
 } from '../members/outcomes.ts';
 import { buildMembershipChange } from '../members/plan-change.ts';
 import type { NodeOptions } from '../node-options.ts';
-import type { LeaderResponse, LeaderRequest } from '../peers/leader-asks.ts';
+import type { LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import type { Consensus, MembershipOutcome, MembershipRequest, ProposeOutcome } from '../port.ts';
 import { generateFirstRequestId, type ProposalQueue } from './proposals.ts';
 import { decodeMembershipChange, encodeMembershipChange } from '../raft/membership-codec.ts';

@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import type { DiskHealthMonitor } from '../disk/disk-care.ts';
+import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { LeaderReadiness } from '../driver/leadership.ts';
 import {
   entryBytesMax,
@@ -11,7 +11,7 @@ import {
   transactionsPerEntryMax,
 } from '../limits.ts';
 import type { LogTime } from '../clocks/log-time.ts';
-import type { LeaderRefusalReason, LeaderResponse } from '../peers/leader-asks.ts';
+import type { LeaderRefusalReason, LeaderResponse } from '../peers/leader-messages.ts';
 import type { PeerMessage, RefusedReason } from '../peers/peers.ts';
 import type { ProposeOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';

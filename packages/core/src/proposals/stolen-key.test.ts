@@ -1,7 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { statusReportIntervalMs } from '../limits.ts';
-import type { LeaderRequest } from '../peers/leader-asks.ts';
+import type { LeaderRequest } from '../peers/leader-messages.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { encodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Entry } from '../raft/types.ts';

@@ -1,8 +1,8 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
 import { type RaftState, createRaftState, isBoundByLease, noNodeId, type RaftOptions } from './core.ts';
 import { campaign, checkQuorum, handleVote, handleVoteReply, handleSelfVotePersisted } from './election.ts';
-import { handleAppend, handleHeartbeat, handleSnapshot } from './following.ts';
-import { hasReady, handleLocalFetchResult, takeReady } from './output.ts';
+import { handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts';
+import { hasReady, handleLocalFetchResult, takeReady } from './ready.ts';
 import type { Progress } from './progress.ts';
 import {
   abortTransfer,

@@ -1,6 +1,6 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { EntryApplier } from './apply-feed.ts';
-import type { DiskHealthMonitor } from '../disk/disk-care.ts';
+import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import { stateRefetchIntervalMs } from '../limits.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { PeerMessage } from '../peers/peers.ts';

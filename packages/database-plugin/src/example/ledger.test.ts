@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { generateAlphanumeric } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createConformanceChecks } from '../conformance.ts';

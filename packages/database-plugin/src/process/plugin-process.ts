@@ -15,7 +15,7 @@ import {
   pluginBytesMax,
   restartDelayMs,
 } from '../limits.ts';
-import { pluginUnavailableError, awaitPluginCall } from '../within.ts';
+import { pluginUnavailableError, awaitPluginCall } from '../await-plugin.ts';
 import { type PluginMessage, readMessages, sendMessage } from './messages.ts';
 
 /** Destination of a plugin's stdout and stderr. Nodes use `ignore`, because the output may contain passwords. */

@@ -15,8 +15,8 @@ import type {
 import { callDeadlineMs, errorLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
 import { listSecretSettings } from '../secret-settings.ts';
-import { pluginUnavailableError, awaitPluginCall } from '../within.ts';
-import { PluginCallError } from './calls.ts';
+import { pluginUnavailableError, awaitPluginCall } from '../await-plugin.ts';
+import { PluginCallError } from './plugin-client.ts';
 import { credentialTypes, deleteUser, type GrpcMethod, newUser, updateUser } from './messages.ts';
 import type { VaultPlugin } from './vault-plugin.ts';
 import { VaultPluginSession } from './vault-session.ts';

@@ -8,7 +8,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import type { Database } from '../database.ts';
 import { openPlugin, type PluginDatabaseKind } from '../open-plugin.ts';
-import { buildFakePluginSource, writePluginExecutable } from './odd-program.fixture.ts';
+import { buildFakePluginSource, writePluginExecutable } from './fake-plugin.fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-odd-'));
 const opened: PluginDatabaseKind[] = [];

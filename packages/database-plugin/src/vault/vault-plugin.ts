@@ -1,7 +1,7 @@
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import { callDeadlineMs, processesMax, restartDelayMs, restartDelayMsMax, backoffResetAfterMs } from '../limits.ts';
-import { pluginUnavailableError } from '../within.ts';
+import { pluginUnavailableError } from '../await-plugin.ts';
 import { startVaultPluginProcess, type VaultPluginProcess } from './vault-process.ts';
 
 /** The assignment of one database connection to a plugin process. */

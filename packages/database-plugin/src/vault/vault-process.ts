@@ -7,12 +7,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { redact } from '@lockstep/contract/redact';
 import { concurrentCallsMax, exitWaitMs, unresponsiveTimeoutMs, startDeadlineMs } from '../limits.ts';
 import { copyVerifiedPluginFile } from '../pinned-file.ts';
-import { pluginUnavailableError, awaitPluginCall } from '../within.ts';
-import { PluginCallError, PluginGrpcClient } from './calls.ts';
+import { pluginUnavailableError, awaitPluginCall } from '../await-plugin.ts';
+import { PluginCallError, PluginGrpcClient } from './plugin-client.ts';
 import { type Handshake, buildHandshakeEnvironment, parseHandshake } from './handshake.ts';
 import { healthCheckMethod, type GrpcMethod, multiplexingSupportMethod, shutdownMethod } from './messages.ts';
-import { generateClientIdentity } from './own-certificate.ts';
-import { OutputMeter, SupervisedProcess } from './program.ts';
+import { generateClientIdentity } from './client-identity.ts';
+import { OutputMeter, SupervisedProcess } from './supervised-process.ts';
 
 /** One running process of a Vault plugin. */
 export class VaultPluginProcess {

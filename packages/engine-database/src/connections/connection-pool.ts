@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { withDriverErrorHandler } from '@lockstep/contract/foreign-code';
+import { withDriverErrorHandler } from '@lockstep/contract/driver-errors';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { idleConnectionMs, waitingForConnectionMax } from '../limits.ts';
 

@@ -1,7 +1,7 @@
 import { unescape } from 'node:querystring';
 import type { MountResource } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { runDriverOperation } from '@lockstep/contract/foreign-code';
+import { runDriverOperation } from '@lockstep/contract/driver-errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { redactError } from '@lockstep/contract/redact';
 import { Secret } from '@lockstep/contract/secret';

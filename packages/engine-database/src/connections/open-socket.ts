@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { limitResponseSize } from './bound-answers.ts';
+import { limitResponseSize } from './limit-response-size.ts';
 
 /** Opens a TCP or Unix socket. Destroys it if `signal` aborts before it connects. */
 export async function openSocket(

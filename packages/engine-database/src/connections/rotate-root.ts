@@ -1,5 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { generatePassword } from '@lockstep/contract/draw-password';
+import { generatePassword } from '@lockstep/contract/generate-password';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { resolvePasswordPolicy } from '../credentials/password-policy.ts';

@@ -5,7 +5,7 @@ import type { DatabaseFact } from '../facts.generated.ts';
 import { userKey } from '../keys.ts';
 import { expiryLeewayMs } from '../limits.ts';
 import { findRole, requireKnownRole } from '../roles/find-role.ts';
-import { generateUser } from './draw-user.ts';
+import { generateUser } from './generate-user.ts';
 
 /** Issues a leased credential. The account is created only after the lease is recorded, so it can always be revoked. */
 export async function issueCredential(

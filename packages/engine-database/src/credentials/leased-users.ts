@@ -6,7 +6,7 @@ import { withDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec } from '../facts.generated.ts';
 import { expiryLeewayMs, extraSweepIntervalMs, accountCreationMsMax } from '../limits.ts';
 import { findRole } from '../roles/find-role.ts';
-import { resolveUsername } from './given-name.ts';
+import { resolveUsername } from './resolve-username.ts';
 
 /** Renews a lease. Extends the account in the database first, so that it never expires before its lease. */
 export async function renewUser(

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { generateAlphanumeric } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { expect, test } from 'vitest';
 import { generateMarkedName, hasOwnershipMark, ownershipMarkLength } from './marks.ts';
 

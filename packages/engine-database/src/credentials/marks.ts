@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto';
-import { generateAlphanumeric } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { markedNameLengthMax } from '../limits.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { defaultPasswordPolicy, type PasswordPolicy } from '@lockstep/contract/draw-password';
+import { defaultPasswordPolicy, type PasswordPolicy } from '@lockstep/contract/generate-password';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Connection, Setting } from '../facts.generated.ts';

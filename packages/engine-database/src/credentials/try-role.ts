@@ -8,8 +8,8 @@ import type { DatabaseFact, Role } from '../facts.generated.ts';
 import { userKey } from '../keys.ts';
 import { expiryLeewayMs, roleTestTtlSeconds } from '../limits.ts';
 import { findRole, requireKnownRole } from '../roles/find-role.ts';
-import { generateUser } from './draw-user.ts';
-import type { GeneratedCredential } from './draw-credential.ts';
+import { generateUser } from './generate-user.ts';
+import type { GeneratedCredential } from './generate-credential.ts';
 
 interface RoleTest {
   readonly role: Role;

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { generateAlphanumeric } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { Secret } from '@lockstep/contract/secret';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { createConformanceChecks } from '@lockstep/database-plugin/conformance';

@@ -3,7 +3,7 @@ import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { ConnectionPool, type PoolSize } from '../connections/connection-pool.ts';
-import { isTimeout, withConnectTimeout } from '../connections/within-reach.ts';
+import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
 import { hideSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { type MysqlSession, openSession } from './open-session.ts';

@@ -3,7 +3,7 @@ import { Client, type QueryResult } from 'pg';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { type PooledConnection } from '../connections/connection-pool.ts';
 import { openSocket, upgradeToTls } from '../connections/open-socket.ts';
-import { patchPgBufferReader } from './bound-reader.ts';
+import { patchPgBufferReader } from './patch-reader.ts';
 import { enableStandardStringsSql } from './run-transaction.ts';
 import type { ServerAddress } from './server-address.ts';
 

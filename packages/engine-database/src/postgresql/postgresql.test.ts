@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { generateAlphanumeric } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { Secret } from '@lockstep/contract/secret';
 import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
 import { afterAll, beforeAll, expect, test } from 'vitest';

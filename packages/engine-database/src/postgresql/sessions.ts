@@ -4,7 +4,7 @@ import { errorLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { DatabaseError } from 'pg';
 import { ConnectionPool, type PoolSize } from '../connections/connection-pool.ts';
-import { isTimeout, withConnectTimeout } from '../connections/within-reach.ts';
+import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
 import { hideSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { openSession, type PostgresqlSession } from './open-session.ts';

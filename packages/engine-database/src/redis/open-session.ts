@@ -1,7 +1,7 @@
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import type { PooledConnection } from '../connections/connection-pool.ts';
 import { openSocket, upgradeToTls } from '../connections/open-socket.ts';
-import { SocketReader, readRedisReply, encodeRedisCommand } from './answers.ts';
+import { SocketReader, readRedisReply, encodeRedisCommand } from './resp.ts';
 import type { RedisAddress, RedisLogin } from './sessions.ts';
 
 export interface RedisSession extends PooledConnection {

@@ -4,8 +4,8 @@ import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { ConnectionPool, type PoolSize } from '../connections/connection-pool.ts';
-import { isTimeout, withConnectTimeout } from '../connections/within-reach.ts';
-import { RedisReplyError } from './answers.ts';
+import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
+import { RedisReplyError } from './resp.ts';
 import { openSession, type RedisSession } from './open-session.ts';
 
 export interface RedisAddress {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { bindStatement, splitStatements } from './bind-statement.ts';
-import { splitSqlSegments } from './pieces.ts';
+import { splitSqlSegments } from './sql-segments.ts';
 
 const hostileValue = `a'b"c\\d\`e`;
 

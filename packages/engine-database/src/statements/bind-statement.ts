@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { type SqlDialect, type SqlSegment, splitSqlSegments } from './pieces.ts';
+import { type SqlDialect, type SqlSegment, splitSqlSegments } from './sql-segments.ts';
 
 /** Values for statement placeholders, keyed by placeholder name. */
 export interface StatementValues {

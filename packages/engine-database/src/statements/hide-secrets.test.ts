@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { bindStatement } from './bind-statement.ts';
 import { hideSecrets } from './hide-secrets.ts';
-import type { SqlDialect } from './pieces.ts';
+import type { SqlDialect } from './sql-segments.ts';
 
 const password = `a'b\\c"d\`e$f;''\\\\g`;
 

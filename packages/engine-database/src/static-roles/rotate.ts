@@ -4,7 +4,7 @@ import { Secret } from '@lockstep/contract/secret';
 import type { Database } from '@lockstep/database-plugin/database';
 import { requireAllowedConnection } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
-import { generateCredential, buildCredentialFromSecret } from '../credentials/draw-credential.ts';
+import { generateCredential, buildCredentialFromSecret } from '../credentials/generate-credential.ts';
 import { requireDatabaseKind } from '../databases.ts';
 import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
 import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';

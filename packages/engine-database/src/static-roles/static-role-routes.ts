@@ -7,7 +7,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import { requireAllowedConnection } from '../connections/find-connection.ts';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
-import { buildCredentialFromSecret } from '../credentials/draw-credential.ts';
+import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
 import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
 import { staticRoleKey, staticRolePrefix } from '../keys.ts';
 import { nameLengthMax } from '../limits.ts';

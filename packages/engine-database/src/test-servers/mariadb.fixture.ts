@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createPool, type RowDataPacket } from 'mysql2/promise';
 import { findFreePort, isInstalled, type ServerProcess, startServer } from './server-process.fixture.ts';
-import { type ServerTls, writeTlsFiles } from './trial-authority.fixture.ts';
+import { type ServerTls, writeTlsFiles } from './test-ca.fixture.ts';
 
 export interface MariadbTestServer {
   readonly port: number;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import pg from 'pg';
 import { findFreePort, type ServerProcess, startServer } from './server-process.fixture.ts';
-import { type ServerTls, writeTlsFiles } from './trial-authority.fixture.ts';
+import { type ServerTls, writeTlsFiles } from './test-ca.fixture.ts';
 
 /** A temporary PostgreSQL server on loopback. Its administrator is not a superuser, as recommended for production. */
 export interface PostgresqlTestServer {

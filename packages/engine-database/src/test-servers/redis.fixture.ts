@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findFreePort, isInstalled, type ServerProcess, startServer } from './server-process.fixture.ts';
-import { type ServerTls, writeTlsFiles } from './trial-authority.fixture.ts';
+import { type ServerTls, writeTlsFiles } from './test-ca.fixture.ts';
 
 export interface RedisTestServer {
   readonly port: number;

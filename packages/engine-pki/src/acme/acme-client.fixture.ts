@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import type { Call, Reply } from '@lockstep/contract/engine';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { pki } from '../engine.ts';
-import { type RawFields, webRole } from '../trial-pki.fixture.ts';
+import { type RawFields, webRole } from '../pki-mount.fixture.ts';
 
 export const acmeMountUrl = 'https://pki.example.com/v1/pki';
 

@@ -5,10 +5,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { EngineHarness } from '@lockstep/contract/try-engine';
 import { identityPoint } from '@lockstep/x509/hostile-keys.fixture';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { buildCsrDer, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
+import { buildCsrDer, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
-import { type RawFields, getString, webRole } from '../trial-pki.fixture.ts';
+import { type RawFields, getString, webRole } from '../pki-mount.fixture.ts';
 import {
   AcmeClient,
   createAcmeMount,

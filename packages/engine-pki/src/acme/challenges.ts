@@ -10,7 +10,7 @@ import { challengeAttemptTimeoutMs, challengeRetryDelayMs, challengeAttemptsMax 
 import { requireAuthorization, findAuthorization, listChallengeTypes, formatChallenge } from './orders.ts';
 import { AcmeProblem } from './problem.ts';
 import { acmeAccountCodec, type AcmeAuthorization, type PkiFact } from '../facts.generated.ts';
-import { validateDns01, validateHttp01, validateTlsAlpn01, type ChallengeParams } from './look-at-proof.ts';
+import { validateDns01, validateHttp01, validateTlsAlpn01, type ChallengeParams } from './challenge-validators.ts';
 
 export interface ChallengePathParams {
   readonly auth_id: string;

@@ -11,7 +11,7 @@ import { formatAcmeDirectory } from './directory.ts';
 import { finalizeOrder, type OrderPathParams, readOrderCertificate } from './finalize.ts';
 import type { JwsValues } from './jws.ts';
 import { type AuthorizationPathParams, updateAuthorization, createOrder, readOrder } from './orders.ts';
-import { readRenewalInfo, type RenewalPathParams } from './when-to-renew.ts';
+import { readRenewalInfo, type RenewalPathParams } from './renewal-info.ts';
 import { revokeAcmeCertificate } from './revoke.ts';
 
 const route = createRouteFactory<PkiFact>();

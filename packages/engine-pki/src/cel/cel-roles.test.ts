@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
+import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import {
   issue,
   parseIssuedCertificate,
@@ -8,7 +8,7 @@ import {
   type TestPkiMount,
   createTestPkiMount,
   getReplyData,
-} from '../trial-pki.fixture.ts';
+} from '../pki-mount.fixture.ts';
 
 const template = (rest = ''): string =>
   `ValidationOutput{template: CertTemplate{Subject: PKIX.Name{CommonName: request.common_name}, NotAfter: now + duration(request.ttl)${rest}}}`;

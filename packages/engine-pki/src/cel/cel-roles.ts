@@ -7,8 +7,8 @@ import { buildListReply, pageFields, type PageValues, readKeyPage } from '../cer
 import { celRoleKey, celRolePrefix } from '../keys.ts';
 import { celTextMax, celVariablesMax, nameLengthMax } from '../limits.ts';
 import { type CelRole, celRoleCodec, type CelVariable, type PkiFact } from '../facts.generated.ts';
-import { checkResourceName } from '../roles/names-in-paths.ts';
-import { celIssueFields, issueWithCelRole, signWithCelRole } from './issue-by-cel.ts';
+import { checkResourceName } from '../roles/resource-name.ts';
+import { celIssueFields, issueWithCelRole, signWithCelRole } from './issue-with-cel.ts';
 import { evaluateCelProgram } from './offload-program.ts';
 
 const route = createRouteFactory<PkiFact>();

@@ -1,7 +1,7 @@
 // Runs in a separate process with memory and time limits (see `isIsolated` in Call.offload).
 import { runInNewContext } from 'node:vm';
 import type { CelFunc, CelInput, CelType } from '@bufbuild/cel';
-import { checkCelReferences } from './check-words.ts';
+import { checkCelReferences } from './check-references.ts';
 import { loadCelMessageRegistry, celNamespace } from './messages.ts';
 
 // Loaded on first use, because these packages are optional dependencies.

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { issue, createTestPkiMount } from '../trial-pki.fixture.ts';
+import { issue, createTestPkiMount } from '../pki-mount.fixture.ts';
 import { countExpiringCertificates } from './expiring.ts';
 
 test('counts expiring certificates by the hour and excludes expired ones', async () => {

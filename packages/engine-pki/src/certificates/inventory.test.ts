@@ -6,7 +6,7 @@ import {
   getString,
   createTestPkiMount,
   webRole,
-} from '../trial-pki.fixture.ts';
+} from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 const serials = new Map<string, string>();

@@ -8,7 +8,7 @@ import type { EngineHarness } from '@lockstep/contract/try-engine';
 import { normalizeHostname } from '@lockstep/x509/hostnames';
 import { namesMax } from '@lockstep/x509/limits';
 import { generateSerial } from '@lockstep/x509/serials';
-import { hasOpenssl, openssl } from '@lockstep/x509/trial-csr.fixture';
+import { hasOpenssl, openssl } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import * as asn1js from 'asn1js';
 import fc from 'fast-check';
@@ -28,7 +28,7 @@ import {
   getString,
   createTestPkiMount,
   webRole,
-} from '../trial-pki.fixture.ts';
+} from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeAll(async () => {

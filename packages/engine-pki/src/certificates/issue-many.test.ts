@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import type { JsonObject } from '@lockstep/contract/json';
-import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
+import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { batchMax } from '../limits.ts';
-import { type RawFields, getString, type TestPkiMount, createTestPkiMount, webRole } from '../trial-pki.fixture.ts';
+import { type RawFields, getString, type TestPkiMount, createTestPkiMount, webRole } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeAll(async () => {

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
-import { hasOpenssl, openssl, runWithFiles } from '@lockstep/x509/trial-csr.fixture';
+import { hasOpenssl, openssl, runWithFiles } from '@lockstep/x509/csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { issue, getString, type TestPkiMount, createTestPkiMount } from '../trial-pki.fixture.ts';
+import { issue, getString, type TestPkiMount, createTestPkiMount } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeAll(async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { issue, createTestPkiMount, webRole } from '../trial-pki.fixture.ts';
+import { issue, createTestPkiMount, webRole } from '../pki-mount.fixture.ts';
 
 test('revoking a lease revokes its certificate unless the certificate has expired', async () => {
   const mount = await createTestPkiMount();

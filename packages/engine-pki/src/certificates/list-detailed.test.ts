@@ -3,7 +3,7 @@ import type { Reply } from '@lockstep/contract/engine';
 import { namesMax } from '@lockstep/x509/limits';
 import { describe, expect, test } from 'vitest';
 import { detailedListBytesMax, detailedListLimitMax } from '../limits.ts';
-import { issue, getString, type TestPkiMount, createTestPkiMount, getReplyData } from '../trial-pki.fixture.ts';
+import { issue, getString, type TestPkiMount, createTestPkiMount, getReplyData } from '../pki-mount.fixture.ts';
 
 const list = (pki: TestPkiMount, fields: object = {}): Promise<Reply> =>
   pki.request('list', 'certs/detailed', { ...fields });

@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { getCommonName, formatDistinguishedName } from '@lockstep/x509/name-text';
+import { getCommonName, formatDistinguishedName } from '@lockstep/x509/format-name';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { pem } from '@lockstep/x509/pem';
 import { formatSerial, parseSerial } from '@lockstep/x509/serials';

@@ -1,7 +1,7 @@
 import { createPublicKey } from 'node:crypto';
 import { derTrue, octetString, sequence } from '@lockstep/x509/der';
 import * as oids from '@lockstep/x509/oids';
-import { buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
+import { buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
   issue,
@@ -11,7 +11,7 @@ import {
   createTestPkiMount,
   getReplyData,
   webRole,
-} from '../trial-pki.fixture.ts';
+} from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 let key: TestKeyPair;

@@ -2,7 +2,7 @@ import '@lockstep/x509/reflect.fixture';
 import { derTrue, namedBits, octetString, sequence, utf8String } from '@lockstep/x509/der';
 import { oid } from '@lockstep/x509/der';
 import * as oids from '@lockstep/x509/oids';
-import { attribute, buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/trial-csr.fixture';
+import { attribute, buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -12,7 +12,7 @@ import {
   type TestPkiMount,
   createTestPkiMount,
   webRole,
-} from '../trial-pki.fixture.ts';
+} from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 let key: TestKeyPair;

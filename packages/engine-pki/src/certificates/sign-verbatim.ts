@@ -13,7 +13,7 @@ import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
-import { checkSignatureBits } from '../issuers/authority-fields.ts';
+import { checkSignatureBits } from '../issuers/ca-fields.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
 import { notBeforeSecondsDefault } from '../limits.ts';
 import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';

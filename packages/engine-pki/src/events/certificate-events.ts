@@ -1,5 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import type { EngineEvent } from '@lockstep/contract/happening';
+import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
 import { formatSerial } from '@lockstep/x509/serials';
 import { formatIsoTime } from '../iso-time.ts';

@@ -1,10 +1,10 @@
-import type { EngineEvent } from '@lockstep/contract/happening';
+import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
 import { expect, test } from 'vitest';
 import { pki } from '../engine.ts';
 import { expiryScanKey } from '../keys.ts';
 import { expiryStepKeysMax } from '../limits.ts';
-import { issue, type TestPkiMount, createTestPkiMount, webRole } from '../trial-pki.fixture.ts';
+import { issue, type TestPkiMount, createTestPkiMount, webRole } from '../pki-mount.fixture.ts';
 import { writeExpiryConfig } from './expiry-config.ts';
 
 const hour = 3600_000;

@@ -1,7 +1,7 @@
 // The inventory is ordered by expiry within each issuer and role. A pass reads only the slice that entered the notice period since the
 // last pass. So its cost does not depend on how many certificates are stored, and issuing writes nothing extra.
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
-import type { EngineEvent } from '@lockstep/contract/happening';
+import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import { formatIsoTime } from '../iso-time.ts';

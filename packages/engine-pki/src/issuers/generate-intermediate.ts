@@ -7,10 +7,10 @@ import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCsr } from '@lockstep/x509/write-csr';
 import type { PkiFact } from '../facts.generated.ts';
 import { issuersMax } from '../limits.ts';
-import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './all-authorities.ts';
-import { buildCaNames, getAiaWarnings, buildReply } from './authority-certificate.ts';
-import { type IntermediateValues, intermediateFields, checkSignatureBits } from './authority-fields.ts';
-import { resolveCaKey, formatPrivateKey } from './authority-key.ts';
+import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './issuer-chains.ts';
+import { buildCaNames, getAiaWarnings, buildReply } from './ca-certificate.ts';
+import { type IntermediateValues, intermediateFields, checkSignatureBits } from './ca-fields.ts';
+import { resolveCaKey, formatPrivateKey } from './ca-key.ts';
 
 /**
  * Generates a CSR (PKCS #10) for an intermediate CA and stores its key. After the parent CA signs the CSR,

@@ -1,6 +1,6 @@
 import '@lockstep/x509/reflect.fixture';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { hasOpenssl, openssl } from '@lockstep/x509/trial-csr.fixture';
+import { hasOpenssl, openssl } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { certificateCodec } from '../facts.generated.ts';
@@ -11,7 +11,7 @@ import {
   getString,
   createTestPkiMount,
   getReplyData,
-} from '../trial-pki.fixture.ts';
+} from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeAll(async () => {

@@ -10,7 +10,7 @@ import { computeRootValidity } from '../certificates/validity.ts';
 import { defaultIssuerKey, followsLatestIssuerKey } from '../keys.ts';
 import { issuersMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact } from '../facts.generated.ts';
-import { loadIssuersAndKeys, buildIssuerFacts, checkIssuerAndKeyLimit } from './all-authorities.ts';
+import { loadIssuersAndKeys, buildIssuerFacts, checkIssuerAndKeyLimit } from './issuer-chains.ts';
 import {
   type CaNames,
   buildCaExtensions,
@@ -18,9 +18,9 @@ import {
   reserveIssuerName,
   buildReply,
   getAiaWarnings,
-} from './authority-certificate.ts';
-import { checkSignatureBits, type RootValues } from './authority-fields.ts';
-import { type ResolvedCaKey, resolveCaKey, formatPrivateKey } from './authority-key.ts';
+} from './ca-certificate.ts';
+import { checkSignatureBits, type RootValues } from './ca-fields.ts';
+import { type ResolvedCaKey, resolveCaKey, formatPrivateKey } from './ca-key.ts';
 
 /**
  * Generates a self-signed root CA. A mount's first root becomes its default issuer. The private key is stored

@@ -12,14 +12,9 @@ import { generateUuid } from '@lockstep/contract/uuid';
 import { defaultKeyIdKey } from '../keys.ts';
 import { bundleTextMax, issuersMax } from '../limits.ts';
 import type { CaKey, Issuer, PkiFact } from '../facts.generated.ts';
-import {
-  loadIssuersAndKeys,
-  type IssuersAndKeys,
-  buildIssuerFacts,
-  checkIssuerAndKeyLimit,
-} from './all-authorities.ts';
-import { getAiaWarnings, buildReply } from './authority-certificate.ts';
-import { checkKeyName } from './authority-key.ts';
+import { loadIssuersAndKeys, type IssuersAndKeys, buildIssuerFacts, checkIssuerAndKeyLimit } from './issuer-chains.ts';
+import { getAiaWarnings, buildReply } from './ca-certificate.ts';
+import { checkKeyName } from './ca-key.ts';
 import { buildDefaultIssuerFacts, createIssuerRecord } from './generate-root.ts';
 
 export interface BundleValues {

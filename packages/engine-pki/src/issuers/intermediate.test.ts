@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto';
 import { randomBytes } from 'node:crypto';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
-import { hasOpenssl, openssl } from '@lockstep/x509/trial-csr.fixture';
+import { hasOpenssl, openssl } from '@lockstep/x509/csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
-import { issue, type RawFields, getString, createTestPkiMount, getReplyData, webRole } from '../trial-pki.fixture.ts';
+import { issue, type RawFields, getString, createTestPkiMount, getReplyData, webRole } from '../pki-mount.fixture.ts';
 
 const createEmptyMount = (): EngineHarness => tryEngine(pki, { random: randomBytes, mountPath: 'pki/' });
 

@@ -9,16 +9,9 @@ import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import type { PkiFact } from '../facts.generated.ts';
 import { caKeyStateKey } from '../keys.ts';
 import { issuersMax, nameLengthMax } from '../limits.ts';
-import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './all-authorities.ts';
-import { type CaKeyValues, keyFields } from './authority-fields.ts';
-import {
-  loadCaKeys,
-  checkKeyName,
-  getDefaultKeyId,
-  requireCaKey,
-  createCaKey,
-  formatPrivateKey,
-} from './authority-key.ts';
+import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './issuer-chains.ts';
+import { type CaKeyValues, keyFields } from './ca-fields.ts';
+import { loadCaKeys, checkKeyName, getDefaultKeyId, requireCaKey, createCaKey, formatPrivateKey } from './ca-key.ts';
 
 export interface KeyPathParams {
   readonly key_ref: string;

@@ -1,10 +1,10 @@
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { isSelfIssued, type ParsedCertificate } from '@lockstep/x509/parse-certificate';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
-import { buildReply } from './authority-certificate.ts';
+import { buildReply } from './ca-certificate.ts';
 import { issuerKey } from '../keys.ts';
 import type { Issuer, PkiFact } from '../facts.generated.ts';
-import { loadIssuersAndKeys, findParents } from './all-authorities.ts';
+import { loadIssuersAndKeys, findParents } from './issuer-chains.ts';
 import { findIssuer, parseIssuerRecord } from './load-issuer.ts';
 import { requireExistingIssuer, formatIssuer } from './read-issuers.ts';
 

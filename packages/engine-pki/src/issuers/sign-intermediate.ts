@@ -13,8 +13,8 @@ import type { FormatValues, IssuerPathParams } from '../certificates/issue-field
 import { computeIntermediateValidity } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificateKey } from '../keys.ts';
-import { buildCaExtensions, type CaNames, buildCaNames, getAiaWarnings, buildReply } from './authority-certificate.ts';
-import { checkSignatureBits, type SignedCaValues, signedCaFields } from './authority-fields.ts';
+import { buildCaExtensions, type CaNames, buildCaNames, getAiaWarnings, buildReply } from './ca-certificate.ts';
+import { checkSignatureBits, type SignedCaValues, signedCaFields } from './ca-fields.ts';
 import {
   type ResolvedIssuer,
   getIssuerUrlExtensions,

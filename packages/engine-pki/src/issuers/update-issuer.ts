@@ -7,8 +7,8 @@ import { issuerKey } from '../keys.ts';
 import { chainLinksMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact, storedUrlsCodec } from '../facts.generated.ts';
 import { mergeUrls, templatingField, type UrlValues, urlFields } from '../settings/urls.ts';
-import { loadIssuersAndKeys, buildIssuerChain } from './all-authorities.ts';
-import { reserveIssuerName } from './authority-certificate.ts';
+import { loadIssuersAndKeys, buildIssuerChain } from './issuer-chains.ts';
+import { reserveIssuerName } from './ca-certificate.ts';
 import { findIssuer, parseIssuerRecord, getIssuerSigningKey } from './load-issuer.ts';
 import { requireExistingIssuer, formatIssuer } from './read-issuers.ts';
 

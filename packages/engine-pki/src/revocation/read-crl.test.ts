@@ -2,13 +2,13 @@ import '@lockstep/x509/reflect.fixture';
 import { X509Certificate } from 'node:crypto';
 import { encodeCounter } from '@lockstep/contract/counter';
 import type { EngineHarness } from '@lockstep/contract/try-engine';
-import { hasOpenssl, openssl } from '@lockstep/x509/trial-csr.fixture';
+import { hasOpenssl, openssl } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { crlConfigKey } from '../keys.ts';
 import { revocationCountKey } from '../keys.ts';
 import { CrlEntryCache } from './revoked-entries.ts';
-import { issue, type TestPkiMount, getString, createTestPkiMount, getReplyData } from '../trial-pki.fixture.ts';
+import { issue, type TestPkiMount, getString, createTestPkiMount, getReplyData } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeEach(async () => {

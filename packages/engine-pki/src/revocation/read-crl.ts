@@ -25,7 +25,7 @@ import { crlConfigKey, issuerKey } from '../keys.ts';
 import { crlShardCount } from '../limits.ts';
 import type { CrlConfig, PkiFact } from '../facts.generated.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
-import { getCompleteCrlVersion, getDeltaCrlVersion, type CrlVersion, encodeCrlNumber } from './crl-edition.ts';
+import { getCompleteCrlVersion, getDeltaCrlVersion, type CrlVersion, encodeCrlNumber } from './crl-version.ts';
 import { getRevocationAlgorithm } from './revocation-algorithm.ts';
 import { CrlEntryCache, getRevocationCount } from './revoked-entries.ts';
 import { CrlShardCache } from './revoked-shards.ts';

@@ -8,7 +8,7 @@ import {
   getString,
   createTestPkiMount,
   webRole,
-} from '../trial-pki.fixture.ts';
+} from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeEach(async () => {

@@ -8,7 +8,7 @@ import {
   type TestPkiMount,
   createTestPkiMount,
   webRole,
-} from '../trial-pki.fixture.ts';
+} from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 let leaf: RawFields;

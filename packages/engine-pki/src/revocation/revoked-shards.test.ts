@@ -1,9 +1,9 @@
 import '@lockstep/x509/reflect.fixture';
-import { hasOpenssl, openssl } from '@lockstep/x509/trial-csr.fixture';
+import { hasOpenssl, openssl } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeEach, expect, test } from 'vitest';
 import { crlShardCount } from '../limits.ts';
-import { issue, type TestPkiMount, getString, createTestPkiMount } from '../trial-pki.fixture.ts';
+import { issue, type TestPkiMount, getString, createTestPkiMount } from '../pki-mount.fixture.ts';
 import { getCrlShard } from './revoked-shards.ts';
 
 const urlTemplate = 'http://crl.example.com/issuer/{{issuer_id}}/crl/shard/{{crl_shard}}/der';

@@ -1,7 +1,7 @@
 import { listLengthMax } from '@lockstep/contract/fields';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { uriLengthMax } from '../limits.ts';
-import { issue, type TestPkiMount, createTestPkiMount, webRole } from '../trial-pki.fixture.ts';
+import { issue, type TestPkiMount, createTestPkiMount, webRole } from '../pki-mount.fixture.ts';
 
 /** Maximum time that name matching may block the event loop, with a margin for busy machines. */
 const blockedMsMax = 1_000;

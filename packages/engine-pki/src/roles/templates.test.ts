@@ -7,7 +7,7 @@ import {
   type RawFields,
   type TestPkiMount,
   createTestPkiMount,
-} from '../trial-pki.fixture.ts';
+} from '../pki-mount.fixture.ts';
 
 const anna: TemplateIdentity = {
   entity: {

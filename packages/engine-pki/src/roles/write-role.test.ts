@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { type RawFields, type TestPkiMount, createTestPkiMount } from '../trial-pki.fixture.ts';
+import { type RawFields, type TestPkiMount, createTestPkiMount } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeAll(async () => {

@@ -8,7 +8,7 @@ import { findIssuer } from '../issuers/load-issuer.ts';
 import { parseKeyType } from '../certificates/issue-certificate.ts';
 import { roleKey } from '../keys.ts';
 import { parseOtherName } from './name-rules.ts';
-import { checkResourceName } from './names-in-paths.ts';
+import { checkResourceName } from './resource-name.ts';
 import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
 import { rejectUnsupportedFields, roleFields } from './role-fields.ts';
 import { buildRoleProfile } from './role-profile.ts';

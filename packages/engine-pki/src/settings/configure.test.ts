@@ -9,7 +9,7 @@ import {
   getString,
   createTestPkiMount,
   getReplyData,
-} from '../trial-pki.fixture.ts';
+} from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeEach(async () => {

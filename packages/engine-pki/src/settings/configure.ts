@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { decodeId } from '../apply.ts';
-import { getDefaultKeyId, requireCaKey } from '../issuers/authority-key.ts';
+import { getDefaultKeyId, requireCaKey } from '../issuers/ca-key.ts';
 import { getMountUrls, requireIssuer } from '../issuers/load-issuer.ts';
 import { caKeyStateKey, clusterKey, defaultIssuerKey, followsLatestIssuerKey, urlsKey } from '../keys.ts';
 import { nameLengthMax, uriLengthMax } from '../limits.ts';

@@ -1,7 +1,7 @@
 // Finds records that expired longer ago than their safety buffer, using the expiry-ordered indexes.
 import type { Call, Expectation } from '@lockstep/contract/engine';
 import { decodeCrlConfig } from '../apply.ts';
-import { loadIssuersAndKeys, buildIssuerFacts } from '../issuers/all-authorities.ts';
+import { loadIssuersAndKeys, buildIssuerFacts } from '../issuers/issuer-chains.ts';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { accountPrefix } from '../acme/keys.ts';
 import { certificateKey, crlConfigKey, legacyExpiryPrefix, inventoryPrefix, parseInventoryKeySuffix } from '../keys.ts';

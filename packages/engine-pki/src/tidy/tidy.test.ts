@@ -8,7 +8,7 @@ import {
   createTestPkiMount,
   getReplyData,
   webRole,
-} from '../trial-pki.fixture.ts';
+} from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeEach(async () => {

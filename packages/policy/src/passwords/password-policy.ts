@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { PasswordPolicy } from '@lockstep/contract/draw-password';
+import type { PasswordPolicy } from '@lockstep/contract/generate-password';
 import { type HclBlock, type HclEntry, parseHcl, quoteTruncated, createPolicySyntaxError } from '../hcl.ts';
 import { charsetLengthMax, passwordLengthMax, passwordLengthMin } from './limits.ts';
 

@@ -1,6 +1,6 @@
 import type { Call, Decision, Route } from '@lockstep/contract/engine';
 import { createRouteFactory } from '@lockstep/contract/engine';
-import { type PasswordPolicy, generatePassword } from '@lockstep/contract/draw-password';
+import { type PasswordPolicy, generatePassword } from '@lockstep/contract/generate-password';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { parsePolicyName } from '@lockstep/contract/policy-name';

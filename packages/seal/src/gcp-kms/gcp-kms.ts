@@ -1,6 +1,6 @@
 import { SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
-import { requestJson, requireStringField } from '../ask-json.ts';
+import { requestJson, requireStringField } from '../request-json.ts';
 import type { KeyService } from '../envelope-seal.ts';
 import { type GcpAccount, GcpTokenSource } from './gcp-tokens.ts';
 

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import type * as GoogleAuth from 'google-auth-library';
-import { requestJson, requireStringField } from '../ask-json.ts';
+import { requestJson, requireStringField } from '../request-json.ts';
 import { tokenRefreshMarginMs } from '../limits.ts';
 import { loadOptionalPackage } from '../optional-package.ts';
 

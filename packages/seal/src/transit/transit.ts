@@ -1,7 +1,7 @@
 import { isObject } from '@lockstep/contract/fields';
 import { SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
-import { requestJson, requireStringField } from '../ask-json.ts';
+import { requestJson, requireStringField } from '../request-json.ts';
 import type { KeyService } from '../envelope-seal.ts';
 import { tokenRenewalTimeoutMs } from '../limits.ts';
 

@@ -8,7 +8,7 @@ import { applyHostFact } from './apply-host-fact.ts';
 import { isExpectationMet } from './expectations.ts';
 import { type EventRecord, hostFacts } from './facts.generated.ts';
 import { writeIdempotencyRecord } from './idempotency.ts';
-import { resolveEventMetadata } from './kept-events.ts';
+import { resolveEventMetadata } from './event-history.ts';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import { OutdatedBuild } from './outdated-build.ts';
 import type { EntryWriter } from '@lockstep/storage/state-db';

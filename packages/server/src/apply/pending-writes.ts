@@ -1,6 +1,6 @@
 import type { LogIndex, Term } from '@lockstep/contract/ids';
 import type { TransactionResult } from './apply-transaction.ts';
-import { EventNotifier } from './event-news.ts';
+import { EventNotifier } from './event-notifier.ts';
 import { recentEntriesMax } from '../limits.ts';
 import { DeadlineTracker } from './wait.ts';
 

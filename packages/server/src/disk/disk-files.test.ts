@@ -6,7 +6,7 @@ import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createLogger } from '../telemetry/log.ts';
 import { Ballast, ballastFileName } from './ballast.ts';
-import { HighWaterMarkFile, highWaterMarkFileName } from './footprint-file.ts';
+import { HighWaterMarkFile, highWaterMarkFileName } from './high-water-mark-file.ts';
 import { ballastHeadroomFactor, highWaterMarkFileBytesMax } from './limits.ts';
 import { readQuarantine, writeQuarantine } from './quarantine-file.ts';
 

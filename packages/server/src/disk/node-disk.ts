@@ -3,7 +3,7 @@ import { FreeSpaceMonitor } from '@lockstep/core/disk/free-space';
 import type { NodeOptions } from '@lockstep/core/node-options';
 import type { Logger } from '../telemetry/log.ts';
 import { Ballast } from './ballast.ts';
-import { HighWaterMarkFile } from './footprint-file.ts';
+import { HighWaterMarkFile } from './high-water-mark-file.ts';
 import { readQuarantine, writeQuarantine } from './quarantine-file.ts';
 
 /** Free disk space thresholds; see docs/operations/disk.md. */

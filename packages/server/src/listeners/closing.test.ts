@@ -3,8 +3,8 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { expect, test } from 'vitest';
 import { drainingWaitMs, stoppingWaitMs, stopMsMax } from '../limits.ts';
-import { startGrpcListener } from './grpc/grpc-door.ts';
-import { type HttpListenerOptions, startHttpListener } from './http/http-door.ts';
+import { startGrpcListener } from './grpc/grpc-server.ts';
+import { type HttpListenerOptions, startHttpListener } from './http/http-server.ts';
 import { closeGraceMs } from './limits.ts';
 import { testCertificate } from './test-certificate.fixture.ts';
 

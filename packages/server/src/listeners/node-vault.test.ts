@@ -1,7 +1,7 @@
 import vault from 'node-vault';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ApiResponse, ApiRequest } from '../request/door.ts';
-import { type HttpListener, startHttpListener } from './http/http-door.ts';
+import type { ApiResponse, ApiRequest } from '../request/api-request.ts';
+import { type HttpListener, startHttpListener } from './http/http-server.ts';
 import { testCertificate } from './test-certificate.fixture.ts';
 
 // Tests the node-vault client against the HTTP listener over TLS, with a stub handler that stores one secret.

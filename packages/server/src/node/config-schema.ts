@@ -2,7 +2,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import { z } from 'zod';
 import { auditBoundsSchema, auditDevicesSchema } from '../features/audit/audit-config.ts';
 import { ballastBytes, ballastBytesMax, stopFreeBytes, stopFreeBytesMin, warnFreeBytes } from '../disk/limits.ts';
-import { autoJoinSchema } from '../features/cluster/auto-join/read-gathering.ts';
+import { autoJoinSchema } from '../features/cluster/auto-join/read-config.ts';
 import { type ConfigContext, type Environment, sealsSchema } from '../features/seals/seal-config.ts';
 import { tracesSchema } from '../telemetry/tracing/traces-config.ts';
 import type { DynamicNodeConfig, MemberConfig, NodeConfig } from './config.ts';

@@ -7,7 +7,7 @@ import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import type { AuditApiRestrictions, AuditDeviceConfig } from '../features/audit/audit-config.ts';
 import { parseConfig, readJsonFile } from '../config-reader.ts';
 import { contextSchema, dynamicNodeSchema, staticNodeSchema } from './config-schema.ts';
-import type { AutoJoinConfig } from '../features/cluster/auto-join/gathering.ts';
+import type { AutoJoinConfig } from '../features/cluster/auto-join/protocol.ts';
 import type { TracesConfig } from '../telemetry/tracing/traces.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
 

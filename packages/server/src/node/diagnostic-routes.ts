@@ -2,7 +2,7 @@ import { statfs } from 'node:fs/promises';
 import { cpus, freemem, hostname, machine, platform, release, totalmem, uptime } from 'node:os';
 import type { JsonObject } from '@lockstep/contract/json';
 import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
-import type { ApiResponse, ApiRequest } from '../request/door.ts';
+import type { ApiResponse, ApiRequest } from '../request/api-request.ts';
 import type { ListenerConfig } from './config.ts';
 import { getClusterName, type NodeContext } from './node-context.ts';
 import { requireCapability } from '../request/require-capability.ts';

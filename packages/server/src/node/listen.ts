@@ -1,11 +1,11 @@
 import { consoleAssetsDirectory } from '@lockstep/console/built';
-import { type GrpcListener, startGrpcListener } from '../listeners/grpc/grpc-door.ts';
+import { type GrpcListener, startGrpcListener } from '../listeners/grpc/grpc-server.ts';
 import { createConsoleHandler } from '../listeners/http/console-pages.ts';
-import { type HttpListener, startHttpListener } from '../listeners/http/http-door.ts';
+import { type HttpListener, startHttpListener } from '../listeners/http/http-server.ts';
 import { drainingWaitMs, stoppingWaitMs } from '../limits.ts';
 import { createJoinSniResolver } from './open-members.ts';
 import type { ListenerConfig } from './config.ts';
-import { logCertificateValidityErrors } from './door-certificate.ts';
+import { logCertificateValidityErrors } from './listener-certificate.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
 import { createTokenChecker, createRequestHandler, createRejectionHandler } from './node.ts';
 import type { NodeContext } from './node-context.ts';

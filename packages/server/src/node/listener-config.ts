@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { DynamicListenerConfig, ListenerConfig } from './config.ts';
 import { checked, flag, nonEmptyString, readReferencedFile, reject, section } from '../config-reader.ts';
-import { findCertificateProblem } from './door-certificate.ts';
+import { findCertificateProblem } from './listener-certificate.ts';
 
 type Address = Pick<ListenerConfig, 'host' | 'port'>;
 type Protocol = 'http' | 'grpc';

@@ -3,8 +3,8 @@ import type { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { quarantinedError } from '../disk/disk-errors.ts';
 import type { Subscriptions } from '../features/events/subscriptions.ts';
-import { isExcludedFromCluster, excludedNodeError } from '../features/cluster/outside.ts';
-import { corruptStateError } from '@lockstep/storage/state-damage';
+import { isExcludedFromCluster, excludedNodeError } from '../features/cluster/excluded-node.ts';
+import { corruptStateError } from '@lockstep/storage/corruption-marker';
 import type { NodeConfig } from './config.ts';
 import type { Host } from '../request/host.ts';
 import type { Logger } from '../telemetry/log.ts';
@@ -12,8 +12,8 @@ import type { Metrics } from '../telemetry/metrics/metrics.ts';
 import type { SnapshotRestorer } from '../features/snapshots/restore/restore-snapshot.ts';
 import type { SnapshotSaver } from '../features/snapshots/save-snapshot.ts';
 import type { PendingWrites } from '../apply/pending-writes.ts';
-import type { SealController } from '../apply/seal-keeper.ts';
-import type { AutoUnsealer } from '../features/seals/self-unsealer.ts';
+import type { SealController } from '../apply/seal-controller.ts';
+import type { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
 import type { TraceExporter } from '../telemetry/tracing/traces.ts';
 
 /** The components of a running node. */

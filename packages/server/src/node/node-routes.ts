@@ -1,16 +1,16 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { integerField, parseBoolean, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { ApiResponse, ApiRequest } from '../request/door.ts';
+import type { ApiResponse, ApiRequest } from '../request/api-request.ts';
 import { matchSubscribeRoute } from '../features/events/subscribe-route.ts';
-import { isExcludedFromCluster } from '../features/cluster/outside.ts';
+import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
 import { formatMetricsJson } from '../telemetry/metrics/metrics-json.ts';
 import { handleHostInfo, handleSanitizedConfig } from './diagnostic-routes.ts';
 import { getClusterName, type NodeContext } from './node-context.ts';
 import { keyCeremonyRoutes } from '../features/seals/ceremony-routes.ts';
 import { keyRotationRoutes } from '../features/seals/rotation-routes.ts';
 import { handleInit, seal, buildSealStatus, handleStepDown, handleUnseal } from './seal-routes.ts';
-import { findSealManagementRoute } from '../features/seals/seals-routes.ts';
+import { findSealManagementRoute } from '../features/seals/seal-management-routes.ts';
 import {
   handleSnapshotRestore,
   handleForcedSnapshotRestore,

@@ -1,12 +1,12 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { ApiResponse, ApiRequest, RejectionHandler, RejectedRequest } from '../request/door.ts';
-import type { TokenChecker } from '../listeners/visitors.ts';
+import type { ApiResponse, ApiRequest, RejectionHandler, RejectedRequest } from '../request/api-request.ts';
+import type { TokenChecker } from '../listeners/connection-tracker.ts';
 import { requestDeadlineMs, requestsInFlightMax } from '../limits.ts';
 import { type NodeContext, requireReadableState } from './node-context.ts';
 import { matchNodeRoute } from './node-routes.ts';
-import { chargeRateLimitQuota } from '../request/asked-role.ts';
-import { findValidToken } from '../request/gate.ts';
+import { chargeRateLimitQuota } from '../request/charge-quota.ts';
+import { findValidToken } from '../request/authenticate.ts';
 import { handleRequest } from '../request/request.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { parseWrapTtl } from '../features/wrapping/wrap-reply.ts';

@@ -6,13 +6,13 @@ import { readDevices, readAuditedHeaders } from '@lockstep/engine-system/audit/r
 import type { NodeConfig } from './config.ts';
 import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
 import { setTimer } from './open-consensus.ts';
-import type { SealController } from '../apply/seal-keeper.ts';
-import { RequestAuditor } from '../request/audited-requests.ts';
+import type { SealController } from '../apply/seal-controller.ts';
+import { RequestAuditor } from '../request/request-auditor.ts';
 import type { Host } from '../request/host.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { createAuditDeviceRoutes } from '../features/audit/device-routes.ts';
-import { AuditHeadPublisher } from '../features/audit/head-teller.ts';
+import { AuditHeadPublisher } from '../features/audit/head-publisher.ts';
 import { openNodeAuditDevices } from '../features/audit/node-devices.ts';
 
 export interface AuditSubsystem {

@@ -12,10 +12,10 @@ import type { DataDirectory } from '../disk/data-directory.ts';
 import { version } from '../version.ts';
 import type { NodeDisk } from '../disk/node-disk.ts';
 import type { Logger, LogFields } from '../telemetry/log.ts';
-import type { NodeStateMachine } from '../apply/machine.ts';
+import type { NodeStateMachine } from '../apply/state-machine.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
 import { listOtherMembers, createSnapshotSource } from '../features/snapshots/open-snapshots.ts';
-import type { RestoreInstaller } from '../features/snapshots/restore/restores.ts';
+import type { RestoreInstaller } from '../features/snapshots/restore/restore-installer.ts';
 
 interface ConsensusDependencies {
   readonly config: NodeConfig;

@@ -3,7 +3,7 @@ import type { Fields } from '@lockstep/contract/fields';
 import { isListOperation } from '@lockstep/contract/operation';
 import type { RouteMatch } from '@lockstep/contract/route-table';
 import type { PolicyPath } from '@lockstep/policy/policy-path';
-import type { ApiRequest } from './door.ts';
+import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
 import { resolveMount } from './resolve-mount.ts';
 import { pathBytesMax, segmentsMax } from '../limits.ts';

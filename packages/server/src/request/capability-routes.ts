@@ -19,7 +19,7 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { apiDescriptionRoutes } from './describe/describe-routes.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from './denials.ts';
-import { resolveTokenPermissions, findValidToken } from './gate.ts';
+import { resolveTokenPermissions, findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
 import { operatorRoutes } from './operator-routes.ts';
 import { canonicalizePath } from './canonicalize.ts';

@@ -1,8 +1,8 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { bool, message, repeatedText, text, uint } from '@lockstep/contract/wire';
-import type { SealController } from '../apply/seal-keeper.ts';
-import { KeyringSealer } from './current-sealer.ts';
+import type { SealController } from '../apply/seal-controller.ts';
+import { KeyringSealer } from './keyring-sealer.ts';
 
 /** A denied request: its caller, its path and the capabilities it required. */
 export interface Denial {

@@ -6,7 +6,7 @@ import { explainAccess } from '@lockstep/policy/explain';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { readPolicies } from '@lockstep/policy/read-policy';
 import { toTemplateIdentity } from './caller-acl.ts';
-import { resolveTokenPermissions } from './gate.ts';
+import { resolveTokenPermissions } from './authenticate.ts';
 import type { Host } from './host.ts';
 import { canonicalizePath } from './canonicalize.ts';
 

@@ -6,7 +6,7 @@ import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import { withIdentityPolicies } from '@lockstep/auth/token/replies';
 import { issueLoginToken, type LoginToken } from '@lockstep/auth/token/issue-login';
 import { readCounter } from '@lockstep/contract/counter';
-import { generateAlphanumeric } from '@lockstep/contract/draw-name';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import type { Call, Decision, LeaseGrant, LoginGrant, MountView, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -18,10 +18,10 @@ import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.gen
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import type { FactRecord, HostExpectation } from '../apply/transaction.ts';
-import { externalCallsPausedError } from '../apply/outside-calls.ts';
-import type { ApiRequest } from './door.ts';
+import { externalCallsPausedError } from '../apply/external-calls.ts';
+import type { ApiRequest } from './api-request.ts';
 import type { AdmittedRequest } from './admit.ts';
-import { listIdentityPolicies, readIdentity } from './gate.ts';
+import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
 
 /** The token or lease issued for a decision, and the facts and expectations that the host adds for it. */

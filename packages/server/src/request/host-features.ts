@@ -2,9 +2,9 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import type { Call, Engine, Reply } from '@lockstep/contract/engine';
 import type { MountId, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
-import type { RequestAuditWriter } from './audited-requests.ts';
-import type { ApiResponse, ApiRequest } from './door.ts';
-import type { RequestContext } from './tell.ts';
+import type { RequestAuditWriter } from './request-auditor.ts';
+import type { ApiResponse, ApiRequest } from './api-request.ts';
+import type { RequestContext } from './finalize-response.ts';
 
 /** The routes and hooks that features add to the request pipeline. `node/register-features.ts` provides them. */
 export interface HostFeatures {

@@ -1,9 +1,9 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isolatedHeapMebibytesMax, isolatedMebibytesMax, isolatedMsMax, offloadQueueMax } from '../limits.ts';
-import { RoundRobinQueue } from './fair-queue.ts';
+import { RoundRobinQueue } from './round-robin-queue.ts';
 import type { OffloadResult, OffloadTask } from './offload.ts';
-import { clientDisconnectedError } from './strangers-turns.ts';
+import { clientDisconnectedError } from './unauthenticated-queue.ts';
 
 interface Job {
   readonly work: OffloadTask;

@@ -2,8 +2,8 @@ import { Worker } from 'node:worker_threads';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { offloadQueueMax, offloadWorkersMax, slowOffloadQueueMax, unauthenticatedOffloadQueueMax } from '../limits.ts';
-import { RoundRobinQueue } from './fair-queue.ts';
-import { clientDisconnectedError, type UnauthenticatedClient } from './strangers-turns.ts';
+import { RoundRobinQueue } from './round-robin-queue.ts';
+import { clientDisconnectedError, type UnauthenticatedClient } from './unauthenticated-queue.ts';
 import { IsolatedProcess } from './isolated-process.ts';
 
 export interface OffloadTask {

@@ -4,7 +4,7 @@ import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import type { Quota } from '@lockstep/engine-system/facts.generated';
 import { findMatchingQuota, readExemptPaths } from '@lockstep/engine-system/quotas/read-quotas';
 import { rateLimitAddressesMax } from '../limits.ts';
-import type { ApiRequest } from './door.ts';
+import type { ApiRequest } from './api-request.ts';
 
 type RateQuota = Pick<Quota, 'name' | 'milliRate' | 'intervalSeconds' | 'blockSeconds'>;
 

@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
 import { type AdmittedRequest, admitRequest } from './admit.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
-import type { ApiResponse, ApiRequest } from './door.ts';
+import type { ApiResponse, ApiRequest } from './api-request.ts';
 import {
   hasIssuedCredentials,
   buildGrants,
@@ -18,10 +18,10 @@ import { type IdempotentOutcome, readIdempotencyRecord, idempotencyStateKey } fr
 import { decisionAttemptsMax, idempotencyReplyBytesMax, disconnectDetectionMs } from '../limits.ts';
 import { hostMount } from '@lockstep/storage/mounts';
 import type { WriteOutcome } from '../apply/pending-writes.ts';
-import { buildEventFacts } from '../apply/happened-facts.ts';
-import { chargeRateLimitQuota } from './asked-role.ts';
+import { buildEventFacts } from '../apply/event-facts.ts';
+import { chargeRateLimitQuota } from './charge-quota.ts';
 import { runEffects } from './run-effects.ts';
-import { finalizeResponse } from './tell.ts';
+import { finalizeResponse } from './finalize-response.ts';
 import { consumeUseOnFailure, type RequestProgress } from './token-uses.ts';
 import { encodeTransaction, type FactRecord, type HostExpectation } from '../apply/transaction.ts';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';

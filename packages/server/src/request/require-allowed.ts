@@ -4,9 +4,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { withWorkBudgetSync } from '@lockstep/contract/work-budget';
 import type { Acl } from '@lockstep/policy/acl';
-import { findConstraintViolation, type AclRequestInput } from '@lockstep/policy/demands';
+import { findConstraintViolation, type AclRequestInput } from '@lockstep/policy/constraints';
 import { listPathChecks } from '@lockstep/policy/policy-path';
-import type { ApiRequest } from './door.ts';
+import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
 import { type CanonicalTarget, literalTarget } from './canonicalize.ts';
 

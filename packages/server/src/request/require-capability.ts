@@ -1,12 +1,12 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
-import { authenticateRequest } from './gate.ts';
+import { authenticateRequest } from './authenticate.ts';
 import { requireAllowed } from './require-allowed.ts';
 import { consumeUseOnFailure, consumeTokenUse } from './token-uses.ts';
-import type { ApiRequest } from './door.ts';
+import type { ApiRequest } from './api-request.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
-import type { SealController } from '../apply/seal-keeper.ts';
+import type { SealController } from '../apply/seal-controller.ts';
 import type { Host } from './host.ts';
 
 /** The parts of a node that authorize a route handled outside the request pipeline. */

@@ -3,9 +3,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { effectStepsMax } from '../limits.ts';
-import { buildEventFacts } from '../apply/happened-facts.ts';
+import { buildEventFacts } from '../apply/event-facts.ts';
 import type { Host } from './host.ts';
-import { type RequestContext, revalidateRequest } from './tell.ts';
+import { type RequestContext, revalidateRequest } from './finalize-response.ts';
 
 /**
  * Runs a decision's effects on external systems after its facts and lease are recorded. Then revalidates the token and

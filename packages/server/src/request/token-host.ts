@@ -3,10 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { hasPolicy } from '@lockstep/policy/read-policy';
 import { requestDeadlineMs } from '../limits.ts';
 import { renewLogin } from './renew-login.ts';
-import type { SealController } from '../apply/seal-keeper.ts';
-import { KeyringSealer } from './current-sealer.ts';
+import type { SealController } from '../apply/seal-controller.ts';
+import { KeyringSealer } from './keyring-sealer.ts';
 import { bindLoginEntity } from './grants.ts';
-import { listIdentityPolicies, readIdentity } from './gate.ts';
+import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
 
 /** Creates the node services that the token engine depends on. */

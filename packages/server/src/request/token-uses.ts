@@ -3,8 +3,8 @@ import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { encodeTransaction, type HostExpectation } from '../apply/transaction.ts';
-import type { ApiRequest } from './door.ts';
-import { findValidToken } from './gate.ts';
+import type { ApiRequest } from './api-request.ts';
+import { findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
 import { resolveMount } from './resolve-mount.ts';
 

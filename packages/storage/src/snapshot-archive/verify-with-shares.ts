@@ -7,7 +7,7 @@ import { unwrapWithKey } from '@lockstep/seal/root-key';
 import { decodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
 import { extractSnapshotArchive } from './archive.ts';
-import { inspectSnapshotStream } from './inspect-saved.ts';
+import { inspectSnapshotStream } from './inspect-snapshot.ts';
 import { buildChunkAssociatedData, SavedSnapshotParser } from './saved-file.ts';
 
 type NextShare = (submitted: number, threshold: number) => Promise<string>;

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DerElement } from '../der-reader.ts';
-import { parseNameAttributes } from '../name-text.ts';
+import { parseNameAttributes } from '../format-name.ts';
 
 /**
  * Returns the form in which DER names are compared. As in OpenSSL, it ignores the string type, ASCII case and insignificant spaces

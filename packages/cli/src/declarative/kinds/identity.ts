@@ -2,7 +2,7 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { type Api, isObject } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
-import { readIfExists, type ResourceHandler } from './kind.ts';
+import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
 /**
  * Manages entities and groups. The file uses names for `aliases` (keyed by auth mount) and `members`; this handler

@@ -3,7 +3,7 @@ import { isObject } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import type { DeclaredResource } from '../read-file.ts';
-import { readIfExists, type ResourceHandler } from './kind.ts';
+import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
 /** Enables and tunes secrets engines and auth methods. */
 export const mountHandler: ResourceHandler = {

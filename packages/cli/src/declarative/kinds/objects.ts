@@ -6,7 +6,7 @@ import { formatValue } from '../../output.ts';
 import { withLegacyFieldNames } from '../compare.ts';
 import { resolveGeneratedValues } from '../values.ts';
 import { getNestedObject } from '../writable-paths.ts';
-import { readIfExists, type ResourceHandler } from './kind.ts';
+import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
 /** Manages resources that are read and written at one path: roles, configurations, quotas and policies. */
 export const objectHandler: ResourceHandler = {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type AuditDevice, AuditBroker } from '@lockstep/audit/devices';
-import type { AuditLineFormat } from '@lockstep/audit/line-form';
+import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import { type AuditLineType, AuditTrail, type AuditChainHead } from '@lockstep/audit/trail';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
@@ -9,7 +9,7 @@ import { deviceOpenMs, deviceRetryMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import { SinkFailureLog } from './sink-failure-log.ts';
 import type { AuditApiRestrictions, AuditDeviceConfig } from './audit-config.ts';
-import { requireAllowedAuditDevice } from './device-bounds.ts';
+import { requireAllowedAuditDevice } from './device-restrictions.ts';
 import { prepareAuditDevice } from './prepare-device.ts';
 
 export interface NodeAuditDevicesOptions {

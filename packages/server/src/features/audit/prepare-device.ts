@@ -1,4 +1,4 @@
-import { type AuditLineFormat, parseDeviceOptions } from '@lockstep/audit/line-form';
+import { type AuditLineFormat, parseDeviceOptions } from '@lockstep/audit/line-format';
 import type { PreparedSink, SinkKind } from '@lockstep/audit/sink-kind';
 import * as sinks from '@lockstep/audit/sinks';
 import { LockstepError } from '@lockstep/contract/errors';

@@ -1,4 +1,4 @@
-import type { AuditLineFormat } from '@lockstep/audit/line-form';
+import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import { formatAuditedAction } from '@lockstep/audit/query-trail';
 import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { parseDuration } from '@lockstep/contract/duration';
@@ -11,7 +11,7 @@ import type { AuditDeviceConfig } from './audit-config.ts';
 import { toAuditDeviceConfig } from './node-devices.ts';
 import { prepareAuditDevice } from './prepare-device.ts';
 import type { AuditSearch, AuditSearchResult } from './search-audit.ts';
-import { AuditSearchQueue } from './search-turns.ts';
+import { AuditSearchQueue } from './search-queue.ts';
 
 const route = createRouteFactory<AuditFact>();
 

@@ -1,4 +1,4 @@
-import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '@lockstep/auth/token/ended-tokens';
+import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '@lockstep/auth/token/sweep-tokens';
 import { MountId } from '@lockstep/contract/ids';
 import { disabledMountPrefix } from '@lockstep/engine-system/keys';
 import type { Host } from '../../request/host.ts';
@@ -8,7 +8,7 @@ import { disabledMountsMax, sweepKeysMax, sweepTokenScanMax } from '../../limits
 import { hostMount } from '@lockstep/storage/mounts';
 import { sweepMovedMount } from './sweep-moved.ts';
 import { sweepClosingMounts, sweepTokenDependents, sweepRetiredMounts } from './sweep-dependents.ts';
-import { buildLeaderVersionFacts } from '../../apply/version-led.ts';
+import { buildLeaderVersionFacts } from '../../apply/leader-version.ts';
 import { encodeTransaction, type FactRecord, type HostExpectation } from '../../apply/transaction.ts';
 
 /** Deletions that fit in one transaction. */

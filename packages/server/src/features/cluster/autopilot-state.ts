@@ -5,7 +5,7 @@ import {
   computeClusterHealth,
   type AutopilotMemberState,
   type AutopilotReport,
-} from '@lockstep/core/autopilot/condition';
+} from '@lockstep/core/autopilot/autopilot-state';
 import { findMemberHealth, type MembersView } from '@lockstep/core/members/members-view';
 import type { AutopilotOutcome, Consensus } from '@lockstep/core/port';
 import { findRosterMember } from '@lockstep/core/raft/roster';

@@ -10,7 +10,7 @@ import {
 import type { Consensus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import type { MembershipStep } from '@lockstep/core/raft/types';
-import { fetchMembers, changeMembers, requestLeadershipTransfer } from './ask-leader.ts';
+import { fetchMembers, changeMembers, requestLeadershipTransfer } from './leader-requests.ts';
 import { leaderRejectionError } from './member-errors.ts';
 import { buildChangePlanReply } from './member-replies.ts';
 

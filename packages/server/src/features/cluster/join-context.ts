@@ -2,7 +2,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
 import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
 import { pem } from '@lockstep/x509/pem';
-import { issueNodeCertificate, generateNodeKey } from './authority.ts';
+import { issueNodeCertificate, generateNodeKey } from './cluster-ca.ts';
 
 /**
  * TLS server name (SNI) that a joining node sends to get a certificate signed by the cluster CA from the HTTP listener.

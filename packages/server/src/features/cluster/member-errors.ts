@@ -1,6 +1,6 @@
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { LeaderRefusalReason } from '@lockstep/core/peers/leader-asks';
+import type { LeaderRefusalReason } from '@lockstep/core/peers/leader-messages';
 
 /** Converts the leader's rejection to a client error. Nothing was changed, and `reason` names the violated rule. */
 export function leaderRejectionError(

@@ -11,7 +11,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { readAutopilotSettings, readMemberIntent } from '@lockstep/engine-system/cluster-state';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
-import { fetchMembers } from './ask-leader.ts';
+import { fetchMembers } from './leader-requests.ts';
 import { fetchAutopilotState, buildAutopilotReply } from './autopilot-state.ts';
 import { type MembershipChangeDependencies, changeMember, transferLeadership } from './change-members.ts';
 import { joinRoutes, type JoinRouteDependencies } from './join-routes.ts';

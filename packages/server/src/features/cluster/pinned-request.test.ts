@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:tls';
-import { buildTextExtension, TestCertificate } from '@lockstep/auth/cert/trial-authority.fixture';
+import { buildTextExtension, TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
 import { computeKeyPin, getPresentedKeyPin } from '@lockstep/core/peers/peer-pin';
 import { bitString, encode, sequence } from '@lockstep/x509/der';
 import * as oids from '@lockstep/x509/oids';

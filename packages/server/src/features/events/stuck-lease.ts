@@ -2,7 +2,7 @@ import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { Host } from '../../request/host.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
-import { buildEventFacts } from '../../apply/happened-facts.ts';
+import { buildEventFacts } from '../../apply/event-facts.ts';
 import { stuckAfterAttempts } from './limits.ts';
 
 /**

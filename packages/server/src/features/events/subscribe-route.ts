@@ -1,10 +1,10 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, listField, parseFields, textField } from '@lockstep/contract/fields';
-import type { ApiResponse, ApiRequest } from '../../request/door.ts';
-import type { EventPosition } from '../../apply/kept-events.ts';
+import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
+import type { EventPosition } from '../../apply/event-history.ts';
 import { pathLengthMax, eventTypesLengthMax } from './limits.ts';
-import { parseEventPosition } from './told-event.ts';
+import { parseEventPosition } from './published-event.ts';
 import { requireCapability, type AuthContext } from '../../request/require-capability.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 import type { Subscriptions } from './subscriptions.ts';

@@ -4,11 +4,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { yieldIfDue } from '@lockstep/contract/work-budget';
 import type { EventRecord } from '../../apply/facts.generated.ts';
-import type { ApiRequest } from '../../request/door.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
 import type { Host } from '../../request/host.ts';
-import type { EventNotifier } from '../../apply/event-news.ts';
-import { findEventBlockAfter, type EventPosition } from '../../apply/kept-events.ts';
-import { SubscriptionAuthorizer } from './lasting-rights.ts';
+import type { EventNotifier } from '../../apply/event-notifier.ts';
+import { findEventBlockAfter, type EventPosition } from '../../apply/event-history.ts';
+import { SubscriptionAuthorizer } from './subscription-authorizer.ts';
 import {
   subscriberCheckMs,
   subscriberConfirmMs,
@@ -16,7 +16,7 @@ import {
   subscriptionsPerClientMax,
   subscriptionsPerTokenMax,
 } from './limits.ts';
-import { getEventDataPath, formatEventPosition, toPublishedEvent } from './told-event.ts';
+import { getEventDataPath, formatEventPosition, toPublishedEvent } from './published-event.ts';
 import type { PublishedEvent, Subscription } from '../../request/subscription.ts';
 
 /** Selects the events that a subscriber receives. */

@@ -4,9 +4,9 @@ import type { ForwardedMount, OldVault } from '@lockstep/engine-system/forwardin
 import { readForwardedMounts, readOldVault } from '@lockstep/engine-system/forwarding/records';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { TimeMs } from '@lockstep/contract/ids';
-import type { ApiRequest } from '../../request/door.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
 import { findTokenByLeaseId } from '../leases/token-leases.ts';
-import { findValidToken } from '../../request/gate.ts';
+import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 
 /** The target and credentials of a forwarded request. */

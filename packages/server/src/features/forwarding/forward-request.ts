@@ -4,20 +4,20 @@ import { isReadOperation } from '@lockstep/contract/operation';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
-import type { OutboundRequest } from '@lockstep/contract/outside-request';
+import type { OutboundRequest } from '@lockstep/contract/outbound-request';
 import { readOldVault } from '@lockstep/engine-system/forwarding/records';
-import { externalCallsPausedError } from '../../apply/outside-calls.ts';
-import type { ApiResponse, ApiRequest } from '../../request/door.ts';
-import type { RequestAuditWriter } from '../../request/audited-requests.ts';
+import { externalCallsPausedError } from '../../apply/external-calls.ts';
+import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
+import type { RequestAuditWriter } from '../../request/request-auditor.ts';
 import type { Host } from '../../request/host.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
-import { fetchOldVault, forwardedHeader } from './ask-vault.ts';
+import { fetchOldVault, forwardedHeader } from './fetch-old-vault.ts';
 import { type ForwardingDestination, resolveDestination } from './destination.ts';
 import { journalWrite } from './journal.ts';
-import type { ForwardingClient } from './line.ts';
+import type { ForwardingClient } from './forwarding-limiter.ts';
 import { holdPollIntervalMs, heldWritesWaitMs } from './limits.ts';
 import { completeRevocation, rejectForwardedUnmount } from './revocation.ts';
-import { authorizeForwarded, isLogin, requireOperator } from './rights.ts';
+import { authorizeForwarded, isLogin, requireOperator } from './authorize-forwarded.ts';
 import type { ForwardingState } from './forwarding.ts';
 
 /** Header that the importer sends to write to the local copy of a forwarded mount. */

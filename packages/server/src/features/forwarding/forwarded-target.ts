@@ -1,7 +1,7 @@
-import { legacyTokenFields } from '@lockstep/auth/roles/old-terms';
+import { legacyTokenFields } from '@lockstep/auth/roles/legacy-token-fields';
 import { RouteTable } from '@lockstep/contract/route-table';
 import { tokenTermFields } from '@lockstep/contract/token-terms';
-import type { ApiRequest } from '../../request/door.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
 import * as engines from '../../engines.ts';
 import { canonicalize, type CanonicalTarget, literalTarget } from '../../request/canonicalize.ts';
 import type { Host } from '../../request/host.ts';

@@ -26,9 +26,9 @@ import {
   readOldVault,
 } from '@lockstep/engine-system/forwarding/records';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import { externalCallsPausedError } from '../../apply/outside-calls.ts';
+import { externalCallsPausedError } from '../../apply/external-calls.ts';
 import type { Host } from '../../request/host.ts';
-import { fetchOldVault } from './ask-vault.ts';
+import { fetchOldVault } from './fetch-old-vault.ts';
 import { journalRoutes, requireCaughtUp } from './journal.ts';
 import {
   forwardedMountsMax,

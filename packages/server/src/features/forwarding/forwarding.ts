@@ -2,8 +2,8 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import { readOldVault } from '@lockstep/engine-system/forwarding/records';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { readPolicy } from '@lockstep/policy/read-policy';
-import type { ApiRequest } from '../../request/door.ts';
-import { findValidToken } from '../../request/gate.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
+import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import {
   forwardedInFlightMax,
@@ -11,7 +11,7 @@ import {
   unauthenticatedForwardedMax,
   unauthenticatedWaitingMax,
 } from './limits.ts';
-import { ForwardingLimiter } from './line.ts';
+import { ForwardingLimiter } from './forwarding-limiter.ts';
 import { OldVaultTokenCache } from './old-tokens.ts';
 import { TokenBindings } from './token-bindings.ts';
 

@@ -7,7 +7,7 @@ import { isObject } from '@lockstep/contract/fields';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
-import { fetchOldVault } from './ask-vault.ts';
+import { fetchOldVault } from './fetch-old-vault.ts';
 import {
   recentTokenMs,
   lookupCacheMs,
@@ -17,7 +17,7 @@ import {
   unauthenticatedWaitingMax,
   cachedTokensMax,
 } from './limits.ts';
-import { ForwardingLimiter } from './line.ts';
+import { ForwardingLimiter } from './forwarding-limiter.ts';
 import { parseOldEntity, type OldVaultToken, getStringField, oldTokenPrefix } from '../../request/old-identity.ts';
 
 interface CachedLookup {

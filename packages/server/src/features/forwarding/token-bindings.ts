@@ -3,8 +3,8 @@ import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
-import type { ApiRequest } from '../../request/door.ts';
-import { fetchOldVault } from './ask-vault.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
+import { fetchOldVault } from './fetch-old-vault.ts';
 import { bindingCacheMs, cachedTokensMax } from './limits.ts';
 import { parseBoundCidrs, parseLookupResponse } from './old-tokens.ts';
 

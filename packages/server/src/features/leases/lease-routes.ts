@@ -16,7 +16,7 @@ import { leaseBatchMax } from '../../limits.ts';
 import { lockedUserRoutes } from './locked-users.ts';
 import { listLeases, describeLease } from './read-routes.ts';
 import { renewLease } from './renew-lease.ts';
-import { leaseMaintenanceRoutes } from './resume.ts';
+import { leaseMaintenanceRoutes } from './maintenance-routes.ts';
 import { revokeLease, revokePrefix } from './revoke-leases.ts';
 
 const id = textField({ description: 'Lease id', default: '' });

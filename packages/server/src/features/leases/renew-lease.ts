@@ -5,7 +5,7 @@ import { TimeMs } from '@lockstep/contract/ids';
 import { calculateTtl } from '@lockstep/contract/ttl';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
-import { externalCallsPausedError } from '../../apply/outside-calls.ts';
+import { externalCallsPausedError } from '../../apply/external-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';

@@ -3,11 +3,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { tokenLeasesPrefix } from '@lockstep/engine-system/leases/keys';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
-import { externalCallsPausedError } from '../../apply/outside-calls.ts';
+import { externalCallsPausedError } from '../../apply/external-calls.ts';
 import { leaseBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import type { LeaseCall } from './lease-routes.ts';
-import { revokeCredential } from './take-back.ts';
+import { revokeCredential } from './revoke-credential.ts';
 import { revokeTokens, revokeTokensByPrefix, findTokenByLeaseId } from './token-leases.ts';
 
 /**

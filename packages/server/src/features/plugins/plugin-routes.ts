@@ -20,7 +20,7 @@ import { readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { aliasField } from '@lockstep/contract/canonical';
 import * as engines from '../../engines.ts';
 import { version as ownVersion } from '../../version.ts';
-import type { PluginCatalog } from './known-plugins.ts';
+import type { PluginCatalog } from './plugin-catalog.ts';
 
 const route = createRouteFactory<SystemFact>();
 

@@ -3,7 +3,7 @@ import type { Consensus } from '@lockstep/core/port';
 import type { SealConfiguration } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
 import { decisionAttemptsMax } from '../../limits.ts';
-import type { SealController } from '../../apply/seal-keeper.ts';
+import type { SealController } from '../../apply/seal-controller.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 import { commitControlEntry } from './commit-control.ts';
 

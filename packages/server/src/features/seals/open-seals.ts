@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { AutoSeal } from '@lockstep/contract/seal';
-import { createRetryingSeal, type SealAttempt } from '@lockstep/seal/patient-seal';
+import { createRetryingSeal, type SealAttempt } from '@lockstep/seal/retrying-seal';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 
 /** Creates this node's configured seals without contacting them. A cloud SDK is loaded only if a seal needs it. */

@@ -8,8 +8,8 @@ import type { Random } from '@lockstep/seal/random';
 import { type RootKeyWrapResult, splitRootKey } from '@lockstep/seal/root-key';
 import { type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { checkShareCounts } from '@lockstep/seal/shamir/share-counts';
-import type { SealController } from '../../apply/seal-keeper.ts';
-import { wrapRootKeyWithAutoSeals } from './guarded-by-all.ts';
+import type { SealController } from '../../apply/seal-controller.ts';
+import { wrapRootKeyWithAutoSeals } from './wrap-with-auto-seals.ts';
 import { KeyShareQuorum } from './share-quorum.ts';
 
 export interface RekeySettings {

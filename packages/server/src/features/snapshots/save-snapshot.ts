@@ -4,7 +4,7 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
-import type { SealController } from '../../apply/seal-keeper.ts';
+import type { SealController } from '../../apply/seal-controller.ts';
 import { readTrailerRecordCount, trailerBytes } from '@lockstep/storage/snapshot-file';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { version } from '../../version.ts';

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { ApiResponse, ApiRequest } from '../../request/door.ts';
+import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { createSnapshotArchive, extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 import { requireCapability, type AuthContext } from '../../request/require-capability.ts';
 import type { Logger } from '../../telemetry/log.ts';

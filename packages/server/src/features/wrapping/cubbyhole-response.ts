@@ -1,8 +1,8 @@
 import type { Token } from '@lockstep/auth/token/lookup';
 import type { Reply } from '@lockstep/contract/engine';
 import { wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
-import type { ApiRequest } from '../../request/door.ts';
-import { buildEnvelope } from '../../request/reply-shape.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
+import { buildEnvelope } from '../../request/response-format.ts';
 
 /**
  * The older way to unwrap, which the Ruby gem uses: a wrapping token reads `cubbyhole/response` and expects the wrapped HTTP response as

@@ -1,5 +1,5 @@
 import { tokenDefaults } from '@lockstep/auth/token/facts';
-import { generateAccessor, generateToken } from '@lockstep/auth/token/draw-token';
+import { generateAccessor, generateToken } from '@lockstep/auth/token/generate-token';
 import { readSalt, deriveTokenId } from '@lockstep/auth/token/token-id';
 import { parseDuration } from '@lockstep/contract/duration';
 import type { Reply } from '@lockstep/contract/engine';
@@ -10,9 +10,9 @@ import { wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
 import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import type { FactRecord } from '../../apply/transaction.ts';
-import type { ApiRequest } from '../../request/door.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
 import type { Host } from '../../request/host.ts';
-import type { RequestContext } from '../../request/tell.ts';
+import type { RequestContext } from '../../request/finalize-response.ts';
 
 /** Returns the requested response wrapping TTL in seconds, or undefined if wrapping is not requested. */
 export function parseWrapTtl(request: Pick<ApiRequest, 'wrapTtl'>): number | undefined {

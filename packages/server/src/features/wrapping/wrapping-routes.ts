@@ -16,7 +16,7 @@ import { bodyField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { requestDeadlineMs } from '../../limits.ts';
-import { findValidToken } from '../../request/gate.ts';
+import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { invalidWrappingTokenError } from '../../request/no-wrapping-token.ts';
 import { wrapReply } from './wrap-reply.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { ApiResponse } from '../../request/door.ts';
+import type { ApiResponse } from '../../request/api-request.ts';
 import { eventsPingMs, slowSubscriberMs } from '../limits.ts';
 import { toGrpcError } from './grpc-error.ts';
 import { parseCallContext, type GrpcMessage, type RouteRequest, createTypedRequestParser } from './grpc-request.ts';

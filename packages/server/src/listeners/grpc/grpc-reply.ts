@@ -1,6 +1,6 @@
 import type { Reply } from '@lockstep/contract/engine';
-import type { UnaryResponse } from '../../request/door.ts';
-import { formatAuth, formatWrapInfo } from '../../request/reply-shape.ts';
+import type { UnaryResponse } from '../../request/api-request.ts';
+import { formatAuth, formatWrapInfo } from '../../request/response-format.ts';
 import type { GrpcMessage } from './grpc-request.ts';
 
 type SuccessResponse = Exclude<UnaryResponse, { kind: 'error' }>;

@@ -1,7 +1,7 @@
 import type { Metadata } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseClientToken, validateHeaderValue, normalizeRemoteAddress } from '../credentials.ts';
-import type { ApiRequest, RejectedRequest } from '../../request/door.ts';
+import type { ApiRequest, RejectedRequest } from '../../request/api-request.ts';
 import { parseJsonObject } from '../json-body.ts';
 import { deadlineMsMax, headerValueBytesMax, idempotencyKeyBytesMax } from '../limits.ts';
 import { normalizeRequestPath } from '../request-path.ts';

@@ -1,9 +1,9 @@
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ApiResponse, ApiRequest } from '../../request/door.ts';
+import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { grpcMessageDataBytes } from '../limits.ts';
-import { type GrpcListener, startGrpcListener } from './grpc-door.ts';
+import { type GrpcListener, startGrpcListener } from './grpc-server.ts';
 import { loadProtos, getServiceDefinition } from './protos.ts';
 
 const service = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService');

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import type { sendUnaryData, ServerReadableStream, ServerWritableStream } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { ApiResponse, ApiRequest, RequestHandler, RejectionHandler } from '../../request/door.ts';
-import { toErrorReply } from '../../request/reply-shape.ts';
+import type { ApiResponse, ApiRequest, RequestHandler, RejectionHandler } from '../../request/api-request.ts';
+import { toErrorReply } from '../../request/response-format.ts';
 import { toGrpcError } from './grpc-error.ts';
 import {
   type GrpcCall,

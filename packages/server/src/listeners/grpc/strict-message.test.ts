@@ -1,8 +1,8 @@
 import { connect as connectHttp2 } from 'node:http2';
 import { ChannelCredentials, Client, type ServiceError, setLogger, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ApiRequest } from '../../request/door.ts';
-import { type GrpcListener, startGrpcListener } from './grpc-door.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
+import { type GrpcListener, startGrpcListener } from './grpc-server.ts';
 
 let listener: GrpcListener;
 let client: Client;

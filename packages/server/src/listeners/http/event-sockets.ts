@@ -2,8 +2,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { LockstepError } from '@lockstep/contract/errors';
-import { toCloudEvent } from '../../features/events/told-event.ts';
-import type { ApiResponse } from '../../request/door.ts';
+import { toCloudEvent } from '../../features/events/published-event.ts';
+import type { ApiResponse } from '../../request/api-request.ts';
 import {
   closeReasonBytesMax,
   eventBufferBytesMax,

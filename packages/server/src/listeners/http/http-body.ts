@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyDrainBytesMax } from '../limits.ts';
-import { ChunkCounter } from '../pieces.ts';
-import type { MemoryReservation } from '../visitors.ts';
+import { ChunkCounter } from '../chunk-counter.ts';
+import type { MemoryReservation } from '../connection-tracker.ts';
 
 const emptyBuffer = Buffer.alloc(0);
 

@@ -1,8 +1,8 @@
 import type { Operation } from '@lockstep/contract/engine';
 import { errorTable } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { UnaryResponse } from '../../request/door.ts';
-import { type ErrorReply, isEmptyReadResult, buildEnvelope } from '../../request/reply-shape.ts';
+import type { UnaryResponse } from '../../request/api-request.ts';
+import { type ErrorReply, isEmptyReadResult, buildEnvelope } from '../../request/response-format.ts';
 
 /** A buffered HTTP response. An undefined body is sent as empty. */
 export interface HttpReply {

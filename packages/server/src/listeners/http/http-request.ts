@@ -3,7 +3,7 @@ import type { Operation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseBoolean } from '@lockstep/contract/fields';
 import { parseClientToken, validateHeaderValue, normalizeRemoteAddress } from '../credentials.ts';
-import type { ApiRequest, RejectedRequest } from '../../request/door.ts';
+import type { ApiRequest, RejectedRequest } from '../../request/api-request.ts';
 import { parseJsonObject } from '../json-body.ts';
 import { deadlineMsMax, headerValueBytesMax, idempotencyKeyBytesMax, targetBytesMax } from '../limits.ts';
 import { parseQuery } from '../query.ts';

@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { ApiResponse, ApiRequest } from '../../request/door.ts';
-import { type HttpListener, startHttpListener } from './http-door.ts';
+import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
+import { type HttpListener, startHttpListener } from './http-server.ts';
 
 const path = 'sys/storage/raft/snapshot';
 const requestTimeoutMs = 1_500;

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type ApiResponse, streamedWritePaths } from '../../request/door.ts';
+import { type ApiResponse, streamedWritePaths } from '../../request/api-request.ts';
 import { uploadResponseTimeoutMs } from '../limits.ts';
 import { parseRequestPath } from '../request-path.ts';
 import { drainBody, expectsContinue } from './http-body.ts';

@@ -3,8 +3,8 @@ import { request as httpsRequest } from 'node:https';
 import { Agent, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { RejectedRequest } from '../../request/door.ts';
-import { type HttpListener, startHttpListener } from './http-door.ts';
+import type { RejectedRequest } from '../../request/api-request.ts';
+import { type HttpListener, startHttpListener } from './http-server.ts';
 import { testCertificate } from '../test-certificate.fixture.ts';
 
 const options = {

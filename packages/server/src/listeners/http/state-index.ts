@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { UnaryResponse } from '../../request/door.ts';
+import type { UnaryResponse } from '../../request/api-request.ts';
 
 /**
  * The source of the `X-Vault-Index` header, which Vault clients echo to read their own writes on any node. Reads here

@@ -10,7 +10,7 @@ import { listMountedEngines } from '../resolve-mount.ts';
 import { nodePaths } from './node-paths.ts';
 import { type DescribedMount, buildOpenApiDocument, serializeOpenApi } from './openapi.ts';
 import { formatMountHelp, formatPathHelp } from './path-help.ts';
-import { findUnsupportedRequests } from './unserved.ts';
+import { findUnsupportedRequests } from './unsupported-requests.ts';
 
 const route = createRouteFactory<never>();
 const operations = ['read', 'list', 'scan', 'write', 'patch', 'delete'] as const;

@@ -1,5 +1,5 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import type { SealAttempt } from '@lockstep/seal/patient-seal';
+import type { SealAttempt } from '@lockstep/seal/retrying-seal';
 import { defineCounters, defineGauges, type MetricsSource, type MetricDefinition } from './metric-rows.ts';
 import type { TraceCounts } from '../tracing/traces.ts';
 import { version } from '../../version.ts';

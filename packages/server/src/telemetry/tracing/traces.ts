@@ -3,7 +3,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { Random } from '@lockstep/seal/random';
 import { toErrorLogFields, type Logger } from '../log.ts';
 import { version } from '../../version.ts';
-import { outboundFetch } from '../../outside-fetch.ts';
+import { outboundFetch } from '../../outbound-fetch.ts';
 import {
   traceResponseBytesMax,
   traceBatchDelayMs,

@@ -3,15 +3,15 @@ import { expectUnchanged } from '@lockstep/contract/engine';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { Host } from '../../../request/host.ts';
-import { findEventBlockAfter, isPositionBefore, getOldestPosition } from '../../../apply/kept-events.ts';
+import { findEventBlockAfter, isPositionBefore, getOldestPosition } from '../../../apply/event-history.ts';
 import { matchesEventFilter } from '../subscriptions.ts';
-import { getEventDataPath, toPublishedEvent } from '../told-event.ts';
+import { getEventDataPath, toPublishedEvent } from '../published-event.ts';
 import { type Progress, type Webhook, webhookFacts } from '../../../apply/webhooks/facts.generated.ts';
 import type { EventBlock } from '../../../apply/facts.generated.ts';
 import { retryMsMax, retryMsMin, deliveryRoundMs } from './limits.ts';
 import { postEvent } from './post-event.ts';
 import { progressKey, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
-import { resolveWebhookAcl } from './rights.ts';
+import { resolveWebhookAcl } from './webhook-acl.ts';
 import type { PublishedEvent } from '../../../request/subscription.ts';
 
 export interface WebhookDeliveryContext {

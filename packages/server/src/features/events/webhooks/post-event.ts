@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { outboundFetch } from '../../../outside-fetch.ts';
-import { toCloudEvent } from '../told-event.ts';
+import { outboundFetch } from '../../../outbound-fetch.ts';
+import { toCloudEvent } from '../published-event.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 import { responseBytesMax } from './limits.ts';
 import type { PublishedEvent } from '../../../request/subscription.ts';

@@ -1,10 +1,10 @@
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Host } from '../../../request/host.ts';
-import { formatEventPosition } from '../told-event.ts';
+import { formatEventPosition } from '../published-event.ts';
 import type { Progress, Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import { readWebhookNames, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
-import { resolveWebhookAcl } from './rights.ts';
+import { resolveWebhookAcl } from './webhook-acl.ts';
 import { webhookFields, writeWebhook } from './write-webhook.ts';
 import { webhookSpec } from '../../../apply/webhooks/engine.ts';
 

@@ -9,7 +9,7 @@ import { pathLengthMax, eventTypesLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import * as limits from './limits.ts';
 import { webhookNamesKey, readWebhookNames, readWebhook, webhookKey } from '../../../apply/webhooks/records.ts';
-import { resolveWebhookAcl } from './rights.ts';
+import { resolveWebhookAcl } from './webhook-acl.ts';
 import { oldTokenPrefix } from '../../../request/old-identity.ts';
 
 interface Values {

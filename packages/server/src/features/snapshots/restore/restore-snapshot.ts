@@ -12,15 +12,15 @@ import { decodeSealConfiguration, type SealConfiguration, findShamirSeal } from 
 import { encodeControlEntry } from '../../../apply/control-entry.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from '../../../apply/pending-writes.ts';
-import { decryptSnapshotFile } from '@lockstep/storage/snapshot-archive/open-saved';
+import { decryptSnapshotFile } from '@lockstep/storage/snapshot-archive/decrypt-snapshot';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
-import type { SealController } from '../../../apply/seal-keeper.ts';
+import type { SealController } from '../../../apply/seal-controller.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { restoreInstallTimeoutMs, restoreDiskSpaceFactor, restoreReplicationTimeoutMs } from './limits.ts';
-import type { RestoreFileStore } from './restore-folder.ts';
-import type { RestoreInstaller } from './restores.ts';
-import { replicateRestoreFile } from './spread.ts';
+import type { RestoreFileStore } from './restore-file-store.ts';
+import type { RestoreInstaller } from './restore-installer.ts';
+import { replicateRestoreFile } from './replicate-restore-file.ts';
 
 export interface SnapshotRestorerDependencies {
   readonly clusterId: string;

@@ -1,4 +1,4 @@
-import type { BackupStore } from './place.ts';
+import type { BackupStore } from './backup-store.ts';
 
 const pattern = /^lockstep-\d{8}T\d{6}Z\.snapshot$/;
 /** Suffix of the empty marker file which records that a snapshot passed a test restore. */

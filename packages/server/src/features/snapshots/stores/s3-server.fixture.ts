@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
-import type { S3Options } from './s3-place.ts';
+import type { S3Options } from './s3-store.ts';
 
 /** An S3-compatible test server on loopback, with one empty bucket. */
 export interface S3Server {

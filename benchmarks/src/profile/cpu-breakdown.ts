@@ -1,0 +1,29 @@
+import { profileCategories } from './parts.ts';
+import type { CpuShares } from './sum-by-category.ts';
+
+export interface ProcessTime {
+  readonly name: string;
+  /** CPU seconds by thread name. `main` is the JavaScript thread. */
+  readonly threads: ReadonlyMap<string, number>;
+  readonly shares: CpuShares;
+}
+
+/** Returns CPU microseconds per certificate, by process and category. Omits values that round to zero. */
+export function computeCpuBreakdown(
+  processes: readonly ProcessTime[],
+  certificates: number,
+): { readonly [process: string]: { readonly [part: string]: number } } {
+  const toMicrosPerRequest = (seconds: number): number => Math.round((seconds * 1e7) / Math.max(1, certificates)) / 10;
+  return Object.fromEntries(
+    processes.map(({ name, threads, shares }) => {
+      const main = threads.get('main') ?? Number.NaN;
+      const rows = profileCategories.map((part) => [part, toMicrosPerRequest(main * (shares.get(part) ?? 0))] as const);
+      const others = [...threads].filter(([kind]) => kind !== 'main');
+      const all = [
+        ...rows,
+        ...others.map(([kind, seconds]) => [`thread ${kind}`, toMicrosPerRequest(seconds)] as const),
+      ];
+      return [name, Object.fromEntries(all.filter(([, microseconds]) => microseconds > 0))];
+    }),
+  );
+}

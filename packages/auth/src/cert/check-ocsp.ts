@@ -1,0 +1,109 @@
+import type { X509Certificate } from 'node:crypto';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { type OcspQuery, type OcspStatus, readOcspResponse, writeOcspRequest } from '@lockstep/x509/ocsp-client';
+import type { Chain } from '@lockstep/x509/path/chain-builder';
+import { roleKey } from '../roles/role-name.ts';
+import { parseSupportedCertificates } from './anchors.ts';
+import type { TrustedCertificate } from './facts.generated.ts';
+import {
+  fetchTimeoutMs,
+  clockSkewMs,
+  ocspAgeMsMax,
+  ocspResponseBytesMax,
+  defaultOcspCacheSize,
+  ocspServersMax,
+} from './limits.ts';
+import { readConfig } from './settings.ts';
+import { tryParseCertificates } from './roles.ts';
+
+/** Reports whether the certificate passes the OCSP check (RFC 6960) that the role requires, if any. */
+export async function passesOcspCheck(
+  call: Call,
+  role: TrustedCertificate,
+  certificate: X509Certificate,
+  [leaf, issuer]: Chain,
+): Promise<boolean> {
+  // A directly trusted leaf has no known issuer, so it cannot be checked.
+  if (!role.ocspEnabled || leaf === undefined || issuer === undefined) return true;
+  const request = { issuer, serial: leaf.serial };
+  const cache = call.keep('ocsp', () => new OcspCache());
+  // Cache per role version, because each version may trust different responders.
+  const key = [role.name, call.state.version(roleKey(role.name)), issuer.fingerprint, leaf.serial].join(' ');
+  const cached = cache.find(key, call.now);
+  if (cached !== undefined) return cached;
+  const servers = role.ocspServers.length > 0 ? role.ocspServers : listResponderUrls(certificate);
+  const answers = await queryResponders(call, role, { request, servers });
+  if (answers.some(({ status }) => status === 'revoked')) return false;
+  const hasEnoughResponses = answers.length > 0 && (!role.ocspQueryAllServers || answers.length === servers.length);
+  const isGood = hasEnoughResponses && answers.every(({ status }) => status === 'good');
+  const untilMs = Math.min(...answers.map(({ nextUpdateMs }) => nextUpdateMs ?? 0));
+  if (isGood) cache.set(key, { untilMs, max: readConfig(call).ocspCacheSize });
+  return isGood || (role.ocspFailOpen && !answers.some(({ status }) => status === 'unknown'));
+}
+
+/** Queries responders in order until one responds, or all in parallel if the role requires it. */
+async function queryResponders(
+  call: Call,
+  role: TrustedCertificate,
+  { request, servers }: { readonly request: OcspQuery; readonly servers: readonly string[] },
+): Promise<readonly OcspStatus[]> {
+  if (role.ocspQueryAllServers) {
+    const answers = await Promise.all(servers.map((url) => queryResponder(call, role, { request, url })));
+    return answers.filter((answer) => answer !== undefined);
+  }
+  for (const url of servers) {
+    const answer = await queryResponder(call, role, { request, url });
+    if (answer !== undefined) return [answer];
+  }
+  return [];
+}
+
+/** Queries one OCSP responder. Returns undefined if its response is missing, invalid or stale. */
+async function queryResponder(
+  call: Call,
+  role: TrustedCertificate,
+  { request, url }: { readonly request: OcspQuery; readonly url: string },
+): Promise<OcspStatus | undefined> {
+  try {
+    const answer = await call.fetch(url, {
+      method: 'POST',
+      headers: { 'content-type': 'application/ocsp-request', accept: 'application/ocsp-response' },
+      body: writeOcspRequest(request),
+      timeoutMs: fetchTimeoutMs,
+      responseBytesMax: ocspResponseBytesMax,
+    });
+    const der = new Uint8Array(await answer.arrayBuffer());
+    const alsoTrusted = parseSupportedCertificates(tryParseCertificates(role.ocspCaCertificates).map(({ raw }) => raw));
+    const said = readOcspResponse(der, request, { alsoTrusted, nowMs: call.now });
+    const expiresMs = said.nextUpdateMs ?? said.thisUpdateMs + ocspAgeMsMax;
+    const isCurrent = said.thisUpdateMs <= call.now + clockSkewMs && expiresMs + clockSkewMs > call.now;
+    return said.status === 'revoked' || (answer.ok && isCurrent) ? said : undefined;
+  } catch (error) {
+    if (error instanceof LockstepError) return undefined;
+    throw error;
+  }
+}
+
+function listResponderUrls(certificate: X509Certificate): readonly string[] {
+  const urls = (certificate.infoAccess ?? '').matchAll(/^OCSP - URI:(https?:\/\/\S+)$/gm);
+  return [...urls].map(([, url = '']) => url).slice(0, ocspServersMax);
+}
+
+/** Per-node cache of `good` OCSP results, valid until their nextUpdate time. Other results are never cached. */
+class OcspCache {
+  readonly #untilMs = new Map<string, number>();
+
+  find(key: string, nowMs: number): true | undefined {
+    const untilMs = this.#untilMs.get(key);
+    if (untilMs !== undefined && nowMs < untilMs) return true;
+    this.#untilMs.delete(key);
+    return undefined;
+  }
+
+  set(key: string, { untilMs, max }: { readonly untilMs: number; readonly max: number }): void {
+    this.#untilMs.set(key, untilMs);
+    const [oldest] = this.#untilMs.keys();
+    if (this.#untilMs.size > (max || defaultOcspCacheSize) && oldest !== undefined) this.#untilMs.delete(oldest);
+  }
+}

@@ -1,0 +1,170 @@
+import type { X509Certificate } from 'node:crypto';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import {
+  booleanField,
+  durationField,
+  type FieldSpec,
+  type FieldValues,
+  listField,
+  textField,
+} from '@lockstep/contract/fields';
+import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
+import { updateTokenTerms, restoreTokenTerms, tokenTermFields } from '@lockstep/contract/token-terms';
+import { aliasField } from '@lockstep/contract/canonical';
+import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
+import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
+import {
+  trackLegacyNames,
+  legacyTokenFields,
+  formatTermsWithLegacyNames,
+  resolveLegacyFields,
+} from '../roles/legacy-token-fields.ts';
+import { roleKey, roleNameField } from '../roles/role-name.ts';
+import { type CertFact, type TrustedCertificate, trustedCertificateCodec } from './facts.generated.ts';
+import { requireExtensionRules, requireOids } from './leaf-extensions.ts';
+import { certificateLengthMax, extensionsMax, allowedNamesMax, ocspServersMax } from './limits.ts';
+
+export const certRoles: RoleReader<TrustedCertificate> = createRoleReader(trustedCertificateCodec);
+
+const allowedNamesField = (label: string): FieldSpec<readonly string[] | undefined> =>
+  listField({ description: `${label} to allow, with * wildcards; an empty list allows all`, max: allowedNamesMax });
+
+export const certRoleFields: typeof tokenTermFields &
+  typeof legacyTokenFields & {
+    readonly name: FieldSpec<string>;
+    readonly lease: FieldSpec<number | undefined>;
+    readonly certificate: FieldSpec<string | undefined>;
+    readonly display_name: FieldSpec<string | undefined>;
+    readonly allowed_names: FieldSpec<readonly string[] | undefined>;
+    readonly allowed_common_names: FieldSpec<readonly string[] | undefined>;
+    readonly allowed_dns_sans: FieldSpec<readonly string[] | undefined>;
+    readonly allowed_email_sans: FieldSpec<readonly string[] | undefined>;
+    readonly allowed_uri_sans: FieldSpec<readonly string[] | undefined>;
+    readonly allowed_organizational_units: FieldSpec<readonly string[] | undefined>;
+    readonly required_extensions: FieldSpec<readonly string[] | undefined>;
+    readonly allowed_metadata_extensions: FieldSpec<readonly string[] | undefined>;
+    readonly ocsp_enabled: FieldSpec<boolean | undefined>;
+    readonly ocsp_ca_certificates: FieldSpec<string | undefined>;
+    readonly ocsp_servers_override: FieldSpec<readonly string[] | undefined>;
+    readonly ocsp_fail_open: FieldSpec<boolean | undefined>;
+    readonly ocsp_query_all_servers: FieldSpec<boolean | undefined>;
+  } = {
+  ...tokenTermFields,
+  ...legacyTokenFields,
+  name: roleNameField,
+  lease: aliasField('token_ttl', durationField({ description: 'Deprecated alias of token_ttl' })),
+  certificate: textField({
+    description: 'Trusted CA or leaf certificate, in PEM',
+    max: certificateLengthMax,
+  }),
+  display_name: textField({ description: 'Display name of issued tokens' }),
+  allowed_names: allowedNamesField('Common names, DNS names and e-mail addresses'),
+  allowed_common_names: allowedNamesField('Common names'),
+  allowed_dns_sans: allowedNamesField('DNS names'),
+  allowed_email_sans: allowedNamesField('E-mail addresses'),
+  allowed_uri_sans: allowedNamesField('URIs'),
+  allowed_organizational_units: allowedNamesField('Organizational units'),
+  required_extensions: listField({
+    description: 'Required certificate extensions, as oid:value or hex:oid:bytes, with * wildcards',
+    max: extensionsMax,
+  }),
+  allowed_metadata_extensions: listField({
+    description: 'OIDs of the extensions to copy to token metadata',
+    max: extensionsMax,
+  }),
+  ocsp_enabled: booleanField({ description: 'Check certificate revocation with OCSP' }),
+  ocsp_ca_certificates: textField({
+    description: 'Additional CA certificates trusted to sign OCSP responses, in PEM',
+    max: certificateLengthMax,
+  }),
+  ocsp_servers_override: listField({
+    description: 'OCSP responder URLs to use instead of those in the certificate',
+    max: ocspServersMax,
+  }),
+  ocsp_fail_open: booleanField({ description: 'Allow the login if no OCSP responder is available' }),
+  ocsp_query_all_servers: booleanField({ description: 'Require a good status from every OCSP responder' }),
+};
+
+/** Creates a certificate role, or updates the supplied fields of an existing one. */
+export function writeCertRole(call: Call, fields: FieldValues<typeof certRoleFields>): Decision<CertFact> {
+  const before = certRoles.find(call.state, fields.name)?.role;
+  const certificate = fields.certificate ?? before?.certificate ?? '';
+  if (certificate === '') throw new LockstepError('invalid-input', 'certificate is required');
+  if (tryParseCertificates(certificate).length === 0) throw fieldError('certificate', 'must hold certificates in PEM');
+  const given = { ...fields, ttl: fields.ttl ?? fields.lease };
+  const stored: TrustedCertificate = {
+    name: before?.name ?? fields.name,
+    certificate,
+    displayName: fields.display_name ?? before?.displayName ?? '',
+    allowedNames: fields.allowed_names ?? before?.allowedNames ?? [],
+    commonNames: fields.allowed_common_names ?? before?.commonNames ?? [],
+    dnsSans: fields.allowed_dns_sans ?? before?.dnsSans ?? [],
+    emailSans: fields.allowed_email_sans ?? before?.emailSans ?? [],
+    uriSans: fields.allowed_uri_sans ?? before?.uriSans ?? [],
+    organizationalUnits: fields.allowed_organizational_units ?? before?.organizationalUnits ?? [],
+    terms: updateTokenTerms(restoreTokenTerms(before?.terms), resolveLegacyFields(given)),
+    legacyFieldNames: trackLegacyNames(before?.legacyFieldNames ?? [], given),
+    requiredExtensions: requireExtensionRules(fields.required_extensions ?? before?.requiredExtensions ?? []),
+    metadataExtensions: requireOids(
+      'allowed_metadata_extensions',
+      fields.allowed_metadata_extensions ?? before?.metadataExtensions ?? [],
+    ),
+    ...resolveOcspOptions(fields, before),
+  };
+  return {
+    facts: [{ type: 'certificateTrusted', ...stored }],
+    expects: [expectUnchanged(call.state, roleKey(fields.name))],
+    reply: {},
+  };
+}
+
+type OcspOptions = Pick<
+  TrustedCertificate,
+  'ocspEnabled' | 'ocspCaCertificates' | 'ocspServers' | 'ocspFailOpen' | 'ocspQueryAllServers'
+>;
+
+function resolveOcspOptions(fields: FieldValues<typeof certRoleFields>, before: OcspOptions | undefined): OcspOptions {
+  const options = {
+    ocspEnabled: fields.ocsp_enabled ?? before?.ocspEnabled ?? false,
+    ocspCaCertificates: fields.ocsp_ca_certificates ?? before?.ocspCaCertificates ?? '',
+    ocspServers: fields.ocsp_servers_override ?? before?.ocspServers ?? [],
+    ocspFailOpen: fields.ocsp_fail_open ?? before?.ocspFailOpen ?? false,
+    ocspQueryAllServers: fields.ocsp_query_all_servers ?? before?.ocspQueryAllServers ?? false,
+  };
+  if (options.ocspCaCertificates !== '' && tryParseCertificates(options.ocspCaCertificates).length === 0)
+    throw fieldError('ocsp_ca_certificates', 'must hold certificates in PEM');
+  if (!options.ocspServers.every((url) => /^https?:\/\/[^/]/.test(url)))
+    throw fieldError('ocsp_servers_override', 'must be addresses such as http://ocsp.example.com');
+  return options;
+}
+
+/** Parses a PEM bundle. Returns an empty list if any certificate is malformed. */
+export function tryParseCertificates(text: string): readonly X509Certificate[] {
+  try {
+    return parseUntrustedCertificates(text, 'certificate');
+  } catch {
+    return [];
+  }
+}
+
+export function formatCertRole(role: TrustedCertificate): JsonObject {
+  return {
+    certificate: role.certificate,
+    display_name: role.displayName === '' ? role.name : role.displayName,
+    allowed_names: nullIfEmpty(role.allowedNames),
+    allowed_common_names: nullIfEmpty(role.commonNames),
+    allowed_dns_sans: nullIfEmpty(role.dnsSans),
+    allowed_email_sans: nullIfEmpty(role.emailSans),
+    allowed_uri_sans: nullIfEmpty(role.uriSans),
+    allowed_organizational_units: nullIfEmpty(role.organizationalUnits),
+    required_extensions: nullIfEmpty(role.requiredExtensions),
+    allowed_metadata_extensions: nullIfEmpty(role.metadataExtensions),
+    ocsp_enabled: role.ocspEnabled,
+    ocsp_ca_certificates: role.ocspCaCertificates,
+    ocsp_servers_override: nullIfEmpty(role.ocspServers),
+    ocsp_fail_open: role.ocspFailOpen,
+    ocsp_query_all_servers: role.ocspQueryAllServers,
+    ...formatTermsWithLegacyNames(restoreTokenTerms(role.terms), role.legacyFieldNames),
+  };
+}

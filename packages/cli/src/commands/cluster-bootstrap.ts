@@ -1,0 +1,55 @@
+import type { Command } from 'commander';
+import { command } from '../command.ts';
+import { CliError } from '../failure.ts';
+import { formatJson, toSortedRows, formatTable } from '../output.ts';
+import { type GlobalOptions, readFormat } from '../settings.ts';
+import type { Terminal } from '../terminal.ts';
+
+// This command works on a stopped node's data directory and makes no API requests.
+
+interface BootstrapOptions extends GlobalOptions {
+  readonly config: string;
+  readonly dryRun?: boolean;
+}
+
+/** Builds the command that bootstraps a cluster in the first node's data directory. */
+export function bootstrapCommand(terminal: Terminal): Command {
+  return command(
+    'found',
+    "create a new cluster in the first node's data directory; run this before starting the node",
+    [
+      'lockstep cluster found --config /etc/lockstep/node.json',
+      'lockstep cluster found --config /etc/lockstep/node.json -dry-run',
+    ],
+  )
+    .requiredOption('--config <file>', "the node's configuration")
+    .option('--dry-run', 'only check whether the cluster can be created')
+    .action(async (_options: object, self: Command) => {
+      const options: BootstrapOptions = self.optsWithGlobals();
+      const { bootstrapCluster } = await import('@lockstep/server/node/bootstrap/bootstrap-cluster');
+      const cluster = await withLocalErrors(() =>
+        bootstrapCluster(options.config, { nowMs: Date.now(), isDryRun: options.dryRun === true }),
+      );
+      const summary = {
+        cluster_id: cluster.clusterId,
+        node_id: String(cluster.node),
+        ...cluster.advertised,
+        data_dir: cluster.dataDirectory,
+      };
+      if (readFormat(options, terminal) === 'json') terminal.print(formatJson(summary));
+      else
+        terminal.print(
+          `${formatTable(toSortedRows(summary))}\n${options.dryRun === true ? 'Nothing was created. A real run generates different ids.' : 'Next: lockstep server with the same --config, then lockstep init.'}\n`,
+        );
+    });
+}
+
+/** Converts any error from `run` to a one-line failure with exit code 1. */
+async function withLocalErrors<T>(run: () => Promise<T>): Promise<T> {
+  try {
+    return await run();
+  } catch (error) {
+    const { describeStartFailure } = await import('@lockstep/server/node/start-failure');
+    throw new CliError(1, describeStartFailure(error).message);
+  }
+}

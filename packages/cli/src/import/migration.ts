@@ -1,0 +1,90 @@
+import type { JsonObject } from '@lockstep/client/client';
+import type { ImportReport } from './report.ts';
+import { ResponseError, type MigrationClient } from './migration-client.ts';
+
+/** The source, target, options and report shared by all steps of an import. */
+export interface Migration {
+  readonly from: MigrationClient;
+  readonly to: MigrationClient;
+  readonly report: ImportReport;
+  readonly isDryRun: boolean;
+  /** Whether to overwrite differing target values with the source's. */
+  readonly overwrites: boolean;
+  /** Whether versions with the same number and timestamp count as equal without being read. */
+  readonly goesByTimes: boolean;
+  /** Whether to also replace conflicting version histories and keys. Set only while the mount is still forwarded. */
+  readonly replaces?: boolean;
+  /** Called with each resource's state as read from the source, or undefined if it does not exist. */
+  readonly onRead?: (path: string, state: object | undefined) => void;
+  /** Paths and field names of restrictions that the operator agrees to lose (`--accept-loss`). */
+  readonly accepted?: ReadonlySet<string>;
+  /** Whether to report objects missing from the target as differences instead of copying them. */
+  readonly comparesOnly?: boolean;
+  readonly parallel: number;
+  /** Operator-supplied passwords and keys that Vault does not return, by API path. */
+  readonly given: ReadonlyMap<string, JsonObject>;
+}
+
+/** Processes resources with bounded concurrency. A rejected request is reported and does not stop the others. */
+export async function forEachConcurrently<T>(
+  { report, parallel }: Pick<Migration, 'report' | 'parallel'>,
+  resources: AsyncIterable<T> | Iterable<T>,
+  action: { readonly pathOf: (resource: T) => string; readonly move: (resource: T) => Promise<void> },
+): Promise<void> {
+  const iterator = Symbol.asyncIterator in resources ? resources[Symbol.asyncIterator]() : resources[Symbol.iterator]();
+  // Workers take turns pulling from the iterator, so listing never runs ahead of processing.
+  let turn: Promise<unknown> = Promise.resolve();
+  const next = async (): Promise<IteratorResult<T>> => {
+    const pending = turn.then(async () => await iterator.next());
+    turn = pending.catch(() => undefined);
+    return await pending;
+  };
+  let isAborted = false;
+  const work = async (): Promise<void> => {
+    for (let item = await next(); item.done !== true && !isAborted; item = await next()) {
+      const { value } = item;
+      await withErrorReporting(report, action.pathOf(value), () => action.move(value)).catch((error: unknown) => {
+        // Stop all workers on a fatal error, such as an unreachable server.
+        isAborted = true;
+        throw error;
+      });
+    }
+  };
+  await Promise.all(Array.from({ length: parallel }, work));
+}
+
+/** Runs `action` and records an error response as a `failed` finding for `path`. */
+export async function withErrorReporting(
+  report: ImportReport,
+  path: string,
+  action: () => Promise<void>,
+): Promise<void> {
+  try {
+    await action();
+  } catch (error) {
+    if (!(error instanceof ResponseError)) throw error;
+    report.addFinding(path, 'failed', error.message);
+  }
+}
+
+/** Reports a restriction that this cluster would not enforce. It blocks a switch unless its path or all its fields are accepted. */
+export function reportLostRestriction(
+  { report, accepted = new Set() }: Migration,
+  path: string,
+  reason: string,
+  fields: readonly string[] = [],
+): void {
+  const isAccepted = accepted.has(path) || (fields.length > 0 && fields.every((field) => accepted.has(field)));
+  report.addFinding(path, isAccepted ? 'incomplete' : 'cannot-move', reason);
+}
+
+/** Deletes a resource that the source lacks. Has no effect except during a switchover. */
+export async function deleteFromTarget({ to, replaces }: Migration, path: string): Promise<void> {
+  if (replaces === true && (await to.request('GET', path)) !== undefined) await to.request('DELETE', path);
+}
+
+/** Lists the keys at a path. Returns an empty list if the path does not exist. */
+export async function listNames(server: MigrationClient, path: string): Promise<readonly string[]> {
+  const { keys = [] } = (await server.request('LIST', path)) ?? {};
+  return Array.isArray(keys) ? keys.map(String) : [];
+}

@@ -1,0 +1,169 @@
+import type { JSX } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { type JsonObject, asObject, asNumber, asString } from './api/fields.ts';
+import { useSession } from './api/session.ts';
+import { useQuery } from './api/use-query.ts';
+import { AccessPage } from './pages/access.tsx';
+import { AuditPage } from './pages/audit.tsx';
+import { CertificatesPage } from './pages/certificates.tsx';
+import { ClusterPage } from './pages/cluster.tsx';
+import { CredentialsPage } from './pages/credentials.tsx';
+import { SearchPage } from './pages/search.tsx';
+import { SecretsPage } from './pages/secrets.tsx';
+import { ClusterLogo, type MemberIndicator } from './components/cluster-logo.tsx';
+import { ExpiryBar, useNow } from './components/time.tsx';
+import { navigate, buildLink, type HashRoute, useHashRoute } from './router.ts';
+
+const sections: readonly {
+  readonly section: string;
+  readonly name: string;
+  readonly Page: (route: HashRoute) => JSX.Element;
+}[] = [
+  { section: 'secrets', name: 'Secrets', Page: SecretsPage },
+  { section: 'certificates', name: 'Certificates', Page: CertificatesPage },
+  { section: 'credentials', name: 'Credentials', Page: CredentialsPage },
+  { section: 'access', name: 'Access', Page: AccessPage },
+  { section: 'audit', name: 'Audit', Page: AuditPage },
+  { section: 'cluster', name: 'Cluster', Page: ClusterPage },
+];
+const pollIntervalMs = 3_000;
+
+interface LayoutProps {
+  readonly isWaiting: boolean;
+  readonly onTokenRenewed: (self: JsonObject) => void;
+}
+
+/** Renders the navigation, cluster status and session status around the current page. */
+export function Layout({ isWaiting, onTokenRenewed }: LayoutProps): JSX.Element {
+  const route = useHashRoute();
+  const active = sections.find(({ section }) => section === route.section) ?? sections[0];
+  const isSearching = route.section === 'find';
+  const heading = useRef<HTMLElement>(null);
+  const routeKey = [route.section, ...route.parts].join('/');
+  // Move focus after navigation, so that screen readers announce the new page.
+  useEffect(() => heading.current?.focus({ preventScroll: true }), [routeKey]);
+  return (
+    <div class="frame">
+      <a class="skip" href="#page" onClick={(event) => (event.preventDefault(), heading.current?.focus())}>
+        Skip to content
+      </a>
+      <header class="side">
+        <HeaderLogo />
+        <SearchBox query={isSearching ? (route.query.get('q') ?? '') : ''} />
+        <nav aria-label="Sections">
+          {sections.map(({ section, name }) => (
+            <a
+              key={section}
+              href={buildLink(section)}
+              aria-current={!isSearching && section === active?.section ? 'page' : undefined}
+            >
+              {name}
+            </a>
+          ))}
+        </nav>
+        <SessionPanel onTokenRenewed={onTokenRenewed} />
+      </header>
+      <main id="page" ref={heading} tabIndex={-1}>
+        {isWaiting ? (
+          <p class="waiting" role="status">
+            The cluster is electing a leader, or this node is unreachable. Retrying automatically.
+          </p>
+        ) : null}
+        {isSearching || active === undefined ? <SearchPage {...route} /> : <active.Page {...route} />}
+      </main>
+    </div>
+  );
+}
+
+function HeaderLogo(): JSX.Element {
+  const { request } = useSession();
+  const [state] = useQuery(
+    'mark',
+    async (signal) => (await request('sys/cluster/members', { signal })).data,
+    pollIntervalMs,
+  );
+  const members =
+    state.kind === 'read' && Array.isArray(state.value['members']) ? state.value['members'].map(asObject) : [];
+  const indicators: readonly MemberIndicator[] = members.map((member) => ({
+    name: asString(member['name']),
+    state: member['is_reachable'] !== true ? 'away' : member['is_leader'] === true ? 'leads' : 'follows',
+  }));
+  return (
+    <a class="mark" href={buildLink('cluster')}>
+      <ClusterLogo members={indicators} />
+      <span>Lockstep</span>
+    </a>
+  );
+}
+
+/** Search box for all secrets. Pressing `/` focuses it. */
+function SearchBox({ query }: { readonly query: string }): JSX.Element {
+  const box = useRef<HTMLInputElement>(null);
+  useEffect(() => {
+    const onKeyDown = (event: KeyboardEvent): void => {
+      const isTyping =
+        event.target instanceof HTMLElement && event.target.matches('input, textarea, select, [contenteditable]');
+      if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
+      event.preventDefault();
+      box.current?.focus();
+    };
+    addEventListener('keydown', onKeyDown);
+    return () => removeEventListener('keydown', onKeyDown);
+  }, []);
+  return (
+    <form
+      role="search"
+      class="find"
+      onSubmit={(event) => {
+        event.preventDefault();
+        navigate(buildLink('find', [], { q: box.current?.value ?? '' }));
+      }}
+    >
+      <input
+        ref={box}
+        type="search"
+        aria-label="Find a secret"
+        placeholder="Find a secret"
+        defaultValue={query}
+        key={query}
+      />
+      <kbd aria-hidden="true">/</kbd>
+    </form>
+  );
+}
+
+function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (self: JsonObject) => void }): JSX.Element {
+  const { self, request, end } = useSession();
+  const now = useNow(5000);
+  const until = Date.parse(asString(self['expire_time']));
+  const from = asNumber(self['creation_time']) * 1000;
+  const isExpiringSoon = until - now < (until - from) / 3;
+  const renewToken = async (): Promise<void> => {
+    await request('auth/token/renew-self', { method: 'POST', body: {} });
+    onTokenRenewed((await request('auth/token/lookup-self')).data);
+  };
+  const logOut = async (): Promise<void> => {
+    // Do not revoke a root token on logout, because it may be the only one.
+    const isRoot = Array.isArray(self['policies']) && self['policies'].includes('root');
+    if (!isRoot) await request('auth/token/revoke-self', { method: 'POST', body: {} }).catch(() => undefined);
+    end();
+  };
+  return (
+    <div class="oneself">
+      <span class="who">{asString(self['display_name']) || 'token'}</span>
+      {Number.isNaN(until) ? (
+        <span class="words">{'id' in self ? 'never expires' : 'token details unavailable'}</span>
+      ) : (
+        <ExpiryBar fromMs={from} untilMs={until} />
+      )}
+      {self['renewable'] === true && isExpiringSoon ? (
+        <button type="button" class="quiet" onClick={() => void renewToken()}>
+          Stay logged in
+        </button>
+      ) : null}
+      <button type="button" class="quiet" onClick={() => void logOut()}>
+        Log out
+      </button>
+    </div>
+  );
+}

@@ -1,0 +1,53 @@
+import type { NodeId, Term } from '@lockstep/contract/ids';
+import { autopilotGapMsMax } from '../limits.ts';
+import { findMemberHealth, type MembersView } from '../members/members-view.ts';
+import { listMemberIds } from '../raft/membership.ts';
+import { findUnhealthyReason, type MemberReportLookup } from './member-health.ts';
+import type { AutopilotRules } from './rules.ts';
+
+/** Member health over one leader's uninterrupted observation period. Times use the leader's monotonic clock. */
+export interface HealthHistory {
+  readonly term: Term;
+  readonly sinceMs: number;
+  readonly atMs: number;
+  readonly members: readonly MemberHealthRecord[];
+}
+
+export interface MemberHealthRecord {
+  readonly node: NodeId;
+  /** Lower-case reason why the member is unhealthy. Undefined if it is healthy. */
+  readonly unhealthyReason: string | undefined;
+  /** Time since which the member has been continuously healthy. */
+  readonly healthyMs: number | undefined;
+  /** Time of the last contact, clamped to the start of the history so that unobserved time never counts as downtime. */
+  readonly lastContactAtMs: number;
+}
+
+/**
+ * Re-evaluates every member's health. A new term or a long gap between evaluations resets the history, because only
+ * time that this leader observed may count.
+ */
+export function updateHealthHistory(
+  before: HealthHistory | undefined,
+  options: { readonly view: MembersView; readonly getReport: MemberReportLookup; readonly rules: AutopilotRules },
+  nowMs: number,
+): HealthHistory {
+  const { view } = options;
+  const isContinuous = before !== undefined && before.term === view.term && nowMs - before.atMs <= autopilotGapMsMax;
+  const sinceMs = isContinuous ? before.sinceMs : nowMs;
+  const members = listMemberIds(view.membership).map((node): MemberHealthRecord => {
+    const unhealthyReason = findUnhealthyReason(node, options);
+    const known = isContinuous ? before.members.find((member) => member.node === node) : undefined;
+    const { silentMs } = findMemberHealth(view, node) ?? {};
+    const healthyMs = unhealthyReason === undefined ? (known?.healthyMs ?? nowMs) : undefined;
+    // A new member's downtime starts when it is first observed.
+    const knownMs = known?.lastContactAtMs ?? nowMs;
+    return {
+      node,
+      unhealthyReason,
+      healthyMs,
+      lastContactAtMs: Math.max(knownMs, nowMs - (silentMs ?? Number.POSITIVE_INFINITY)),
+    };
+  });
+  return { term: view.term, sinceMs, atMs: nowMs, members };
+}

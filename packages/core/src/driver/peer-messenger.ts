@@ -1,0 +1,110 @@
+import type { NodeId } from '@lockstep/contract/ids';
+import type { NodeOptions } from '../node-options.ts';
+import type { PeerMessage, PeerTransport } from '../peers/peers.ts';
+import type { Raft } from '../raft/raft.ts';
+import type { Member, Message } from '../raft/types.ts';
+import { type PeerReportSource, EncryptedPeerChannel } from '../proposals/encrypted-channel.ts';
+import type { RollbackClaimVerdict } from '../disk/quarantine.ts';
+import { dispatchPeerMessage, type PeerMessageHandlers } from './dispatch.ts';
+import { ForgeryCounter } from './forgery-counter.ts';
+import { computeTermLimit, findProtocolViolation } from './validate-raft-message.ts';
+import { Inbox } from './inbox.ts';
+import { Outbox } from './outbox.ts';
+import { checkUnprovenLeaderMessage } from './unproven-leader.ts';
+
+export interface PeerMessengerOptions extends Pick<NodeOptions, 'id' | 'machine' | 'clock' | 'log' | 'stored'> {
+  readonly core: () => Raft;
+  /** Returns the current members. */
+  readonly members: () => readonly Member[];
+  readonly peers: () => PeerTransport;
+  readonly receivers: () => PeerMessageHandlers;
+  readonly reports: () => PeerReportSource;
+  readonly enter: (run: () => void) => void;
+}
+
+/**
+ * Sends and receives all peer messages. It batches them per loop iteration, and encrypts those that require the cluster
+ * keys in addition to TLS.
+ */
+export class PeerMessenger {
+  readonly outbox: Outbox = new Outbox();
+  readonly inbox: Inbox = new Inbox();
+  readonly forgeries: ForgeryCounter;
+  readonly #options: PeerMessengerOptions;
+  readonly #sealed: EncryptedPeerChannel;
+  readonly #termLimit: number;
+
+  constructor(options: PeerMessengerOptions) {
+    this.#options = options;
+    this.#termLimit = computeTermLimit(options.stored.hardState.term);
+    this.forgeries = new ForgeryCounter(options);
+    this.#sealed = new EncryptedPeerChannel({
+      ...options,
+      forgeries: this.forgeries,
+      send: (to, messages) => options.peers().send(to, messages),
+      deliverLocally: (from, message) => options.enter(() => dispatchPeerMessage(options.receivers(), from, message)),
+      onRequestWhileSealed: (requester) => options.receivers().onPeerRequest(requester),
+    });
+  }
+
+  /** Sends the queued messages. Call once per loop iteration, with `all` on ticks. */
+  flush(what: 'news' | 'all'): void {
+    this.outbox.flush(this.#sealed, what);
+  }
+
+  /** Returns the key proof that follows this node's status report on a new stream. */
+  greeting(to: NodeId): readonly PeerMessage[] {
+    return this.#sealed.greeting(to);
+  }
+
+  receive(from: NodeId, messages: readonly PeerMessage[]): void {
+    const accepted = this.inbox.take(messages);
+    this.#options.enter(() => {
+      for (const message of accepted) this.#handleMessage(from, message);
+    });
+  }
+
+  /**
+   * Evaluates a peer's claim that the local disk was rolled back. An unproven claim is forged if that peer previously
+   * confirmed the disk using the cluster keys.
+   */
+  verifyClaim(claimant: NodeId): RollbackClaimVerdict {
+    if (this.hasProvenKeys(claimant)) return 'proven';
+    if (!this.#sealed.hasVouched(claimant)) return 'unproven';
+    this.forgeries.record(
+      'impossible-message',
+      claimant,
+      'its rollback claim contradicts its earlier authenticated confirmation',
+    );
+    return 'refuted';
+  }
+
+  /** Returns whether the peer has proven possession of the cluster keys on its current connection. */
+  hasProvenKeys(node: NodeId): boolean {
+    return this.#sealed.hasProvenKeys(node);
+  }
+
+  disconnected(node: NodeId): void {
+    this.outbox.disconnected(node);
+    this.#sealed.disconnected(node);
+  }
+
+  #handleMessage(from: NodeId, message: PeerMessage): void {
+    const opened = this.#sealed.receive(from, message);
+    if (opened === undefined) return;
+    const reason = opened.kind === 'raft' ? this.#findViolation(from, opened.message) : undefined;
+    if (reason === undefined) dispatchPeerMessage(this.#options.receivers(), from, opened);
+    else this.forgeries.record('impossible-message', from, reason);
+  }
+
+  #findViolation(from: NodeId, message: Message): string | undefined {
+    const { id: to, core, machine } = this.#options;
+    const reason = findProtocolViolation({ from, to, message }, core(), this.#termLimit);
+    if (reason !== undefined || machine.memberSealer() === undefined || this.hasProvenKeys(from)) return reason;
+    return checkUnprovenLeaderMessage({ from, message }, core(), {
+      isBootstrapEntry: (data) => machine.isBootstrapEntry(data),
+      isAuthentic: (entry) => machine.isAuthentic(entry),
+      members: this.#options.members(),
+    });
+  }
+}

@@ -1,0 +1,136 @@
+import { LogIndex, type NodeId } from '@lockstep/contract/ids';
+import type { LogStore, StoredLog } from '../log/log-store.ts';
+import { MembershipHistory } from './membership-history.ts';
+import type { PeerAddress, PeerTransport, FencingRefusal } from '../peers/peers.ts';
+import type { Raft } from '../raft/raft.ts';
+import type { Membership, Roster } from '../raft/types.ts';
+import { Fencing, type FencingOptions } from './fencing.ts';
+import { listPeerAddresses, mergeRosterPeers } from './bootstrap.ts';
+import { isNewerRoster, shouldAcceptRoster } from './roster-announcer.ts';
+import { getMembershipIndex } from './plan-change.ts';
+import {
+  isFenced,
+  markExcludedByRecovery,
+  type MembershipStatus,
+  getStatusAfterRefusal,
+  getMembershipStatus,
+} from './membership-status.ts';
+
+export interface LocalMembershipOptions extends Pick<FencingOptions, 'machine' | 'incarnation'> {
+  readonly id: NodeId;
+  readonly core: Raft;
+  readonly stored: Pick<StoredLog, 'appliedMembershipIndex' | 'membership'>;
+  readonly store: LogStore;
+  /** Fallback addresses for peers that the membership does not describe. */
+  readonly members: readonly PeerAddress[];
+  readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
+}
+
+/** Tracks the applied memberships, and derives this node's peers and membership status from the latest one. */
+export class LocalMembership {
+  readonly history: MembershipHistory;
+  readonly fencing: Fencing;
+  readonly #options: LocalMembershipOptions;
+  #peers: PeerTransport | undefined;
+  #onRemoved: (index: LogIndex) => void = () => undefined;
+  /** This node's status according to a peer's refusal. */
+  #reportedStatus: MembershipStatus | undefined;
+  #reportedRemovalIndex: LogIndex | undefined;
+  /** Roster received from a peer that is newer than the local membership. */
+  #announcedRoster: Roster | undefined;
+  #isRosterProven = false;
+  #status: MembershipStatus;
+
+  constructor(options: LocalMembershipOptions) {
+    const { stored, id } = options;
+    this.#options = options;
+    this.fencing = new Fencing({ ...options, membership: this });
+    this.history = new MembershipHistory(stored.appliedMembershipIndex, stored.membership);
+    this.#status = getMembershipStatus(stored.membership, id);
+  }
+
+  get current(): Membership {
+    return this.history.current;
+  }
+
+  get membershipStatus(): MembershipStatus {
+    return this.#status;
+  }
+
+  /** Whether the node is barred from voting and acknowledging entries. */
+  get isFenced(): boolean {
+    return isFenced(this.#status);
+  }
+
+  /**
+   * Attaches the transport. `onRemoved` receives the index of the membership that removed this node, possibly more than
+   * once.
+   */
+  connect(peers: PeerTransport, onRemoved: (index: LogIndex) => void): void {
+    this.#peers = peers;
+    this.#onRemoved = onRemoved;
+    this.#refresh();
+  }
+
+  changed(index: LogIndex, membership: Membership): void {
+    this.history.changed(index, membership);
+    const { voters, learners } = membership;
+    this.#options.log('membership', { index, voters: voters.join(' '), learners: learners.join(' ') });
+    this.#refresh();
+  }
+
+  reset(index: LogIndex, membership: Membership): void {
+    this.history.reset(index, membership);
+    this.#refresh();
+  }
+
+  /** Acts on a refusal that `Fencing` has accepted. */
+  refused(by: NodeId, refusal: FencingRefusal): void {
+    const { id, core, log, store } = this.#options;
+    const membershipStatus = getStatusAfterRefusal(refusal, this.current.roster);
+    if (membershipStatus === undefined || membershipStatus === this.#status || this.isFenced) return;
+    this.#reportedStatus = membershipStatus;
+    if (refusal.kind === 'removed') this.#reportedRemovalIndex = LogIndex(refusal.index);
+    log('refused-by-member', { by, ...refusal });
+    this.#refresh();
+    core.stepDown();
+    if (membershipStatus !== 'left-behind' || refusal.kind !== 'removed') return;
+    // Persist the exclusion, because no peer may be reachable to repeat it after a restart.
+    store.saveMembership(markExcludedByRecovery(this.current, id, refusal.epoch), this.history.index, () => undefined);
+  }
+
+  /** Adds the peers of a newer roster to the transport until the local log catches up. */
+  handleRoster(by: NodeId, roster: Roster, isProven: boolean): void {
+    // A roster replaces the peers' addresses and TLS keys. A sealed node can't verify the sender, and needs the roster to catch up.
+    if (!isProven && this.#options.machine.memberSealer() !== undefined) return;
+    const known = this.#announcedRoster ?? this.current.roster;
+    if (this.#status === 'removed' || this.isFenced || !shouldAcceptRoster(roster, { id: this.#options.id, known }))
+      return;
+    this.#announcedRoster = roster;
+    this.#isRosterProven = isProven;
+    this.#options.log('introduced', { by, index: roster.index });
+    this.#refresh();
+  }
+
+  /** Discards a roster that was accepted while this node was sealed. Peers repeat a genuine one every second. */
+  dropUnprovenIntroduction(): void {
+    if (this.#announcedRoster === undefined || this.#isRosterProven) return;
+    this.#announcedRoster = undefined;
+    this.#refresh();
+  }
+
+  /** Recomputes the membership status and the transport's peer list. */
+  #refresh(): void {
+    const { id, members, log } = this.#options;
+    const before = this.#status;
+    this.#status = this.#reportedStatus ?? getMembershipStatus(this.current, id);
+    if (this.#status !== before) log(this.#status, { before });
+    if (this.#status === 'removed') this.#onRemoved(this.#reportedRemovalIndex ?? getMembershipIndex(this.current));
+    const { epoch = 0, index = 0, removed = [] } = this.current.roster ?? {};
+    if (this.#announcedRoster !== undefined && !isNewerRoster(this.#announcedRoster, this.current.roster))
+      this.#announcedRoster = undefined;
+    const known = listPeerAddresses(this.current, { id, contacts: members });
+    const peers = this.isFenced ? [] : mergeRosterPeers(known, { id, roster: this.#announcedRoster, removed });
+    this.#peers?.setPeers(peers, { epoch, index, removed });
+  }
+}

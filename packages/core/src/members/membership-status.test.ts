@@ -1,0 +1,60 @@
+import { LogIndex, NodeId } from '@lockstep/contract/ids';
+import { describe, expect, test } from 'vitest';
+import type { Membership, Roster } from '../raft/types.ts';
+import { isFenced, markExcludedByRecovery, getStatusAfterRefusal, getMembershipStatus } from './membership-status.ts';
+import { buildMember } from './test-members.fixture.ts';
+
+const roster: Roster = {
+  index: LogIndex(5),
+  epoch: 2,
+  members: [buildMember(1), buildMember(2)],
+  removed: [{ node: NodeId(3), pin: 'p' }],
+};
+const membership: Membership = {
+  voters: [NodeId(1), NodeId(2)],
+  votersOutgoing: [],
+  learners: [NodeId(4)],
+  learnersNext: [],
+  autoLeave: false,
+  roster,
+};
+
+test('derives a node’s status from the membership', () => {
+  expect([1, 4, 3, 9].map((node) => getMembershipStatus(membership, NodeId(node)))).toEqual([
+    'member',
+    'member',
+    'removed',
+    'joining',
+  ]);
+});
+
+describe('a peer’s refusal', () => {
+  test('is ignored from an earlier epoch, means removed in the same epoch and left-behind in a later one', () => {
+    const statuses = [1, 2, 3].map((epoch) => getStatusAfterRefusal({ kind: 'removed', epoch, index: 9 }, roster));
+    expect(statuses).toEqual([undefined, 'removed', 'left-behind']);
+    expect(getStatusAfterRefusal({ kind: 'removed', epoch: 0, index: 9 }, undefined)).toBe('removed');
+  });
+
+  test('fences a node with a different disk', () => {
+    expect(getStatusAfterRefusal({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('other-disk');
+    expect((['joining', 'member', 'removed', 'left-behind', 'other-disk'] as const).filter(isFenced)).toEqual([
+      'left-behind',
+      'other-disk',
+    ]);
+  });
+
+  test('from a later epoch persists across restarts', () => {
+    const stored = markExcludedByRecovery(membership, NodeId(2), 3);
+    expect(getMembershipStatus(stored, NodeId(2))).toBe('left-behind');
+    expect(stored).toMatchObject({
+      voters: [1, 2],
+      roster: { index: 5, epoch: 3, removed: [{ node: 2, pin: 'pin2' }, { node: 3 }] },
+    });
+    expect(getStatusAfterRefusal({ kind: 'removed', epoch: 2, index: 9 }, stored.roster)).toBeUndefined();
+  });
+
+  test('persists on a node with an empty membership', () => {
+    const { roster: _, ...empty } = { ...membership, voters: [], learners: [] };
+    expect(getMembershipStatus(markExcludedByRecovery(empty, NodeId(9), 1), NodeId(9))).toBe('removed');
+  });
+});

@@ -1,0 +1,89 @@
+import { LogIndex, NodeId } from '@lockstep/contract/ids';
+import { describe, expect, test } from 'vitest';
+import type { PeerMessage } from '../peers/peers.ts';
+import type { Membership, Roster } from '../raft/types.ts';
+import { mergeRosterPeers } from './bootstrap.ts';
+import { RosterAnnouncer, shouldAcceptRoster } from './roster-announcer.ts';
+import { buildMember } from './test-members.fixture.ts';
+
+const [n1, n2, n3, n4] = [NodeId(1), NodeId(2), NodeId(3), NodeId(4)];
+
+function roster(index: number, changes: Partial<Roster> = {}): Roster {
+  return {
+    index: LogIndex(index),
+    epoch: 1,
+    members: [buildMember(1), buildMember(2), buildMember(3)],
+    removed: [],
+    ...changes,
+  };
+}
+
+const membership: Membership = {
+  voters: [n1, n2],
+  votersOutgoing: [],
+  learners: [n3],
+  learnersNext: [],
+  autoLeave: false,
+  roster: roster(5),
+};
+
+/** Returns the messages that node 1 sends after a peer reports its durable commit index. */
+function collectResponses(from: NodeId, floor: number, known: Membership = membership): readonly PeerMessage[] {
+  const sent: PeerMessage[] = [];
+  const send = (to: NodeId, message: PeerMessage): void => {
+    expect(to).toBe(from);
+    sent.push(message);
+  };
+  new RosterAnnouncer({ id: n1, membership: () => known, send }).handleReport(from, { floor });
+  return sent;
+}
+
+describe('the roster', () => {
+  test('is sent only to members that lack the last membership change', () => {
+    const expected = [{ kind: 'roster', from: n1, roster: roster(5) }];
+    expect([collectResponses(n2, 4), collectResponses(n3, 0)]).toEqual([expected, expected]);
+    expect([collectResponses(n2, 5), collectResponses(n3, 9), collectResponses(n4, 4)]).toEqual([[], [], []]);
+  });
+
+  test('is not sent by a node that has none', () => {
+    const { roster: _, ...withoutRoster } = membership;
+    expect(collectResponses(n2, 0, withoutRoster)).toEqual([]);
+  });
+
+  test('is accepted over a lower index, an earlier epoch or no roster', () => {
+    const isAcceptedOver = (known: Roster | undefined): boolean => shouldAcceptRoster(roster(5), { id: n2, known });
+    expect([roster(4), roster(9, { epoch: 0 }), undefined].map(isAcceptedOver)).toEqual([true, true, true]);
+    expect([roster(5), roster(6), roster(1, { epoch: 2 })].map(isAcceptedOver)).toEqual([false, false, false]);
+  });
+
+  test('is ignored by a node that it does not list', () => {
+    expect(shouldAcceptRoster(roster(5), { id: n4, known: undefined })).toBe(false);
+  });
+});
+
+describe('merging an announced roster', () => {
+  const known = [n2, n3].map((node) => ({ node, address: `old${node}:1`, pin: `old${node}` }));
+  const mergePeers = (changes: Partial<Roster>, removed: Roster['removed'] = []): string[] =>
+    mergeRosterPeers(known, { id: n1, roster: roster(5, changes), removed }).map(
+      ({ node, address }) => `${node} ${address}`,
+    );
+
+  test('adds new peers and prefers the newer addresses', () => {
+    expect(mergePeers({ members: [buildMember(1), buildMember(3), buildMember(4)] })).toEqual([
+      '2 old2:1',
+      '3 n3:1',
+      '4 n4:1',
+    ]);
+  });
+
+  test('skips removed nodes and nodes without an address', () => {
+    expect(mergePeers({ members: [buildMember(1), buildMember(4, { peerAddress: '' })] })).toEqual([
+      '2 old2:1',
+      '3 old3:1',
+    ]);
+    expect(mergePeers({ members: [buildMember(1), buildMember(4)] }, [{ node: n4, pin: 'pin4' }])).toEqual([
+      '2 old2:1',
+      '3 old3:1',
+    ]);
+  });
+});

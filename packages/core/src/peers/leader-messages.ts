@@ -1,0 +1,47 @@
+import type { NodeId } from '@lockstep/contract/ids';
+import type { AutopilotReport } from '../autopilot/autopilot-state.ts';
+import type { MembersView } from '../members/members-view.ts';
+import type { MembershipRefusalReason } from '../members/plan-change.ts';
+import type { MembershipChange } from '../raft/types.ts';
+
+/** A request that only the leader can handle. Followers forward it. */
+export type LeaderRequest =
+  | {
+      readonly kind: 'change';
+      readonly change: MembershipChange;
+      /** Expected membership index, or 0 to skip the check. */
+      readonly ifMembershipIndex: number;
+      readonly votersMin: number;
+    }
+  /** Appends an unencrypted control entry. */
+  | { readonly kind: 'control'; readonly data: Uint8Array }
+  /** Transfers leadership to `to`, or to the most up-to-date voter if `to` is 0. */
+  | { readonly kind: 'hand-over'; readonly to: NodeId }
+  | { readonly kind: 'members' }
+  /** Queries the autopilot state. */
+  | { readonly kind: 'autopilot' }
+  /** Carries an opaque request to the leader's host. */
+  | { readonly kind: 'host'; readonly data: Uint8Array };
+
+export type LeaderResponse =
+  /** The change has taken effect. `index` is the new membership index. */
+  | { readonly kind: 'changed'; readonly index: number }
+  | { readonly kind: 'appended'; readonly index: number; readonly term: number }
+  | { readonly kind: 'handed-over'; readonly to: NodeId; readonly term: number }
+  | { readonly kind: 'members'; readonly view: MembersView }
+  | { readonly kind: 'autopilot'; readonly view: MembersView; readonly condition: AutopilotReport }
+  | { readonly kind: 'host'; readonly data: Uint8Array }
+  /** The request had no effect. `text` is a lower-case explanation. */
+  | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string };
+
+export type LeaderRefusalReason =
+  | MembershipRefusalReason
+  | 'no-leader'
+  | 'busy'
+  | 'too-large'
+  | 'disk-full'
+  /** A leadership transfer is in progress. */
+  | 'transferring'
+  /** No voter is available as a transfer target. */
+  | 'no-target'
+  | 'transfer-failed';

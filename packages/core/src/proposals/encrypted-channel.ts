@@ -1,0 +1,226 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import type { NodeId } from '@lockstep/contract/ids';
+import type { ForgeryCounter } from '../driver/forgery-counter.ts';
+import type { NodeOptions } from '../node-options.ts';
+import type { LeaderResponse } from '../peers/leader-messages.ts';
+import { decodeMessages, encodeMessages } from '../peers/peer-codec.ts';
+import type { PeerMessage, SealableMessage } from '../peers/peers.ts';
+
+type Sealed = Extract<PeerMessage, { kind: 'sealed' }>;
+
+export interface EncryptedPeerChannelOptions extends Pick<NodeOptions, 'id' | 'machine'> {
+  readonly forgeries: ForgeryCounter;
+  readonly reports: () => PeerReportSource;
+  readonly send: (to: NodeId, messages: readonly PeerMessage[]) => void;
+  /** Delivers a message in the next loop iteration, as if `from` had sent it. */
+  readonly deliverLocally: (from: NodeId, message: PeerMessage) => void;
+  /** Called when this node is sealed and receives an encrypted request, which suggests that the sender is unsealed. */
+  readonly onRequestWhileSealed: (requester: NodeId) => void;
+}
+
+/** Information derived from the nodes' status reports. */
+export interface PeerReportSource {
+  /** Returns the random id of a node's current process, or undefined before its first report. */
+  readonly getRunId: (node: NodeId) => number | undefined;
+  /** Returns false if the node's disk was rolled back or its build is outdated. */
+  readonly isTrusted: (node: NodeId) => boolean;
+}
+
+const unproven: LeaderResponse = {
+  kind: 'refused',
+  reason: 'no-leader',
+  text: 'the leader is sealed, or the requesting node did not prove that it has the cluster keys',
+};
+
+/**
+ * Encrypts leader requests and responses with the cluster keys. Each message is bound to both processes and is accepted
+ * once.
+ *
+ * An attacker with a member's disk therefore cannot write, and even as leader cannot read proposals or cause stale
+ * reads. Raft messages and refusals rely on TLS alone, because sealed members must be able to send them.
+ */
+export class EncryptedPeerChannel {
+  readonly #options: EncryptedPeerChannelOptions;
+  /** Last process id and sequence number from each sender, for replay protection. */
+  readonly #lastReceived = new Map<NodeId, { readonly run: number; readonly sequence: number }>();
+  readonly #provenPeers = new Set<NodeId>();
+  /** Peers that have confirmed, using the cluster keys, that the local disk was not rolled back. */
+  readonly #vouched = new Set<NodeId>();
+  #sequence = 0;
+
+  constructor(options: EncryptedPeerChannelOptions) {
+    this.#options = options;
+  }
+
+  send(to: NodeId, messages: readonly PeerMessage[]): void {
+    const sent = messages.flatMap((message) => (this.#needsKeys(message) ? this.#seal(to, message) : [message]));
+    // Repeat the key proof with each report: this node may have been sealed, or the peer's keys outdated.
+    const greeting = sent.some(({ kind }) => kind === 'report') ? [...this.greeting(to), ...this.#vouch(to)] : [];
+    if (sent.length > 0) this.#options.send(to, [...sent, ...greeting]);
+  }
+
+  /**
+   * Returns an empty encrypted message that proves possession of the cluster keys. Send it directly after the status
+   * report.
+   */
+  greeting(to: NodeId): readonly PeerMessage[] {
+    return this.#greet(to, 0);
+  }
+
+  /**
+   * Returns a key proof bound to the peer's process id, which confirms that its disk was not rolled back. Earlier
+   * builds ignore it.
+   */
+  #vouch(to: NodeId): readonly PeerMessage[] {
+    const reports = this.#options.reports();
+    const run = reports.getRunId(to);
+    return run === undefined || !reports.isTrusted(to) ? [] : this.#greet(to, run);
+  }
+
+  #greet(to: NodeId, toRun: number): readonly PeerMessage[] {
+    const { id: from, machine } = this.#options;
+    const sequence = ++this.#sequence;
+    const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
+    // A follower accepts a key rotation only from a proven leader, so the proof must not need the new key.
+    const sealed = associatedData && machine.memberSealer()?.seal(associatedData, new Uint8Array(0), 'first');
+    return sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about: 'greeting', id: 0, sealed }];
+  }
+
+  /** Returns a peer's message, decrypted if necessary, or undefined if it is refused, unauthenticated or replayed. */
+  receive(from: NodeId, message: PeerMessage): PeerMessage | undefined {
+    if (message.kind === 'sealed') return this.#open(from, message);
+    // Sealed nodes must exchange rollback claims too. `Quarantine` decides how far to trust them.
+    if (message.kind === 'rolled-back') return message;
+    if (!this.#needsKeys(message)) return message;
+    if (isRequest(message.kind)) return this.#refuse(from, message.kind, message.id);
+    // Only a sealed node accepts an unencrypted response. An unsealed node treats it as possibly forged.
+    return this.#options.machine.memberSealer() === undefined ? message : undefined;
+  }
+
+  /**
+   * Returns whether the peer has proven the cluster keys on its current connection. A later connection could be an
+   * impostor's.
+   */
+  hasProvenKeys(node: NodeId): boolean {
+    return this.#provenPeers.has(node);
+  }
+
+  /**
+   * Returns whether the peer has confirmed that the local disk was intact at startup. This stays valid until the
+   * process exits.
+   */
+  hasVouched(node: NodeId): boolean {
+    return this.#vouched.has(node);
+  }
+
+  disconnected(node: NodeId): void {
+    this.#provenPeers.delete(node);
+  }
+
+  /** Encrypts a message. A request that cannot be encrypted is refused locally and never sent. */
+  #seal(to: NodeId, message: SealableMessage): readonly PeerMessage[] {
+    const { id: from, machine, deliverLocally } = this.#options;
+    const { kind: about } = message;
+    const id = 'id' in message ? message.id : 0;
+    const sequence = ++this.#sequence;
+    const associatedData = this.#buildAssociatedData({ from, to, sequence }, this.#options.reports().getRunId(to));
+    const sealed = associatedData && machine.memberSealer()?.seal(associatedData, encodeMessages([message]));
+    const proven = sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about, id, sealed } as const];
+    // Also send an unencrypted copy, in case the recipient is sealed.
+    if (about === 'rolled-back') return [...proven, message];
+    if (sealed !== undefined) return proven;
+    if (!isRequest(about)) return [message];
+    deliverLocally(to, buildRefusal(about, id));
+    return [];
+  }
+
+  #open(from: NodeId, { about, id, sequence, sealed }: Sealed): PeerMessage | undefined {
+    const { id: to, machine, onRequestWhileSealed, send } = this.#options;
+    const reports = this.#options.reports();
+    const sealer = machine.memberSealer();
+    if (sealer === undefined) {
+      if (!isRequest(about)) return undefined;
+      onRequestWhileSealed(from);
+      send(from, [buildRefusal(about, id)]);
+      return undefined;
+    }
+    const decryptFor = (toRun: number | undefined): Uint8Array | undefined => {
+      const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
+      return associatedData && sealer.open(associatedData, sealed);
+    };
+    const greeting = about === 'greeting' ? decryptFor(0) : undefined;
+    const plaintext = greeting ?? decryptFor(reports.getRunId(to));
+    const message = plaintext === undefined || about === 'greeting' ? undefined : tryDecodeMessage(plaintext);
+    const isValid = about === 'greeting' ? plaintext?.length === 0 : message?.kind === about;
+    if (!isValid || (message !== undefined && 'from' in message && message.from !== from))
+      return this.#refuse(from, about, id);
+    const run = reports.getRunId(from) ?? 0;
+    const last = this.#lastReceived.get(from);
+    // Drop replays silently. A refusal would wrongly imply that the original had no effect.
+    if (last?.run === run && last.sequence >= sequence) return undefined;
+    this.#lastReceived.set(from, { run, sequence });
+    this.#provenPeers.add(from);
+    if (about === 'greeting' && greeting === undefined) this.#vouched.add(from);
+    return message;
+  }
+
+  #refuse(from: NodeId, about: Sealed['about'], id: number): undefined {
+    if (!isRequest(about)) return;
+    const { forgeries, send } = this.#options;
+    forgeries.record('unproven-request', from, `its ${about} is not sealed with the cluster's keys`);
+    send(from, [buildRefusal(about, id)]);
+  }
+
+  /**
+   * Builds associated data from both node ids, both process ids and the sequence number, to prevent replay across nodes
+   * or restarts. `toRun` is 0 in the initial key proof.
+   */
+  #buildAssociatedData(
+    options: { readonly from: NodeId; readonly to: NodeId; readonly sequence: number },
+    toRun: number | undefined,
+  ): Uint8Array | undefined {
+    const fromRun = this.#options.reports().getRunId(options.from);
+    if (fromRun === undefined || toRun === undefined) return undefined;
+    const associatedData = Buffer.allocUnsafe(40);
+    for (const [at, value] of [options.from, options.to, fromRun, toRun, options.sequence].entries())
+      associatedData.writeBigUInt64BE(BigInt(value), at * 8);
+    return associatedData;
+  }
+
+  #needsKeys(message: PeerMessage): message is SealableMessage {
+    switch (message.kind) {
+      case 'propose':
+      case 'rolled-back':
+        return true;
+      case 'ask':
+        return message.ask.kind !== 'control' || !this.#options.machine.isBootstrapEntry(message.ask.data);
+      case 'proposed':
+      case 'read-index-reply':
+        return message.outcome.kind !== 'refused';
+      case 'answer':
+        return message.answer.kind !== 'refused';
+      default:
+        return false;
+    }
+  }
+}
+
+function isRequest(about: Sealed['about']): about is 'propose' | 'ask' {
+  return about === 'propose' || about === 'ask';
+}
+
+function tryDecodeMessage(plaintext: Uint8Array): PeerMessage | undefined {
+  try {
+    return decodeMessages(plaintext)[0];
+  } catch (error) {
+    if (error instanceof LockstepError) return undefined;
+    throw error;
+  }
+}
+
+/** Builds a refusal that allows a safe retry on the next leader. */
+function buildRefusal(about: 'propose' | 'ask', id: number): PeerMessage {
+  return about === 'propose'
+    ? { kind: 'proposed', id, outcome: { kind: 'refused', reason: 'sealed' } }
+    : { kind: 'answer', id, answer: unproven };
+}

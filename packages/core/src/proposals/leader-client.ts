@@ -1,0 +1,181 @@
+import type { NodeId } from '@lockstep/contract/ids';
+import { pendingLeaderRequestsMax, removalConfirmationTimeoutMs, transactionBytesMax } from '../limits.ts';
+import type { LeaderRefusalReason, LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
+import type { PeerMessage } from '../peers/peers.ts';
+import type { Raft } from '../raft/raft.ts';
+import type { Clock, Timings } from '../clocks/timings.ts';
+
+export type LeaderRequestOutcome = LeaderResponse | { readonly kind: 'unknown' };
+type Done = (outcome: LeaderRequestOutcome) => void;
+
+interface QueuedRequest {
+  readonly request: LeaderRequest;
+  readonly done: Done;
+  readonly deadlineMs: number;
+  /** Latest refusal, which is returned if the deadline passes. */
+  readonly refused: LeaderResponse & { readonly kind: 'refused' };
+}
+
+/** A request sent to a leader, which may be this node. */
+interface InFlightRequest {
+  readonly waiting: QueuedRequest;
+  readonly leader: NodeId;
+  readonly deadlineMs: number;
+}
+
+export interface LeaderClientOptions {
+  readonly id: NodeId;
+  readonly core: Raft;
+  readonly clock: Clock;
+  readonly timings: Timings;
+  /** Executes a request on the leader and calls `done` once. */
+  readonly handle: (request: LeaderRequest, done: (response: LeaderResponse) => void) => void;
+  readonly send: (to: NodeId, message: PeerMessage) => void;
+  readonly wake: () => void;
+}
+
+/** Refusals that had no effect and may succeed later or on the next leader. */
+const retryableReasons: ReadonlySet<LeaderRefusalReason> = new Set(['no-leader', 'transferring', 'not-ready']);
+
+const noLeader = { kind: 'refused', reason: 'no-leader', text: 'the cluster has no leader at the moment' } as const;
+
+/**
+ * Sends administrative requests to the leader. A request is retried only if it certainly had no effect, and the
+ * recipient never forwards it. A lost response yields `unknown`, except that read-only requests are retried.
+ */
+export class LeaderClient {
+  readonly #options: LeaderClientOptions;
+  #waiting: QueuedRequest[] = [];
+  readonly #inFlight = new Map<number, InFlightRequest>();
+  /** Self-removal requests whose response was lost. Any peer can still confirm the removal. */
+  #leaving: { readonly done: Done; readonly deadlineMs: number }[] = [];
+  #nextId: number;
+  /** Node that last returned a retryable refusal. Retries to it wait for the next tick, to avoid a busy loop. */
+  #refusedBy: NodeId | undefined;
+  #isClosed = false;
+
+  constructor(options: LeaderClientOptions, firstId: number) {
+    this.#options = options;
+    this.#nextId = firstId;
+  }
+
+  get hasWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  /** Queues a request. Calls `done` once, within the leader wait and forward timeouts. */
+  request(request: LeaderRequest, done: Done): void {
+    if (this.#isClosed) return done(noLeader);
+    if ('data' in request && request.data.length > transactionBytesMax)
+      return done({ kind: 'refused', reason: 'too-large', text: 'the request to the leader is too large' });
+    if (this.#waiting.length + this.#inFlight.size + this.#leaving.length >= pendingLeaderRequestsMax)
+      return done({ kind: 'refused', reason: 'busy', text: 'too many requests wait for the leader' });
+    const { clock, timings } = this.#options;
+    this.#waiting.push({ request, done, deadlineMs: clock.nowMs() + timings.leaderWaitMs, refused: noLeader });
+    this.#options.wake();
+  }
+
+  receive(from: NodeId, id: number, request: LeaderRequest): void {
+    const respond = (sent: LeaderResponse): void => this.#options.send(from, { kind: 'answer', id, answer: sent });
+    if (this.#options.core.role !== 'leader') return respond(noLeader);
+    this.#options.handle(request, respond);
+  }
+
+  handleResponse(from: NodeId, id: number, response: LeaderResponse): void {
+    const sent = this.#inFlight.get(id);
+    if (sent === undefined || sent.leader !== from) return;
+    this.#inFlight.delete(id);
+    this.#settle(sent.waiting, response, from);
+  }
+
+  /** Handles a broken stream. Requests sent on it may or may not have been executed. */
+  disconnected(node: NodeId): void {
+    for (const [id, sent] of this.#inFlight) if (sent.leader === node) this.#handleLostResponse(id, sent);
+  }
+
+  /** Sends queued requests to the leader. Call once per loop iteration. */
+  drain(): void {
+    if (this.#waiting.length === 0) return;
+    const { leader } = this.#options.core;
+    if (leader === 0 || leader === this.#refusedBy) return;
+    for (const waiting of this.#takeAll()) this.#send(leader, waiting);
+  }
+
+  /** Fails requests that are past their deadline. Call once per tick. */
+  expire(): void {
+    this.#refusedBy = undefined;
+    const nowMs = this.#options.clock.nowMs();
+    for (const waiting of this.#takeAll()) {
+      if (waiting.deadlineMs <= nowMs) waiting.done(waiting.refused);
+      else this.#waiting.push(waiting);
+    }
+    for (const [id, sent] of this.#inFlight) if (sent.deadlineMs <= nowMs) this.#handleLostResponse(id, sent);
+    const late = this.#leaving.filter(({ deadlineMs }) => deadlineMs <= nowMs);
+    this.#leaving = this.#leaving.filter((leaving) => !late.includes(leaving));
+    for (const { done } of late) done({ kind: 'unknown' });
+  }
+
+  /** Completes pending self-removal requests, after the membership at `index` removed this node. */
+  removed(index: number): void {
+    const changed = { kind: 'changed', index } as const;
+    for (const { done } of this.#leaving.splice(0)) done(changed);
+    // Do not wait for the leader's response, which may never arrive after the removal.
+    for (const [id, { waiting }] of this.#inFlight) {
+      if (!this.#isOwnRemoval(waiting.request)) continue;
+      this.#inFlight.delete(id);
+      waiting.done(changed);
+    }
+    for (const waiting of this.#takeAll()) {
+      if (this.#isOwnRemoval(waiting.request)) waiting.done(changed);
+      else this.#waiting.push(waiting);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { done } of this.#leaving.splice(0)) done({ kind: 'unknown' });
+    for (const waiting of this.#takeAll()) waiting.done(waiting.refused);
+    for (const [id, { waiting }] of this.#inFlight) {
+      this.#inFlight.delete(id);
+      waiting.done({ kind: 'unknown' });
+    }
+  }
+
+  #send(leader: NodeId, waiting: QueuedRequest): void {
+    const { id: from, clock, timings, send, handle } = this.#options;
+    const { request } = waiting;
+    const id = this.#nextId++;
+    this.#inFlight.set(id, { waiting, leader, deadlineMs: clock.nowMs() + timings.forwardTimeoutMs });
+    if (leader === from) handle(request, (response) => this.handleResponse(from, id, response));
+    else send(leader, { kind: 'ask', from, id, ask: request });
+  }
+
+  #settle(waiting: QueuedRequest, response: LeaderResponse, by: NodeId): void {
+    if (response.kind !== 'refused' || !retryableReasons.has(response.reason) || this.#isClosed)
+      return waiting.done(response);
+    this.#refusedBy = by;
+    this.#waiting.push({ ...waiting, refused: response });
+  }
+
+  #handleLostResponse(id: number, { waiting }: InFlightRequest): void {
+    this.#inFlight.delete(id);
+    const { request, done } = waiting;
+    if (request.kind === 'members' || request.kind === 'autopilot') this.#waiting.push(waiting);
+    else if (this.#isOwnRemoval(request))
+      this.#leaving.push({ done, deadlineMs: this.#options.clock.nowMs() + removalConfirmationTimeoutMs });
+    else done({ kind: 'unknown' });
+  }
+
+  /** Returns whether removing this node is the only step. A removal notice cannot confirm other steps. */
+  #isOwnRemoval(request: LeaderRequest): boolean {
+    if (request.kind !== 'change') return false;
+    const [step, ...others] = request.change.steps;
+    return others.length === 0 && step?.kind === 'remove' && step.node === this.#options.id;
+  }
+
+  #takeAll(): QueuedRequest[] {
+    const all = this.#waiting;
+    this.#waiting = [];
+    return all;
+  }
+}

@@ -1,0 +1,83 @@
+import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { pem } from '@lockstep/x509/pem';
+import { responseBytesMax, callDeadlineMs } from '../limits.ts';
+import type { Handshake } from './handshake.ts';
+import { type GrpcMethod, streamOutputMethod } from './messages.ts';
+import type { PluginClientIdentity } from './client-identity.ts';
+
+/** A failed gRPC call: an error returned by the plugin, or a transport failure. */
+export class PluginCallError extends Error {
+  readonly status: status;
+
+  constructor(code: status, message: string) {
+    super(message);
+    this.status = code;
+  }
+}
+
+/** A gRPC client for one plugin process, using mutual TLS with ephemeral certificates. */
+export class PluginGrpcClient {
+  readonly #client: Client;
+
+  constructor({ target, certificate }: Handshake, identity: PluginClientIdentity) {
+    const [ca, key, chain] = [pem('CERTIFICATE', certificate), identity.key, identity.certificate].map((text) =>
+      Buffer.from(text),
+    );
+    this.#client = new Client(target, credentials.createSsl(ca, key, chain), {
+      'grpc.ssl_target_name_override': 'localhost',
+      'grpc.default_authority': 'localhost',
+      'grpc.max_receive_message_length': responseBytesMax,
+      'grpc.use_local_subchannel_pool': 1,
+      'grpc.enable_retries': 0,
+      'grpc.service_config_disable_resolution': 1,
+      'grpc.enable_http_proxy': 0,
+      'grpc.enable_channelz': 0,
+    });
+  }
+
+  /** Makes a unary call. Rejects with `PluginCallError` on failure. */
+  async call<Q, R>(
+    { path, request, reply }: GrpcMethod<Q, R>,
+    asked: Q,
+    { signal, instance }: { readonly signal: AbortSignal; readonly instance?: string | undefined },
+  ): Promise<R> {
+    const metadata = new Metadata();
+    if (instance !== undefined) metadata.set('multiplex_id', instance);
+    // The deadline makes the plugin abandon the call even if this node can no longer cancel it.
+    metadata.set('grpc-timeout', `${callDeadlineMs}m`);
+    const answer = Promise.withResolvers<R>();
+    const call = this.#client.makeUnaryRequest(
+      path,
+      request.encode,
+      reply.decode,
+      asked,
+      metadata,
+      (error: ServiceError | null, value?: R) => {
+        if (error !== null) answer.reject(new PluginCallError(error.code, error.details));
+        else if (value === undefined) answer.reject(new PluginCallError(status.INTERNAL, 'missing response'));
+        else answer.resolve(value);
+      },
+    );
+    const cancel = (): void => call.cancel();
+    if (signal.aborted) cancel();
+    signal.addEventListener('abort', cancel, { once: true });
+    try {
+      return await answer.promise;
+    } finally {
+      signal.removeEventListener('abort', cancel);
+    }
+  }
+
+  /** Consumes the plugin's output stream. Otherwise the plugin would block when it prints. */
+  drainOutput(onOutput: (length: number) => void): void {
+    const { path, request, reply } = streamOutputMethod;
+    const stream = this.#client.makeServerStreamRequest(path, request.encode, reply.decode, {});
+    stream.on('data', ({ data }: { readonly data: Uint8Array }) => onOutput(data.length));
+    // Older plugins do not implement the output stream.
+    stream.on('error', () => undefined);
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+}

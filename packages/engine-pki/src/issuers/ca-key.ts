@@ -1,0 +1,116 @@
+// Generates or looks up the key for a new CA.
+import { type Call, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { ReadableState } from '@lockstep/contract/state';
+import { generateKey, type KeyPair, resolveKeySpec } from '@lockstep/x509/generate-key';
+import { derivePublicKey } from '@lockstep/x509/import-key';
+import { pem } from '@lockstep/x509/pem';
+import type { PublicKey } from '@lockstep/x509/public-key';
+import { type SigningKey, loadSigningKey } from '@lockstep/x509/sign-der';
+import { generateUuid } from '@lockstep/contract/uuid';
+import { decodeId } from '../apply.ts';
+import { parseKeyType } from '../certificates/issue-certificate.ts';
+import type { FormatValues } from '../certificates/issue-fields.ts';
+import { caKeyStateKey, caKeyPrefix, defaultKeyIdKey } from '../keys.ts';
+import { issuersMax } from '../limits.ts';
+import { type CaKey, caKeyCodec, type PkiFact } from '../facts.generated.ts';
+import { checkResourceName } from '../roles/resource-name.ts';
+import type { CaKeyValues } from './ca-fields.ts';
+import { findIssuer } from './load-issuer.ts';
+
+export interface ResolvedCaKey {
+  readonly id: string;
+  readonly signing: SigningKey;
+  readonly name: string;
+  readonly publicKey: PublicKey;
+  /** Key pair to return to the caller, if an exported key was requested. */
+  readonly exportedKey: KeyPair | undefined;
+  /** Facts that store a new key; empty for an existing key. */
+  readonly facts: readonly PkiFact[];
+  readonly expects: readonly Expectation[];
+}
+
+export async function resolveCaKey(call: Call, values: CaKeyValues): Promise<ResolvedCaKey> {
+  if (values.exported === 'kms')
+    throw new LockstepError('invalid-input', 'keys in a KMS are not supported: use internal, exported or existing');
+  if (values.exported === 'existing') return useExistingKey(call.state, await requireCaKey(call.state, values.key_ref));
+  return await createCaKey(call, values);
+}
+
+export async function createCaKey(call: Call, values: Omit<CaKeyValues, 'key_ref'>): Promise<ResolvedCaKey> {
+  const { key_name: name } = values;
+  await checkKeyName(call.state, name);
+  const spec = resolveKeySpec(parseKeyType(values.key_type), values.key_bits);
+  const pair = await generateKey(call, spec);
+  const record: CaKey = { name, type: spec.type, bits: spec.bits, pkcs8: pair.pkcs8 };
+  const id = generateUuid(call.random);
+  const isFirst = call.state.get(defaultKeyIdKey) === undefined;
+  return {
+    id,
+    name,
+    signing: loadSigningKey(record),
+    publicKey: pair.publicKey,
+    exportedKey: values.exported === 'exported' ? pair : undefined,
+    facts: [{ type: 'keyAdded', keyId: id, key: record }, ...(isFirst ? [defaultKeyFact(id)] : [])],
+    expects: [],
+  };
+}
+
+const defaultKeyFact = (keyId: string): PkiFact => ({ type: 'defaultKeySet', keyId });
+
+function useExistingKey(state: ReadableState, { id, record }: StoredCaKey): ResolvedCaKey {
+  return {
+    id,
+    name: record.name,
+    signing: loadSigningKey(record),
+    publicKey: derivePublicKey(record.pkcs8, 'key'),
+    exportedKey: undefined,
+    facts: [],
+    expects: [expectUnchanged(state, caKeyStateKey(id))],
+  };
+}
+
+export interface StoredCaKey {
+  readonly id: string;
+  readonly record: CaKey;
+}
+
+/** Looks up a key by ID, name or `default`. Throws Vault's error message if it does not exist. */
+export async function requireCaKey(state: ReadableState, ref: string): Promise<StoredCaKey> {
+  const id = ref === 'default' ? getDefaultKeyId(state) : ref;
+  const bytes = id === undefined ? undefined : state.get(caKeyStateKey(id));
+  if (id !== undefined && bytes !== undefined) return { id, record: caKeyCodec.decode(bytes) };
+  const named = ref === 'default' ? undefined : (await loadCaKeys(state)).find(({ record }) => record.name === ref);
+  if (named !== undefined) return named;
+  const reason =
+    ref === 'default' ? 'no default key currently configured' : `unable to find PKI key for reference: ${ref}`;
+  throw new LockstepError('invalid-input', reason);
+}
+
+/** Returns the ID of the configured default key, falling back to the default issuer's key. */
+export function getDefaultKeyId(state: ReadableState): string | undefined {
+  const stored = state.get(defaultKeyIdKey);
+  return stored === undefined ? findIssuer(state, 'default')?.issuer.record.keyId : decodeId(stored);
+}
+
+export async function loadCaKeys(state: ReadableState): Promise<readonly StoredCaKey[]> {
+  const keys = await state.keys({ prefix: caKeyPrefix, limit: issuersMax });
+  return keys.flatMap((key) => {
+    const bytes = state.get(key);
+    return bytes === undefined ? [] : [{ id: key.slice(caKeyPrefix.length), record: caKeyCodec.decode(bytes) }];
+  });
+}
+
+export async function checkKeyName(state: ReadableState, name: string): Promise<void> {
+  if (name === '') return;
+  checkResourceName('key_name', name);
+  if (name === 'default') throw new LockstepError('invalid-input', 'key_name must not be "default", which is reserved');
+  if ((await loadCaKeys(state)).some(({ record }) => record.name === name))
+    throw new LockstepError('invalid-input', `key name "${name}" is already in use`);
+}
+
+/** Encodes a private key in the requested response format. */
+export function formatPrivateKey(key: KeyPair, options: Pick<FormatValues, 'format' | 'private_key_format'>): string {
+  const form = options.private_key_format === 'pkcs8' ? { label: 'PRIVATE KEY', der: key.pkcs8 } : key.traditional;
+  return options.format === 'der' ? form.der.toString('base64') : pem(form.label, form.der);
+}

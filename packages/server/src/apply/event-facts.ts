@@ -1,0 +1,28 @@
+import type { MountView } from '@lockstep/contract/engine';
+import type { EngineEvent } from '@lockstep/contract/engine-event';
+import { hostFacts, type NamedText } from './facts.generated.ts';
+import type { FactRecord } from './transaction.ts';
+import { hostMount } from '@lockstep/storage/mounts';
+
+/** Encodes a decision's events as facts, which must be recorded directly after the decision's own facts. */
+export function buildEventFacts(
+  { path: mountPath, accessor }: Pick<MountView, 'path' | 'accessor'>,
+  events: readonly EngineEvent[] | undefined,
+  factVersion: number,
+): readonly FactRecord[] {
+  if (events === undefined || events.length === 0 || factVersion < 3) return [];
+  const records = events.map(({ type, path, dataPath = path, metadata, fromResult }) => ({
+    type,
+    mountPath,
+    accessor,
+    path,
+    dataPath: dataPath === path ? '' : dataPath,
+    metadata: toNamedTexts(metadata),
+    fromResult: toNamedTexts(fromResult),
+  }));
+  return [{ mount: hostMount, factVersion, fact: hostFacts.encode({ type: 'eventsPublished', events: records }) }];
+}
+
+function toNamedTexts(texts: EngineEvent['metadata']): readonly NamedText[] {
+  return Object.entries(texts ?? {}).map(([name, text]) => ({ name, text }));
+}

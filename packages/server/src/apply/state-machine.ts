@@ -1,0 +1,349 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { type LogIndex, LogIndex as toLogIndex, type MountId, rootNamespace, TimeMs } from '@lockstep/contract/ids';
+import { withoutWorkBudget } from '@lockstep/contract/work-budget';
+import type { CommittedEntry, StateMachine } from '@lockstep/core/port';
+import type { SnapshotMeta } from '@lockstep/core/raft/types';
+import { readFactVersion } from '@lockstep/engine-system/fact-version';
+import type { Barrier } from '@lockstep/seal/barrier';
+import { applyTransaction, requireKnownVersion, type TransactionResult } from './apply-transaction.ts';
+import { decodeControlEntry, bootstrapPosition, decodeActiveSeal, type PendingRestore } from './control-entry.ts';
+import { appendEvents } from './event-history.ts';
+import { oldKeyEntriesMax } from '../limits.ts';
+import type { EventRecord } from './facts.generated.ts';
+import { writeLastRecovery } from './last-rollback.ts';
+import { hostMount, rootMounts } from '@lockstep/storage/mounts';
+import type { PendingWrites } from './pending-writes.ts';
+import { recordRecovery } from './recoveries.ts';
+import type { SealController } from './seal-controller.ts';
+import type { EntryWriter, StateDb } from '@lockstep/storage/state-db';
+import { decodeTransaction } from './transaction.ts';
+import { findApplyEngine } from './mount-engines.ts';
+
+/** Installs committed restores. Apply pauses while one is pending. */
+export interface RestoreTracker {
+  readonly pending: PendingRestore | undefined;
+  readonly begin: (pending: PendingRestore) => void;
+  /** Drops the pending restore if a Raft snapshot at `index` already includes it. */
+  readonly overtaken: (index: LogIndex) => void;
+}
+
+const timeKey = 'log-time';
+
+/** The Raft state machine: decrypts committed entries and applies their transactions in log order. */
+export class NodeStateMachine implements StateMachine {
+  readonly #state: StateDb;
+  readonly #barrier: Barrier;
+  readonly #sealController: SealController;
+  readonly #pendingWrites: PendingWrites;
+  readonly #onFatal: (error: unknown) => void;
+  readonly #onSealConfiguration: () => void;
+  readonly #restores: RestoreTracker;
+  readonly #onDivergence: () => void;
+  /** Control entries that wait for an earlier restore to complete. */
+  #deferredControl: CommittedEntry[] = [];
+  #lastTimeMs = 0;
+
+  constructor(options: {
+    readonly state: StateDb;
+    readonly sealController: SealController;
+    readonly pendingWrites: PendingWrites;
+    readonly onFatal: (error: unknown) => void;
+    readonly onSealConfiguration: () => void;
+    readonly restores: RestoreTracker;
+    /** Called if another node's state differs and no majority shows which state is correct. */
+    readonly onDivergence: () => void;
+  }) {
+    this.#state = options.state;
+    this.#sealController = options.sealController;
+    this.#barrier = options.sealController.barrier;
+    this.#pendingWrites = options.pendingWrites;
+    this.#onFatal = options.onFatal;
+    this.#onSealConfiguration = options.onSealConfiguration;
+    this.#restores = options.restores;
+    this.#onDivergence = options.onDivergence;
+  }
+
+  readonly encoder = (): ReturnType<StateMachine['encoder']> => this.#barrier.entryEncoder();
+
+  readonly memberSealer = (): ReturnType<StateMachine['memberSealer']> => this.#barrier.memberSealer();
+
+  readonly isAuthentic = ({ index, term, data: sealed }: CommittedEntry): boolean => {
+    try {
+      this.#barrier.openEntry({ index, term, sealed });
+      return true;
+    } catch (error) {
+      if (error instanceof LockstepError) return false;
+      throw error;
+    }
+  };
+
+  readonly isBootstrapEntry = (control: Uint8Array): boolean => {
+    if (this.#sealController.isInitialized || this.isCorrupt()) return false;
+    try {
+      const { bootstrap, restore, recovery } = decodeControlEntry(control);
+      return bootstrap.length > 0 && restore === undefined && recovery === undefined;
+    } catch {
+      // A peer may send malformed bytes.
+      return false;
+    }
+  };
+
+  readonly lastTimeMs = (): number => this.#lastTimeMs;
+
+  readonly appliedIndex = (): LogIndex => this.#state.appliedIndex;
+
+  readonly control = (entry: CommittedEntry): void => {
+    if (entry.index <= this.#state.controlIndex) return;
+    const { seal, restore, recovery } = decodeControlEntry(entry.data);
+    // The membership already reflects the recovery. The state records it during apply.
+    if (recovery !== undefined) return this.#pendingWrites.committed(entry.index, entry.term);
+    if (restore !== undefined) {
+      // Leave the control record unchanged until the restore completes, so that a crash replays this entry and all
+      // later ones.
+      this.#deferredControl = [];
+      if (seal !== undefined) this.#sealController.replace(seal);
+      this.#restores.begin({ index: entry.index, restore, seal });
+    } else if (this.#restores.pending === undefined) {
+      this.#applyControl(entry);
+    } else this.#deferredControl.push(entry);
+    this.#onSealConfiguration();
+    this.#pendingWrites.committed(entry.index, entry.term);
+  };
+
+  #applyDeferredControl(): void {
+    if (this.#restores.pending !== undefined) return;
+    for (const entry of this.#deferredControl.splice(0))
+      if (entry.index > this.#state.controlIndex) this.#applyControl(entry);
+  }
+
+  #applyControl(entry: CommittedEntry): void {
+    const { seal, bootstrap } = decodeControlEntry(entry.data);
+    // If two requests initialize the cluster concurrently, the first in the log wins.
+    if (bootstrap.length > 0 && this.#state.controlRecord !== undefined) return;
+    // If two seal changes are based on the same version, the first in the log wins.
+    const { controlRecord } = this.#state;
+    if (seal !== undefined && controlRecord !== undefined && seal.version <= decodeActiveSeal(controlRecord).version)
+      return;
+    this.#state.writeControl(entry.index, entry.data);
+    if (seal !== undefined) this.#sealController.adopt(seal);
+  }
+
+  /** Completes the restore at `index`, so that later entries can be applied. */
+  restored({ index }: PendingRestore): void {
+    this.#applyDeferredControl();
+    if (!this.#sealController.isSealed) this.restoreTime();
+    this.#onSealConfiguration();
+    this.#pendingWrites.snapshotInstalled(index);
+  }
+
+  readonly isCorrupt = (): boolean => this.#state.integrity.corruption !== undefined;
+
+  /**
+   * Marks the state as corrupt if it ends before `index`, after which the log starts. The missing entries cannot be
+   * replayed, so the node must fetch a peer's state.
+   */
+  checkLogGap(index: LogIndex): void {
+    const { appliedIndex, integrity } = this.#state;
+    if (appliedIndex < index && !this.isCorrupt())
+      integrity.markCorrupt(`it ends at entry ${appliedIndex}, but the log begins after ${index}`);
+  }
+
+  readonly checkpoint: NonNullable<StateMachine['checkpoint']> = () => this.#state.integrity.checkpoint();
+
+  readonly digestAt: NonNullable<StateMachine['digestAt']> = (index) => this.#state.integrity.digestAt(index);
+
+  readonly onDigestMismatch: NonNullable<StateMachine['onDigestMismatch']> = ({ index, isOutvoted }) => {
+    if (isOutvoted) this.#state.integrity.markCorrupt(`it differs from the majority's state at entry ${index}`);
+    else this.#onDivergence();
+  };
+
+  readonly apply = (entries: readonly CommittedEntry[]): boolean => {
+    for (const entry of entries) this.#pendingWrites.committed(entry.index, entry.term);
+    if (this.#sealController.isSealed || this.#state.isBehind || this.isCorrupt()) return false;
+    const pending = this.#restores.pending;
+    // The restore discards earlier entries. If it replaces the keys, this node may be unable to decrypt them anyway.
+    if (pending?.seal !== undefined) return false;
+    try {
+      for (const entry of entries) {
+        if (entry.index >= (pending?.index ?? Number.POSITIVE_INFINITY)) break;
+        // Skip redelivered entries that are already applied or covered by a restore.
+        if (entry.index <= this.#state.appliedIndex) continue;
+        if (this.#resumeRestore(entry)) return false;
+        this.#applyEntry(entry);
+      }
+    } catch (error) {
+      // Corruption was detected during apply. The driver fetches a snapshot and resumes from there.
+      if (this.isCorrupt()) return false;
+      // Skipping an entry that cannot be decrypted or applied would make this node diverge.
+      this.#onFatal(error);
+    }
+    return pending === undefined;
+  };
+
+  /** Loads the log time from the state. Called after unsealing and after the state is replaced. */
+  restoreTime(): void {
+    // The barrier already holds the pending restore's keys, which cannot decrypt the current state.
+    if (this.#restores.pending?.seal !== undefined || this.isCorrupt()) return;
+    const stored = this.#readStoredTime();
+    const storedMs = stored === undefined ? 0 : Number(Buffer.from(stored).toString());
+    this.#lastTimeMs = Math.max(storedMs, this.#state.restored?.timeMs ?? 0);
+    this.#requireKnownFacts();
+  }
+
+  /**
+   * Restarts a restore that the control record covers but the state lacks, because an older state was installed.
+   * Returns false if the entry is not a restore.
+   */
+  #resumeRestore({ type, index, data }: CommittedEntry): boolean {
+    if (type !== 'control') return false;
+    const { seal, restore } = decodeControlEntry(data);
+    if (restore === undefined) return false;
+    this.#restores.begin({ index, restore, seal });
+    return true;
+  }
+
+  /** Stops the node if a newer build wrote the state with an unsupported fact version. */
+  #requireKnownFacts(): void {
+    try {
+      requireKnownVersion(readFactVersion(this.#state.mountState(rootNamespace, rootMounts.system)), rootMounts.system);
+    } catch (error) {
+      if (!this.isCorrupt()) this.#onFatal(error);
+    }
+  }
+
+  #readStoredTime(): Uint8Array | undefined {
+    try {
+      return this.#state.mountState(rootNamespace, hostMount).get(timeKey);
+    } catch (error) {
+      // This read detected corruption. The replacement state will provide the time.
+      if (this.isCorrupt()) return undefined;
+      throw error;
+    }
+  }
+
+  #applyEntry(entry: CommittedEntry): void {
+    const body = this.#open(entry);
+    const results: TransactionResult[] = [];
+    let events: readonly EventRecord[] = [];
+    const { index: restoredIndex = 0, timeMs: restoredMs = 0 } = this.#state.restored ?? {};
+    this.#state.applyEntry(entry.index, (writer) => {
+      if (entry.type === 'control') this.#applyRecovery(writer, entry);
+      if (body === undefined) return;
+      const timeMs = this.#advanceTime(writer, body.timeMs);
+      for (const transaction of body.transactions) {
+        results.push(
+          // Apply must not depend on the request that happened to schedule it.
+          withoutWorkBudget(() =>
+            applyTransaction(
+              writer,
+              decodeTransaction(transaction),
+              { index: entry.index, timeMs, restoredIndex },
+              resolveEngine,
+            ),
+          ),
+        );
+      }
+      events = results.flatMap((result) => (result.kind === 'applied' ? (result.events ?? []) : []));
+      appendEvents(
+        writer.mount(rootMounts.event),
+        { index: entry.index, timeMs, events },
+        { restoredIndex, restoredMs },
+      );
+    });
+    this.#pendingWrites.entryApplied(entry.index, entry.term, results);
+    if (events.length > 0) this.#pendingWrites.events.notify();
+  }
+
+  #applyRecovery(writer: EntryWriter, { index, data }: CommittedEntry): void {
+    const { recovery } = decodeControlEntry(data);
+    const system = writer.mount(rootMounts.system);
+    recordRecovery(system, recovery);
+    if (recovery === undefined || readFactVersion(system) < 4) return;
+    // Strictly after every surviving entry, even if the recovering machine's clock is behind.
+    const timeMs = this.#advanceTime(writer, Math.max(recovery.atMs, this.#lastTimeMs + 1));
+    writeLastRecovery(writer.mount(hostMount), { index, timeMs }, this.#state.restored);
+  }
+
+  #advanceTime(writer: EntryWriter, toMs: number): TimeMs {
+    this.#lastTimeMs = Math.max(toMs, this.#lastTimeMs);
+    writer.mount(hostMount).put(timeKey, Buffer.from(String(this.#lastTimeMs)));
+    return TimeMs(this.#lastTimeMs);
+  }
+
+  #open(entry: CommittedEntry): { readonly timeMs: number; readonly transactions: readonly Uint8Array[] } | undefined {
+    switch (entry.type) {
+      case 'transactions':
+        return this.#openTransactions(entry);
+      case 'control': {
+        const { bootstrap } = decodeControlEntry(entry.data);
+        if (bootstrap.length === 0 || this.#isBootstrapped()) return undefined;
+        return this.#barrier.openEntry({ ...bootstrapPosition, sealed: bootstrap });
+      }
+      case 'noop':
+      case 'membership':
+        return undefined;
+      default:
+        return entry.type satisfies never;
+    }
+  }
+
+  /**
+   * Decrypts an entry's transactions. A leader keeps using the old keys until it learns that a restore with new keys
+   * has committed. Those transactions were decided on the discarded state (see `Transaction.restoredIndex`), so every
+   * node skips them.
+   */
+  #openTransactions({ index, term, data }: CommittedEntry): ReturnType<Barrier['openEntry']> | undefined {
+    try {
+      return this.#barrier.openEntry({ index, term, sealed: data });
+    } catch (error) {
+      const restoredIndex = this.#state.restored?.index ?? Number.NEGATIVE_INFINITY;
+      const hasOtherKeys = (this.#sealController.configuration?.restoredInto ?? '') !== '';
+      const mayPredateRestore = hasOtherKeys && index - restoredIndex <= oldKeyEntriesMax;
+      if (error instanceof LockstepError && error.code !== 'sealed' && mayPredateRestore) return undefined;
+      throw error;
+    }
+  }
+
+  /**
+   * Returns true if the cluster is bootstrapped. Reads only the state, so the result is the same on every node and on
+   * replay.
+   */
+  #isBootstrapped(): boolean {
+    const hasLogTime = this.#state.mountState(rootNamespace, hostMount).get(timeKey) !== undefined;
+    return hasLogTime || this.#state.restored !== undefined;
+  }
+
+  /** Returns the active fact version, or 0 if the state is unreadable. */
+  readonly neededVersion = (): number => {
+    const isReadable =
+      !this.#sealController.isSealed && !this.isCorrupt() && this.#restores.pending?.seal === undefined;
+    return isReadable ? readFactVersion(this.#state.mountState(rootNamespace, rootMounts.system)) : 0;
+  };
+
+  readonly installedSnapshot = (): ReturnType<NonNullable<StateMachine['installedSnapshot']>> =>
+    this.#state.installedSnapshot;
+
+  readonly takeSnapshot: StateMachine['takeSnapshot'] = (done) => this.#state.takeSnapshot(done);
+  readonly readSnapshot: StateMachine['readSnapshot'] = (at, done) => this.#state.readSnapshot(at, done);
+  readonly receiveSnapshot: StateMachine['receiveSnapshot'] = (at, done) => this.#state.receiveSnapshot(at, done);
+  readonly receivedBytes: StateMachine['receivedBytes'] = (id) => this.#state.receivedBytes(id);
+
+  readonly installSnapshot = (meta: SnapshotMeta, done: (ok: boolean) => void): void => {
+    this.#state.installSnapshot(meta, (installed) => {
+      if (installed) {
+        const control = this.#state.controlRecord;
+        if (control !== undefined) this.#sealController.adopt(decodeActiveSeal(control));
+        this.#restores.overtaken(toLogIndex(meta.index));
+        this.#applyDeferredControl();
+        this.#onSealConfiguration();
+        if (!this.#sealController.isSealed) this.restoreTime();
+        this.#pendingWrites.snapshotInstalled(toLogIndex(meta.index));
+      }
+      done(installed);
+    });
+  };
+}
+
+function resolveEngine(writer: EntryWriter, mount: MountId): ReturnType<typeof findApplyEngine> {
+  return findApplyEngine(mount, writer.mount(rootMounts.system));
+}

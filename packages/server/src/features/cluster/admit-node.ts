@@ -1,0 +1,183 @@
+import { timingSafeEqual } from 'node:crypto';
+import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { NodeId } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
+import { predatesRollback } from '@lockstep/contract/rollback';
+import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
+import type { Consensus } from '@lockstep/core/port';
+import { listMemberIds } from '@lockstep/core/raft/membership';
+import { findRosterMember } from '@lockstep/core/raft/roster';
+import type { Member } from '@lockstep/core/raft/types';
+import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
+import { inviteKey } from '@lockstep/engine-system/keys';
+import type { StoredInvite, SystemFact } from '@lockstep/engine-system/facts.generated';
+import { pem } from '@lockstep/x509/pem';
+import { verifyCsrDer } from '@lockstep/x509/verify-csr';
+import { fetchMembers, changeMembers } from './leader-requests.ts';
+import { issueNodeCertificate } from './cluster-ca.ts';
+import type { JoinRateLimiter } from './join-rate-limiter.ts';
+import { listAdvertisedHosts } from './hosts.ts';
+import { type JoinClaim, computeJoinProof } from './join-token.ts';
+import { nodeNameLengthMax } from './limits.ts';
+
+export interface AdmitNodeDependencies {
+  readonly failedJoins: JoinRateLimiter;
+  readonly clusterId: string;
+  readonly consensus: Consensus;
+  /**
+   * Records facts immediately and resolves once they are applied locally. Rejects without changes if an expectation
+   * fails.
+   */
+  readonly record: (facts: readonly SystemFact[], expects: readonly Expectation[]) => Promise<void>;
+}
+
+export interface AdmitNodeFields {
+  readonly invite: string;
+  /** Base64-encoded DER certificate signing request. */
+  readonly csr: string;
+  /** Base64-encoded HMAC that proves knowledge of the join token's secret. */
+  readonly proof: string;
+  readonly node: number;
+  readonly incarnation: number;
+  readonly name: string;
+  readonly peer_address: string;
+  readonly api_address: string;
+  readonly grpc_address: string;
+  readonly fact_version: number;
+}
+
+/**
+ * Admits a joining node as a learner. The node authenticates with the secret of its join token, not with an API token.
+ *
+ * The invitation is bound to the node's id and key before the membership changes. Only that node can retry with it.
+ */
+export async function admitNode(
+  call: Call,
+  deps: AdmitNodeDependencies,
+  fields: AdmitNodeFields,
+): Promise<Decision<never>> {
+  const claim = parseJoinClaim(fields);
+  const found = readInvite(call.state, claim.inviteId);
+  const isProven = isValidJoinProof(deps.clusterId, { claim, found, proof: Buffer.from(fields.proof, 'base64') });
+  if (!isProven || found === undefined) {
+    deps.failedJoins.recordFailure(call.from?.address ?? '', call.now);
+    throw invalidInvitationError();
+  }
+  if (fields.fact_version < call.factVersion)
+    throw new LockstepError(
+      'failed-precondition',
+      `the node's build supports fact version ${fields.fact_version}, but this cluster uses version ${call.factVersion}: install the build that its members run`,
+    );
+  const csr = verifyCsrDer(claim.csr);
+  const authority = readClusterCa(call.state);
+  if (authority === undefined) throw invalidInvitationError();
+  const certificate = issueNodeCertificate(authority, {
+    publicKey: csr.publicKey,
+    name: claim.name,
+    hosts: listAdvertisedHosts({ peer: claim.peerAddress, api: claim.apiAddress, grpc: claim.grpcAddress }),
+    nowMs: call.now,
+    random: call.random,
+  });
+  const pin = computeKeyPin(certificate);
+  await consumeInvitation(call, deps, { invite: found, node: claim.node, pin });
+  await addLearner(deps.consensus, buildMember(claim, pin));
+  return {
+    reply: {
+      data: {
+        cluster_id: deps.clusterId,
+        certificate: pem('CERTIFICATE', certificate),
+        ca: pem('CERTIFICATE', authority.certificate),
+        members: await listPeers(deps.consensus, claim.node),
+      },
+    },
+  };
+}
+
+/**
+ * Verifies the join proof. An unknown invitation takes the same time and yields the same error as a bad proof, so
+ * clients cannot probe for invitations.
+ */
+function isValidJoinProof(
+  clusterId: string,
+  options: { readonly claim: JoinClaim; readonly found: StoredInvite | undefined; readonly proof: Buffer },
+): boolean {
+  const expected = computeJoinProof(options.found?.key ?? Buffer.alloc(32), clusterId, options.claim);
+  return options.proof.length === expected.length && timingSafeEqual(options.proof, expected);
+}
+
+function invalidInvitationError(): LockstepError {
+  return new LockstepError('denied', 'the invitation is not known, or the proof does not belong to it');
+}
+
+async function consumeInvitation(
+  call: Call,
+  deps: AdmitNodeDependencies,
+  { invite, node, pin }: { readonly invite: StoredInvite; readonly node: number; readonly pin: string },
+): Promise<void> {
+  if (invite.use !== undefined) {
+    if (invite.use.node === node && invite.use.pin === pin) return;
+    throw new LockstepError('denied', 'the invitation was used by another node: each is for one');
+  }
+  if (invite.expiresMs <= call.now)
+    throw new LockstepError('denied', `the invitation expired at ${new Date(invite.expiresMs).toISOString()}`);
+  const key = inviteKey(invite.id);
+  if (predatesRollback(call, key))
+    throw new LockstepError('denied', 'the invitation predates a restore or recovery: create a new one');
+  await deps.record(
+    [{ type: 'inviteUsed', id: invite.id, node, pin }],
+    [{ kind: 'unchanged', key, version: call.state.version(key) }],
+  );
+}
+
+async function addLearner(consensus: Consensus, member: Member): Promise<void> {
+  const { membership } = await fetchMembers(consensus);
+  const existing = findRosterMember(membership, member.node);
+  if (existing !== undefined && listMemberIds(membership).includes(member.node)) {
+    // The node is retrying because the first response was lost.
+    if (existing.pin === member.pin && existing.incarnation === member.incarnation) return;
+    throw new LockstepError('failed-precondition', `node ${member.node} is a member already, with another key or disk`);
+  }
+  await changeMembers(consensus, { steps: [{ kind: 'add-learner', node: member.node }], members: [member] });
+}
+
+/** Lists the peers that the joining node uses until it receives the membership in a snapshot. */
+async function listPeers(consensus: Consensus, joiningNode: number): Promise<JsonObject[]> {
+  const { membership } = await fetchMembers(consensus);
+  return (membership.roster?.members ?? [])
+    .filter(({ node }) => node !== joiningNode)
+    .map(({ node, name, peerAddress, apiAddress, grpcAddress, pin }) => ({
+      id: node,
+      name,
+      peer_address: peerAddress,
+      api_address: apiAddress,
+      grpc_address: grpcAddress,
+      pin,
+    }));
+}
+
+function buildMember(claim: JoinClaim, pin: string): Member {
+  const { node, incarnation, name, peerAddress, apiAddress, grpcAddress } = claim;
+  return { node: NodeId(node), incarnation, name, peerAddress, apiAddress, grpcAddress, pin };
+}
+
+function parseJoinClaim(fields: AdmitNodeFields): JoinClaim {
+  const { peer_address: peerAddress, api_address: apiAddress, grpc_address: grpcAddress, name } = fields;
+  const hostAndPort = /^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9._-]+):\d{1,5}$/;
+  if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name) || name.length > nodeNameLengthMax)
+    throw fieldError('name', `must be at most ${nodeNameLengthMax} letters, digits, dots, dashes and underscores`);
+  if (!hostAndPort.test(peerAddress)) throw fieldError('peer_address', 'must be host:port');
+  if (!hostAndPort.test(grpcAddress)) throw fieldError('grpc_address', 'must be host:port');
+  if (!/^https?:\/\//.test(apiAddress) || !hostAndPort.test(apiAddress.replace(/^https?:\/\//, '')))
+    throw fieldError('api_address', 'must be a URL such as https://host:8200');
+  return {
+    inviteId: fields.invite,
+    csr: Buffer.from(fields.csr, 'base64'),
+    node: fields.node,
+    incarnation: fields.incarnation,
+    name,
+    peerAddress,
+    apiAddress,
+    grpcAddress,
+  };
+}

@@ -1,0 +1,101 @@
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { listMemberIds } from '@lockstep/core/raft/membership';
+import { findRosterMember } from '@lockstep/core/raft/roster';
+import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
+import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
+import type { SystemFact } from '@lockstep/engine-system/facts.generated';
+import type { JoinRateLimiter } from '../join-rate-limiter.ts';
+import { type InviteDependencies, readInvitesAndCheckLimit, buildInviteFacts } from '../invite.ts';
+import { deriveJoinKey } from '../join-token.ts';
+import { autoJoinInviteTtlMs, autoJoinRequestLengthMax } from '../limits.ts';
+import {
+  type AutoJoinConfig,
+  deriveInvitation,
+  openAutoJoinRequest,
+  type AutoJoinRequest,
+  sealAutoJoinResponse,
+} from './protocol.ts';
+
+export const autoJoinRequestField: FieldSpec<string> = textField({
+  description: 'Base64-encoded request, encrypted with the auto-join secret',
+  required: true,
+  max: autoJoinRequestLengthMax,
+});
+
+interface AutoJoinDependencies extends InviteDependencies {
+  readonly autoJoin: AutoJoinConfig | undefined;
+  readonly failedJoins: JoinRateLimiter;
+}
+
+/**
+ * Handles an auto-join request on a member by recording an invitation. No token is sent, because the joining node
+ * derives the same invitation from the shared secret.
+ */
+export async function handleAutoJoinRequest(
+  call: Call,
+  deps: AutoJoinDependencies,
+  ciphertext: string,
+): Promise<Decision<SystemFact>> {
+  const { autoJoin, clusterId } = deps;
+  if (autoJoin === undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      'this node has no shared secret for automatic joining ("gather" in its configuration)',
+    );
+  const request = countFailures(call, deps.failedJoins, () => openAutoJoinRequest(autoJoin.keys, ciphertext));
+  requireNewAddress(deps, request);
+  const buildReply = (pin: string, expiresMs: number): Decision<SystemFact>['reply'] => ({
+    data: {
+      answer: sealAutoJoinResponse(autoJoin.keys, {
+        nonce: request.nonce,
+        answer: { is: 'member', clusterId, pin, expiresMs },
+        random: call.random,
+      }),
+    },
+  });
+  const { id, secret } = deriveInvitation(autoJoin.keys, request.nonce);
+  const existing = readInvite(call.state, id);
+  const authority = readClusterCa(call.state);
+  if (existing !== undefined && authority !== undefined)
+    return { reply: buildReply(computeKeyPin(authority.certificate), existing.expiresMs) };
+  const invitation = {
+    id,
+    key: deriveJoinKey(secret),
+    note: `gathering: ${request.address}`,
+    isVoter: true,
+    createdMs: call.now,
+    expiresMs: call.now + autoJoinInviteTtlMs,
+  };
+  const { pin, facts, expects } = await buildInviteFacts(call, deps, {
+    invitation,
+    invites: await readInvitesAndCheckLimit(call),
+  });
+  return { facts, expects, reply: buildReply(pin, invitation.expiresMs) };
+}
+
+/** Calls `open`, and counts a decryption failure against the client's rate limit. */
+function countFailures(call: Call, failedJoins: JoinRateLimiter, open: () => AutoJoinRequest): AutoJoinRequest {
+  try {
+    return open();
+  } catch (error) {
+    failedJoins.recordFailure(call.from?.address ?? '', call.now);
+    throw error;
+  }
+}
+
+/**
+ * Throws if another member has the same address. The node has then lost its disk, and its old identity still counts
+ * toward the quorum.
+ */
+function requireNewAddress({ view: { membership } }: InviteDependencies, { address, node }: AutoJoinRequest): void {
+  const conflicting = listMemberIds(membership)
+    .map((member) => findRosterMember(membership, member))
+    .find((member) => member !== undefined && member.apiAddress === address && member.node !== node);
+  if (conflicting === undefined) return;
+  throw new LockstepError(
+    'failed-precondition',
+    `${conflicting.name} at ${address} is a member already, with another disk: remove it first (lockstep cluster remove ${conflicting.node})`,
+  );
+}

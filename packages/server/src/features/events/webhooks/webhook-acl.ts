@@ -1,0 +1,25 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Acl } from '@lockstep/policy/acl';
+import { resolvePermissions } from '../../../request/authenticate.ts';
+import type { Host } from '../../../request/host.ts';
+import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
+
+/**
+ * Returns the current ACL of the client that wrote the webhook, or undefined if it no longer allows the equivalent
+ * subscription.
+ */
+export function resolveWebhookAcl(host: Host, webhook: Webhook): Acl | undefined {
+  const acl = resolveOwnerAcl(host, webhook);
+  const given = { parameters: webhook.pathPrefix === '' ? {} : { path: webhook.pathPrefix }, wrapSeconds: undefined };
+  return acl?.allows(`sys/events/subscribe/${webhook.types}`, 'read', given) === true ? acl : undefined;
+}
+
+function resolveOwnerAcl(host: Host, webhook: Webhook): Acl | undefined {
+  try {
+    return resolvePermissions(host, webhook)?.acl;
+  } catch (error) {
+    // The owner's policies exceed their size limit.
+    if (error instanceof LockstepError && error.code === 'denied') return undefined;
+    throw error;
+  }
+}

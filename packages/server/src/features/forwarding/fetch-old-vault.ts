@@ -1,0 +1,32 @@
+import type { OutboundRequest } from '@lockstep/contract/outbound-request';
+import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
+import { outboundFetch } from '../../outbound-fetch.ts';
+import { forwardedResponseBytesMax } from './limits.ts';
+
+/** Header that marks forwarded requests, to detect forwarding loops. */
+export const forwardedHeader = 'x-lockstep-forwarded';
+
+/**
+ * Sends a request to the old Vault, bounded by its configured timeout and by `signal`.
+ *
+ * @param target - Path and query, relative to `/v1/`.
+ * @throws {LockstepError} `unavailable` if there is no response.
+ */
+export async function fetchOldVault(
+  vault: Pick<OldVault, 'address' | 'ca' | 'timeoutSeconds'>,
+  target: string,
+  request: OutboundRequest,
+  signal: AbortSignal,
+): Promise<Response> {
+  return await outboundFetch(
+    `${vault.address}/v1/${target}`,
+    {
+      ...request,
+      headers: { 'x-vault-request': 'true', [forwardedHeader]: '1', ...request.headers },
+      timeoutMs: vault.timeoutSeconds * 1000,
+      responseBytesMax: forwardedResponseBytesMax,
+      ...(vault.ca === '' ? {} : { ca: vault.ca }),
+    },
+    signal,
+  );
+}

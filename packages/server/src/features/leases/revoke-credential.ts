@@ -1,0 +1,34 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { TimeMs } from '@lockstep/contract/ids';
+import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import type { FactRecord } from '../../apply/transaction.ts';
+import { buildEventFacts } from '../../apply/event-facts.ts';
+import { unmountGraceMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+import { findMountedEngine } from '../../request/resolve-mount.ts';
+
+/**
+ * Revokes a lease's credential through the issuing engine and returns the facts to record. Rejects unless the external
+ * system confirms, in which case the lease remains for a retry.
+ */
+export async function revokeCredential(
+  host: Host,
+  options: { readonly lease: Lease; readonly now: TimeMs; readonly signal: AbortSignal },
+): Promise<readonly FactRecord[]> {
+  const { lease, now, signal } = options;
+  const { factVersion } = host;
+  const fact = leaseFacts.encode({ type: 'leasesDeleted', ids: [lease.id] });
+  const ended: FactRecord = { mount: host.mounts.lease, factVersion, fact };
+  const mount = findMountedEngine(host.state(host.mounts.system), lease.mount);
+  // An engine without `revoke` has no external state to clean up.
+  if (mount?.engine.revoke === undefined) return [ended];
+  const credential = { payload: lease.payload, issuedMs: TimeMs(lease.issuedMs), expiresMs: lease.expiresMs };
+  const decision = await mount.engine.revoke(host.createInternalCall(mount.view, now, signal), credential);
+  if (mount.leftMs !== undefined && now < mount.leftMs + unmountGraceMs)
+    throw new LockstepError(
+      'unavailable',
+      'its mount was removed and a pending request may still complete: revocation is repeated until then',
+    );
+  const facts = (decision.facts ?? []).map((engineFact) => ({ mount: mount.view.id, factVersion, fact: engineFact }));
+  return [ended, ...facts, ...buildEventFacts(mount.view, decision.events, factVersion)];
+}

@@ -1,0 +1,47 @@
+import { setTimeout } from 'node:timers/promises';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { MountRecord } from '@lockstep/engine-system/facts.generated';
+import { countLeases } from '@lockstep/engine-system/leases/read-leases';
+import { findMountById } from '@lockstep/engine-system/mount-table';
+import { externalCallsPausedError } from '../../apply/external-calls.ts';
+import { sweepClosingMount } from '../cleanup/sweep-dependents.ts';
+import { requestDeadlineMs, unmountPollMs, unmountWaitMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+
+/**
+ * Revokes the tokens and leases of a closed mount and waits until the mount is removed.
+ *
+ * @throws {LockstepError} `outcome-unknown` if credentials remain after `unmountWaitMs`. The leader continues in the
+ * background.
+ */
+export async function waitForUnmount(
+  host: Host,
+  { signal }: Pick<Call, 'signal'>,
+  mount: Pick<MountRecord, 'id' | 'path'>,
+): Promise<void> {
+  const deadline = performance.now() + unmountWaitMs;
+  for (let after = ''; ; ) {
+    await host.confirmRead(performance.now() + requestDeadlineMs);
+    if (findMountById(host.state(host.mounts.system), mount.id) === undefined) return;
+    const { facts, next } = await sweepClosingMount(host, mount, after);
+    after = next;
+    await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+    if (facts.length > 0) continue;
+    if (performance.now() > deadline || signal.aborted || !host.areExternalCallsAllowed())
+      throw unmountPendingError(host, mount);
+    await setTimeout(unmountPollMs);
+  }
+}
+
+function unmountPendingError(host: Host, { id, path }: Pick<MountRecord, 'id' | 'path'>): LockstepError {
+  const remaining = countLeases(host.state(host.mounts.lease), id);
+  const hint = host.areExternalCallsAllowed()
+    ? 'disable the mount again to keep waiting; `lockstep lease stuck` lists failed revocations'
+    : externalCallsPausedError().message;
+  return new LockstepError(
+    'outcome-unknown',
+    `"${path}" is closed and will be removed once its leases are revoked: ${remaining} leases are left`,
+    { hint },
+  );
+}

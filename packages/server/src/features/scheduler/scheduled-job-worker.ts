@@ -1,0 +1,248 @@
+import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { TimeMs } from '@lockstep/contract/ids';
+import { leasePrefix } from '@lockstep/engine-system/leases/keys';
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import { revokeCredential } from '../leases/revoke-credential.ts';
+import {
+  jobErrorLengthMax,
+  jobDeadlineMs,
+  jobScanIntervalMs,
+  jobScanKeysMax,
+  internalJobsMax,
+  jobRetryMsMax,
+  externalJobsMax,
+  jobsPerSystemMax,
+  sharedJobSlotsMax,
+} from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+import { hostMount } from '@lockstep/storage/mounts';
+import { findJobEngine, findMountedEngine } from '../../request/resolve-mount.ts';
+import { runEffectSteps } from '../../request/run-effects.ts';
+import { buildEventFacts } from '../../apply/event-facts.ts';
+import { buildStuckLeaseFacts } from '../events/stuck-lease.ts';
+import { FairQueue } from './fair-queue.ts';
+import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';
+import type { FactRecord, HostExpectation } from '../../apply/transaction.ts';
+import { type DueJob, deferredJobKey, listDueJobs } from '@lockstep/storage/schedule-index';
+
+/**
+ * Runs scheduled jobs on the leader: lease expiry and engine jobs. Failed jobs are retried indefinitely with
+ * exponential backoff.
+ */
+export class ScheduledJobWorker {
+  readonly #host: Host;
+  readonly #shouldRun: () => boolean;
+  readonly #onFault: (error: unknown) => void;
+  /** Queue for jobs that may block on external systems. */
+  readonly #externalQueue: FairQueue;
+  /** Queue for jobs that depend only on this cluster, so that a mass expiry of leases finishes quickly. */
+  readonly #internalQueue: FairQueue;
+  /** Queue for jobs that contact hosts chosen by unauthenticated clients, which may stall them on purpose. */
+  readonly #untrustedQueue: FairQueue;
+  readonly #closing = new AbortController();
+  #timer: NodeJS.Timeout | undefined;
+  #currentScan: Promise<void> | undefined;
+  /** Scan position in the schedule index. Earlier jobs are queued, or were skipped because their queue was full. */
+  #cursor = '';
+  #wasQueueFull = false;
+  #doneCount = 0;
+  #failedCount = 0;
+
+  constructor(options: {
+    readonly host: Host;
+    /** Returns true if this node is the leader and is unsealed. */
+    readonly shouldRun: () => boolean;
+    readonly onFault: (error: unknown) => void;
+  }) {
+    this.#host = options.host;
+    this.#shouldRun = options.shouldRun;
+    this.#onFault = options.onFault;
+    const onDrained = (): void => {
+      if (this.#wasQueueFull) this.#scheduleScan(0);
+    };
+    const createQueue = (runningMax: number, sharedMax: number, runningPerGroupMax: number): FairQueue =>
+      new FairQueue({ runningMax, sharedMax, runningPerGroupMax, waitingPerGroupMax: jobScanKeysMax }, onDrained);
+    this.#externalQueue = createQueue(externalJobsMax, sharedJobSlotsMax, jobsPerSystemMax);
+    this.#internalQueue = createQueue(internalJobsMax, internalJobsMax, internalJobsMax);
+    this.#untrustedQueue = createQueue(externalJobsMax, internalJobsMax, internalJobsMax / 2);
+    this.#scheduleScan(jobScanIntervalMs);
+  }
+
+  /** Job counts since process start. */
+  get counts(): { readonly done: number; readonly failed: number; readonly running: number } {
+    return {
+      done: this.#doneCount,
+      failed: this.#failedCount,
+      running: this.#externalQueue.runningCount + this.#internalQueue.runningCount + this.#untrustedQueue.runningCount,
+    };
+  }
+
+  /** Aborts outbound calls and waits for running jobs to finish. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    clearTimeout(this.#timer);
+    await this.#currentScan;
+    await Promise.all([this.#externalQueue, this.#internalQueue, this.#untrustedQueue].map((queue) => queue.close()));
+  }
+
+  #scheduleScan(ms: number): void {
+    if (this.#closing.signal.aborted) return;
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => {
+      this.#currentScan = this.#scan().finally(() => this.#scheduleScan(this.#cursor === '' ? jobScanIntervalMs : 0));
+    }, ms);
+  }
+
+  /** Queues the next page of due jobs. The scan restarts after it reaches the end. */
+  async #scan(): Promise<void> {
+    const from = this.#cursor;
+    this.#cursor = '';
+    if (!this.#shouldRun()) return;
+    try {
+      const now = await this.#host.confirmRead(performance.now() + jobDeadlineMs);
+      const keys = await listDueJobs(this.#host.state(hostMount), { nowMs: now, from, limit: jobScanKeysMax });
+      if (from === '') this.#wasQueueFull = false;
+      for (const due of keys) if (!this.#enqueue(due, now)) this.#wasQueueFull = true;
+      if (keys.length === jobScanKeysMax) this.#cursor = `${keys.at(-1)?.indexKey}\0`;
+    } catch (error) {
+      // Errors such as a lost leader or quorum are expected. The next scan finds the same jobs.
+      if (!(error instanceof LockstepError)) this.#onFault(error);
+    }
+  }
+
+  /** Queues a job in the group of its mount and external system. Returns false if that group is full. */
+  #enqueue(due: DueJob, now: TimeMs): boolean {
+    const host = this.#host;
+    const { key } = due;
+    const lease =
+      due.mount === host.mounts.lease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
+    const mountId = lease?.mount ?? due.mount;
+    const mount = findJobEngine(host, mountId);
+    const job: ScheduledJob = lease === undefined ? { kind: 'due', key } : { kind: 'revoke', payload: lease.payload };
+    const system = mount?.engine.externalSystem?.(job, host.state(mount.view.id));
+    const work = {
+      name: `${due.mount}/${key}`,
+      group: `${mountId}/${system ?? ''}`,
+      run: () => this.#runJob(due, now),
+    };
+    if (mount?.engine.isSelfContained !== true) return this.#externalQueue.add(work);
+    return (system === undefined ? this.#internalQueue : this.#untrustedQueue).add(work);
+  }
+
+  async #runJob(due: DueJob, now: TimeMs): Promise<void> {
+    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(jobDeadlineMs)]);
+    const deadline = performance.now() + jobDeadlineMs;
+    try {
+      await (due.mount === this.#host.mounts.lease
+        ? this.#endLease(due, { now, signal, deadline })
+        : this.#runEngineJob(due, { now, signal, deadline }));
+      this.#doneCount++;
+    } catch (error) {
+      if (this.#closing.signal.aborted) return;
+      this.#failedCount++;
+      if (!(error instanceof LockstepError)) this.#onFault(error);
+      await this.#defer(due, now, error).catch((cause: unknown) => {
+        // Without a quorum the backoff cannot be recorded, and the job stays due.
+        if (!(cause instanceof LockstepError)) this.#onFault(cause);
+      });
+    }
+  }
+
+  async #endLease(due: DueJob, context: JobContext): Promise<void> {
+    const host = this.#host;
+    const mount = host.mounts.lease;
+    const leaseUnchanged: HostExpectation = {
+      kind: 'unchanged',
+      mount,
+      key: due.key,
+      version: host.state(mount).version(due.key),
+    };
+    const lease = readLease(host.state(mount), due.key.slice(leasePrefix.length));
+    const hasEnded = lease !== undefined && (lease.isRevoking || lease.expiresMs <= context.now);
+    if (!hasEnded)
+      return void (await host.recordFacts({ facts: [this.#buildDoneFact(due)], expects: [] }, context.deadline));
+    if (!host.areExternalCallsAllowed()) return;
+    const isExternal = findMountedEngine(host.state(host.mounts.system), lease.mount)?.engine.revoke !== undefined;
+    const ending = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: [lease.id] });
+    const endingFact = { mount, factVersion: host.factVersion, fact: ending };
+    if (isExternal && !lease.isRevoking && !(await this.#recordIf(leaseUnchanged, [endingFact], context))) return;
+    const facts = [this.#buildDoneFact(due), ...(await revokeCredential(host, { lease, ...context }))];
+    if (isExternal) await host.recordFacts({ facts, expects: [] }, context.deadline);
+    else await this.#recordIf(leaseUnchanged, facts, context);
+  }
+
+  /**
+   * Records the facts if `expect` holds, and returns false on a conflict. This resolves the race between a lease's
+   * expiry and a renewal that is not yet applied: the first in the log wins, before any external system is changed.
+   */
+  async #recordIf(expect: HostExpectation, facts: readonly FactRecord[], { deadline }: JobContext): Promise<boolean> {
+    try {
+      await this.#host.recordFacts({ facts, expects: [expect] }, deadline);
+      return true;
+    } catch (error) {
+      if (error instanceof LockstepError && error.code === 'contended') return false;
+      throw error;
+    }
+  }
+
+  async #runEngineJob(due: DueJob, context: JobContext): Promise<void> {
+    const host = this.#host;
+    const mount = findJobEngine(host, due.mount);
+    const { factVersion } = host;
+    if (mount?.engine.due === undefined || mount.leftMs !== undefined) {
+      await host.recordFacts({ facts: [this.#buildDoneFact(due)], expects: [] }, context.deadline);
+      return;
+    }
+    if (mount.engine.isSelfContained !== true && !host.areExternalCallsAllowed()) return;
+    const call = host.createInternalCall(mount.view, context.now, context.signal);
+    const decision = await mount.engine.due(call, due.key);
+    const id = mount.view.id;
+    const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount: id, factVersion, fact }));
+    const expects = (decision.expects ?? []).map((expect): HostExpectation => ({ ...expect, mount: id }));
+    const eventRecords = buildEventFacts(mount.view, decision.events, factVersion);
+    await host.recordFacts({ facts: [this.#buildDoneFact(due), ...facts, ...eventRecords], expects }, context.deadline);
+    await runEffectSteps(host, { call, decision, deadline: context.deadline });
+  }
+
+  #buildDoneFact({ mount, key, atMs }: DueJob): FactRecord {
+    return this.#toFactRecord({ type: 'jobCompleted', mount, key, atMs });
+  }
+
+  async #defer({ mount, key }: DueJob, now: TimeMs, error: unknown): Promise<void> {
+    const stored = this.#host.state(hostMount).get(deferredJobKey({ mount, key }));
+    const before = stored === undefined ? undefined : jobDeferredCodec.decode(stored);
+    const attempts = (before?.attempts ?? 0) + 1;
+    const waitMs = Math.min(jobRetryMsMax, 1_000 * 2 ** Math.min(attempts - 1, 20));
+    const cause = (error instanceof LockstepError ? error.message : 'internal error: see the log').slice(
+      0,
+      jobErrorLengthMax,
+    );
+    const fact: HostFact = {
+      type: 'jobDeferred',
+      mount,
+      key,
+      atMs: now + waitMs,
+      attempts,
+      cause,
+      firstMs: before?.firstMs ?? now,
+    };
+    const isLease = mount === this.#host.mounts.lease;
+    const stuck = isLease ? buildStuckLeaseFacts(this.#host, key.slice(leasePrefix.length), attempts) : [];
+    await this.#host.recordFacts(
+      { facts: [this.#toFactRecord(fact), ...stuck], expects: [] },
+      performance.now() + jobDeadlineMs,
+    );
+  }
+
+  #toFactRecord(fact: HostFact): FactRecord {
+    return { mount: hostMount, factVersion: this.#host.factVersion, fact: hostFacts.encode(fact) };
+  }
+}
+
+interface JobContext {
+  readonly now: TimeMs;
+  readonly signal: AbortSignal;
+  readonly deadline: number;
+}

@@ -1,0 +1,64 @@
+import { unsealPauseMs, unsealPauseMsMax, unsealTimeoutMs } from '../../limits.ts';
+import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
+import type { SealController } from '../../apply/seal-controller.ts';
+
+/**
+ * Unseals a node with its auto-unseal seals, retrying with backoff until one succeeds, so that a restart needs no
+ * operator.
+ */
+export class AutoUnsealer {
+  readonly #sealController: Pick<SealController, 'canAutoUnseal' | 'autoUnseal'>;
+  readonly #log: Logger;
+  readonly #setTimer: (ms: number, run: () => void) => () => void;
+  readonly #closing = new AbortController();
+  #inFlight: Promise<void> | undefined;
+  #stopTimer: (() => void) | undefined;
+  #backoffMs = unsealPauseMs;
+
+  constructor(options: {
+    readonly sealController: Pick<SealController, 'canAutoUnseal' | 'autoUnseal'>;
+    readonly log: Logger;
+    readonly setTimer: (ms: number, run: () => void) => () => void;
+  }) {
+    this.#sealController = options.sealController;
+    this.#log = options.log;
+    this.#setTimer = options.setTimer;
+  }
+
+  /** Starts an unseal attempt if one is needed and none is running. */
+  wake(): void {
+    if (this.#inFlight !== undefined || this.#closing.signal.aborted || !this.#sealController.canAutoUnseal) return;
+    this.#stopTimer?.();
+    this.#inFlight = this.#attempt().finally(() => {
+      this.#inFlight = undefined;
+    });
+  }
+
+  /** Stops retrying and waits for any attempt in progress. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#stopTimer?.();
+    await this.#inFlight;
+  }
+
+  async #attempt(): Promise<void> {
+    try {
+      await this.#sealController.autoUnseal(
+        AbortSignal.any([this.#closing.signal, AbortSignal.timeout(unsealTimeoutMs)]),
+      );
+      this.#backoffMs = unsealPauseMs;
+      // A new seal configuration may have sealed the node again during the attempt.
+      if (this.#sealController.canAutoUnseal) this.#scheduleRetry(0);
+    } catch (error) {
+      // An operator may have unsealed the node with key shares in the meantime.
+      if (this.#closing.signal.aborted || !this.#sealController.canAutoUnseal) return;
+      this.#log.error('unseal-failed', { ...toErrorLogFields(error), again_in_ms: this.#backoffMs });
+      this.#scheduleRetry(this.#backoffMs);
+      this.#backoffMs = Math.min(2 * this.#backoffMs, unsealPauseMsMax);
+    }
+  }
+
+  #scheduleRetry(ms: number): void {
+    this.#stopTimer = this.#setTimer(ms, () => this.wake());
+  }
+}

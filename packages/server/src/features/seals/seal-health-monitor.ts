@@ -1,0 +1,59 @@
+import { findMatchingSeals } from '@lockstep/seal/open-root-key';
+import { unwrapWithSeal } from '@lockstep/seal/root-key';
+import { sealCheckIntervalMs, unsealTimeoutMs } from '../../limits.ts';
+import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
+import type { SealController } from '../../apply/seal-controller.ts';
+
+interface Dependencies {
+  readonly sealController: Pick<SealController, 'isSealed' | 'configuration' | 'autoSeals'>;
+  readonly log: Logger;
+}
+
+/**
+ * Periodically checks that each seal of an unsealed node can unwrap the root key. This detects a disabled key or
+ * expired token before a restart needs it, and keeps periodic tokens renewed.
+ */
+export class SealHealthMonitor {
+  readonly #deps: Dependencies;
+  readonly #setTimer: (ms: number, run: () => void) => () => void;
+  readonly #closing = new AbortController();
+  #stopTimer: () => void = () => undefined;
+  #inFlight: Promise<void> | undefined;
+
+  constructor(deps: Dependencies, setTimer: (ms: number, run: () => void) => () => void) {
+    this.#deps = deps;
+    this.#setTimer = setTimer;
+    this.#scheduleCheck();
+  }
+
+  /** Stops the monitor and waits for any check in progress. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#stopTimer();
+    await this.#inFlight;
+  }
+
+  #scheduleCheck(): void {
+    if (this.#closing.signal.aborted) return;
+    this.#stopTimer = this.#setTimer(sealCheckIntervalMs, () => {
+      this.#inFlight = this.#checkAll().finally(() => this.#scheduleCheck());
+    });
+  }
+
+  async #checkAll(): Promise<void> {
+    const { isSealed, configuration, autoSeals } = this.#deps.sealController;
+    if (isSealed || configuration === undefined) return;
+    const { clusterId } = configuration;
+    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(unsealTimeoutMs)]);
+    await Promise.all(
+      findMatchingSeals(configuration, autoSeals).map(async ({ guarded, seal }) => {
+        try {
+          (await unwrapWithSeal({ clusterId, guarded }, seal, signal)).wipe();
+        } catch (error) {
+          if (!this.#closing.signal.aborted)
+            this.#deps.log.error('seal-failing', { seal: seal.name, ...toErrorLogFields(error) });
+        }
+      }),
+    );
+  }
+}

@@ -1,0 +1,157 @@
+import { randomBytes } from 'node:crypto';
+import type { Reply } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { integerField, parseFields } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import type { Secret } from '@lockstep/contract/secret';
+import { generateSymmetricKey } from '@lockstep/seal/keyring';
+import { openRootKey } from '@lockstep/seal/open-root-key';
+import { wrapRootKey, splitRootKey } from '@lockstep/seal/root-key';
+import { type SealConfiguration, shamirKind, findShamirSeal } from '@lockstep/seal/seal-configuration';
+import type { WrappedRootKey } from '@lockstep/contract/log.generated';
+import { formatShare } from '@lockstep/seal/shamir/share';
+import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
+import { requestDeadlineMs } from '../../limits.ts';
+import { changeSealConfiguration, rotateKeyring } from './change-configuration.ts';
+import { wrapRootKeyWithAutoSeals } from './wrap-with-auto-seals.ts';
+import { requireCapability } from '../../request/require-capability.ts';
+import type { SealContext } from './seal-context.ts';
+
+const prefix = 'sys/seals/';
+
+/** Returns the handler for `sys/seals` or `sys/seals/<name>`, or undefined for any other request. */
+export function findSealManagementRoute(
+  request: Pick<ApiRequest, 'operation' | 'path'>,
+): ((node: SealContext, request: ApiRequest) => Promise<ApiResponse>) | undefined {
+  const { operation, path } = request;
+  if (path === 'sys/seals' && (operation === 'read' || operation === 'list')) return list;
+  const name = path.startsWith(prefix) ? path.slice(prefix.length) : '';
+  if (name === '') return undefined;
+  if (operation === 'write')
+    return (node, apiRequest) => authorizeAndChange(node, apiRequest, () => add(node, apiRequest, name));
+  return operation === 'delete'
+    ? (node, apiRequest) => authorizeAndChange(node, apiRequest, () => remove(node, name))
+    : undefined;
+}
+
+async function list(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
+  await requireCapability(node, request, [request.operation === 'list' ? 'list' : 'read']);
+  const seals = node.sealController.configuration?.seals ?? [];
+  const entries = seals.map(({ name, kind, shares, threshold }): JsonObject => {
+    const isConfiguredLocally = node.sealController.autoSeals.some(
+      (candidate) => candidate.name === name && candidate.kind === kind,
+    );
+    return { name, type: kind, shares, threshold, on_this_node: kind === shamirKind || isConfiguredLocally };
+  });
+  return {
+    kind: 'reply',
+    requestId: request.requestId,
+    reply: { data: { keys: seals.map(({ name }) => name), seals: entries } },
+  };
+}
+
+async function authorizeAndChange(
+  node: SealContext,
+  request: ApiRequest,
+  change: () => Promise<Reply>,
+): Promise<ApiResponse> {
+  await requireCapability(node, request, [request.operation === 'delete' ? 'delete' : 'update', 'sudo']);
+  return { kind: 'reply', requestId: request.requestId, reply: await change() };
+}
+
+const shareFields = {
+  secret_shares: integerField({ description: 'Number of shares to generate', min: 1, max: 255, default: 5 }),
+  secret_threshold: integerField({ description: 'Shares needed to unseal', min: 1, max: 255, default: 3 }),
+} as const;
+
+/**
+ * Wraps the root key with a seal from this node's configuration. An existing seal is rewrapped with its current key.
+ */
+async function add(node: SealContext, request: ApiRequest, name: string): Promise<Reply> {
+  if (name === shamirKind) return await addShares(node, request);
+  const { sealController, log } = node;
+  const seal = sealController.autoSeals.find((candidate) => candidate.name === name);
+  if (seal === undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      `this node is not configured with a seal "${name}": configure it on each node, start them again one by one, then add it`,
+    );
+  const signal = AbortSignal.timeout(requestDeadlineMs);
+  await changeSealConfiguration(node, () =>
+    sealController.barrier.prepareSealChange(async (rootKey, { clusterId, seals }) => {
+      const by = { kind: 'auto', seal } as const;
+      const { guarded } = await wrapRootKey({ rootKey, clusterId, by, random: randomBytes, signal });
+      // Auto-unseal seals come first, because the first seal is reported as the cluster's seal type.
+      return [guarded, ...seals.filter((other) => other.name !== name)].sort(sharesLast);
+    }),
+  );
+  log.info('seal-added', { seal: name });
+  return {};
+}
+
+function sharesLast(a: WrappedRootKey, b: WrappedRootKey): number {
+  return Number(a.kind === shamirKind) - Number(b.kind === shamirKind);
+}
+
+async function addShares(node: SealContext, request: ApiRequest): Promise<Reply> {
+  const { secret_shares: shares, secret_threshold: threshold } = parseFields(shareFields, request.data).values;
+  let newShares: readonly Secret[] = [];
+  await changeSealConfiguration(node, () =>
+    node.sealController.barrier.prepareSealChange(async (rootKey, current) => {
+      if (findShamirSeal(current) !== undefined)
+        throw new LockstepError('failed-precondition', 'key shares already exist: use rekey to replace them');
+      const by = { shares, threshold };
+      const guard = splitRootKey({ rootKey, clusterId: current.clusterId, by, random: randomBytes });
+      newShares = guard.shares;
+      return [...current.seals, guard.guarded];
+    }),
+  );
+  node.log.info('seal-added', { seal: shamirKind });
+  const texts = newShares.map(formatShare);
+  return { data: { keys: texts.map(({ hex }) => hex), keys_base64: texts.map(({ base64 }) => base64) } };
+}
+
+/** Removes a seal after checking that a remaining one can still unseal the cluster. */
+async function remove(node: SealContext, name: string): Promise<Reply> {
+  const { sealController, log, wallMs } = node;
+  const without = (current: SealConfiguration): readonly WrappedRootKey[] => {
+    const remaining = current.seals.filter((seal) => seal.name !== name);
+    if (remaining.length === current.seals.length)
+      throw new LockstepError('not-found', `the cluster is not sealed by "${name}"`);
+    if (remaining.length === 0)
+      throw new LockstepError(
+        'failed-precondition',
+        `"${name}" is the only seal of the cluster: add another one first`,
+      );
+    return remaining;
+  };
+  const { configuration } = sealController;
+  if (configuration === undefined) throw new LockstepError('sealed', 'Vault is sealed');
+  const left = { ...configuration, seals: without(configuration) };
+  const keepsShares = findShamirSeal(left) !== undefined;
+  if (!keepsShares) (await openRootKey(left, sealController.autoSeals, AbortSignal.timeout(requestDeadlineMs))).wipe();
+  if (keepsShares)
+    await changeSealConfiguration(node, () =>
+      sealController.barrier.prepareSealChange(async (_, current) => without(current)),
+    );
+  else {
+    // With no share holders to involve, replace the root key now with one that the removed seal never wrapped.
+    const rootKey = generateSymmetricKey(randomBytes);
+    await changeSealConfiguration(node, () =>
+      sealController.barrier.prepareRekey(
+        rootKey,
+        async (current) =>
+          await wrapRootKeyWithAutoSeals(
+            { ...current, seals: without(current) },
+            { sealController, rootKey, random: randomBytes },
+          ),
+      ),
+    );
+    rootKey.wipe();
+    await rotateKeyring(node, wallMs);
+  }
+  log.info('seal-removed', { seal: name });
+  if (!keepsShares || name === shamirKind) return {};
+  const warning = `Anyone with access to "${name}" can still decrypt older copies of the log, and the root key in them. Rekey to replace it.`;
+  return { warnings: [warning] };
+}

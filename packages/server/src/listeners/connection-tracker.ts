@@ -1,0 +1,163 @@
+import type { Server, Socket } from 'node:net';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Secret } from '@lockstep/contract/secret';
+import { BoundedConnections, getNetworkPrefix, formatRemoteAddress } from '@lockstep/net/bounded-connections';
+import { filterConnections } from '@lockstep/core/peers/filter-connections';
+import { HandshakeLimiter } from '@lockstep/core/peers/handshake-limiter';
+import { inFlightBytesMax, unauthenticatedInFlightBytesMax } from './limits.ts';
+
+/** The token lookups that a listener needs to classify its connections. */
+export interface TokenChecker {
+  /** Returns whether the token is valid according to this node's applied state. Never throws. */
+  readonly isAlive: (token: Secret) => boolean;
+  /** Waits until this node knows the token, if it exists. Rejects if the node cannot serve requests. */
+  readonly catchUp: (token: Secret, address: string) => Promise<void>;
+}
+
+/** A token checker for listeners that run before any token exists. */
+export const rejectAllTokens: TokenChecker = { isAlive: () => false, catchUp: () => Promise.resolve() };
+
+/** The listener memory charged to one request. Disposing of the reservation releases it. */
+export interface MemoryReservation extends Disposable {
+  /** Reserves more bytes. Throws `rate-limited` if the memory limit is reached. */
+  readonly grow: (bytes: number) => void;
+}
+
+interface TrackedConnection {
+  readonly socket: Socket;
+  kind: 'unauthenticated' | 'authenticated' | 'closed';
+  heldBytes: number;
+}
+
+/**
+ * Tracks a listener's connections and the memory that their requests use. A connection is unauthenticated until it
+ * presents a valid token. Unauthenticated connections have separate count and memory limits. Exceeding these evicts the
+ * largest unauthenticated consumers, never an authenticated connection.
+ */
+export class ConnectionTracker {
+  readonly #tokenChecker: TokenChecker;
+  readonly #unauthenticated: BoundedConnections<string>;
+  readonly #authenticated: BoundedConnections<string>;
+  readonly #handshakeLimiter = new HandshakeLimiter();
+  readonly #connections = new Map<string, TrackedConnection>();
+  readonly #heldBytes = { unauthenticated: 0, authenticated: 0, closed: 0 };
+
+  constructor(
+    tokenChecker: TokenChecker,
+    limits: { readonly connectionsMax: number; readonly unauthenticatedMax: number },
+  ) {
+    this.#tokenChecker = tokenChecker;
+    this.#unauthenticated = new BoundedConnections(limits.unauthenticatedMax);
+    this.#authenticated = new BoundedConnections(limits.connectionsMax);
+  }
+
+  /** Starts tracking the connections of a TCP or TLS server. */
+  watch(server: Server): void {
+    filterConnections(server, (socket) => {
+      // A socket without an address is either closed or a wrapper around one that is already tracked.
+      if (socket.remotePort === undefined) return true;
+      if (!this.#handshakeLimiter.tryAdmit(getNetworkPrefix(socket))) return false;
+      this.#admit(socket);
+      return true;
+    });
+  }
+
+  /** Records activity on a connection, which makes its eviction less likely. */
+  markActive(remote: string): void {
+    this.#unauthenticated.touch(remote);
+  }
+
+  isAuthenticated(remote: string): boolean {
+    return this.#connections.get(remote)?.kind === 'authenticated';
+  }
+
+  /**
+   * Returns whether the connection is authenticated or the token is valid. A valid token moves the connection to the
+   * authenticated pool, unless that is full.
+   */
+  authenticate(remote: string, token: Secret | undefined): boolean {
+    const connection = this.#connections.get(remote);
+    if (connection?.kind === 'authenticated') return true;
+    if (token === undefined || connection?.kind !== 'unauthenticated' || !this.#tokenChecker.isAlive(token))
+      return false;
+    this.#handshakeLimiter.exempt(getNetworkPrefix(connection.socket));
+    if (!this.#authenticated.hasRoom) return true;
+    this.#unauthenticated.remove(remote);
+    this.#authenticated.add(connection.socket, getNetworkPrefix(connection.socket));
+    this.#heldBytes.unauthenticated -= connection.heldBytes;
+    this.#heldBytes.authenticated += connection.heldBytes;
+    connection.kind = 'authenticated';
+    return true;
+  }
+
+  /**
+   * Like `authenticate`, but catches up with the cluster if the token is unknown, since it may have just been created.
+   */
+  async authenticateAfterCatchUp(remote: string, token: Secret | undefined): Promise<boolean> {
+    if (token === undefined || this.authenticate(remote, token)) return token !== undefined;
+    await this.#tokenChecker.catchUp(token, this.#connections.get(remote)?.socket.remoteAddress ?? '');
+    return this.authenticate(remote, token);
+  }
+
+  /** Closes the connection without a response. */
+  close(remote: string): void {
+    this.#connections.get(remote)?.socket.destroy();
+  }
+
+  /** Closes every connection, including those that are upgraded or still in their TLS handshake. */
+  closeAll(): void {
+    for (const { socket } of this.#connections.values()) socket.destroy();
+  }
+
+  /** Creates an empty memory reservation for one request. */
+  reserve(remote: string): MemoryReservation {
+    const connection = this.#connections.get(remote);
+    let reservedBytes = 0;
+    const change = (bytes: number): void => {
+      if (connection === undefined) return;
+      reservedBytes += bytes;
+      connection.heldBytes += bytes;
+      this.#heldBytes[connection.kind] += bytes;
+    };
+    return {
+      grow: (bytes) => {
+        if (connection?.kind === 'authenticated' && this.#heldBytes.authenticated + bytes > inFlightBytesMax)
+          throw new LockstepError('rate-limited', `requests in flight use more than ${inFlightBytesMax} bytes`);
+        change(bytes);
+        while (this.#heldBytes.unauthenticated > unauthenticatedInFlightBytesMax) this.#closeLargestConsumer();
+        // Do not process the buffered requests of a closed connection.
+        if (connection?.kind === 'closed')
+          throw new LockstepError('rate-limited', 'the connection had too much data in flight');
+      },
+      [Symbol.dispose]: () => change(-reservedBytes),
+    };
+  }
+
+  #admit(socket: Socket): void {
+    const remote = formatRemoteAddress(socket);
+    const connection: TrackedConnection = { socket, kind: 'unauthenticated', heldBytes: 0 };
+    this.#connections.set(remote, connection);
+    this.#unauthenticated.add(socket, getNetworkPrefix(socket));
+    socket.once('close', () => {
+      this.#markClosed(connection);
+      if (this.#connections.get(remote) === connection) this.#connections.delete(remote);
+    });
+  }
+
+  #closeLargestConsumer(): void {
+    let largest: TrackedConnection | undefined;
+    for (const connection of this.#connections.values())
+      if (connection.kind === 'unauthenticated' && connection.heldBytes > (largest?.heldBytes ?? 0))
+        largest = connection;
+    if (largest === undefined)
+      throw new Error('memory is charged to unauthenticated connections, but none of them holds any');
+    this.#markClosed(largest);
+    largest.socket.destroy();
+  }
+
+  #markClosed(connection: TrackedConnection): void {
+    this.#heldBytes[connection.kind] -= connection.heldBytes;
+    connection.kind = 'closed';
+    this.#heldBytes.closed += connection.heldBytes;
+  }
+}

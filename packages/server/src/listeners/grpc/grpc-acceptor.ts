@@ -1,0 +1,74 @@
+import { constants } from 'node:crypto';
+import { createServer, type Server as NetServer, type Socket } from 'node:net';
+import { createServer as createTlsServer } from 'node:tls';
+import { type Server, ServerCredentials } from '@grpc/grpc-js';
+import { catchGrpcStreamErrors } from '@lockstep/core/peers/catch-stream-errors';
+import { tlsHandshakeTimeoutMs } from '../limits.ts';
+import type { ConnectionTracker } from '../connection-tracker.ts';
+
+export interface GrpcAcceptor {
+  readonly port: number;
+  /** Stops accepting connections and resolves once the last one has closed. */
+  readonly close: () => Promise<void>;
+}
+
+/**
+ * Accepts connections and passes them to grpc-js after the TLS handshake. The listener built into grpc-js has no
+ * connection limit and allows TLS 1.2.
+ */
+export async function startGrpcAcceptor(
+  server: Server,
+  connections: ConnectionTracker,
+  {
+    host,
+    port,
+    tls,
+    handshakeTimeoutMs = tlsHandshakeTimeoutMs,
+  }: {
+    host: string;
+    port: number;
+    tls?: { key: string | Buffer; cert: string | Buffer } | undefined;
+    handshakeTimeoutMs?: number;
+  },
+): Promise<GrpcAcceptor> {
+  catchGrpcStreamErrors(server);
+  const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
+  const onConnection = (socket: Socket): void => {
+    socket.on('error', () => undefined);
+    injector.injectConnection(socket);
+  };
+  const listener: NetServer =
+    tls === undefined
+      ? createServer({ noDelay: true }, onConnection)
+      : createTlsServer(
+          {
+            ...tls,
+            minVersion: 'TLSv1.3',
+            // A resumed session would allow a certificate login without the private key.
+            secureOptions: constants.SSL_OP_NO_TICKET,
+            // A client certificate is optional. It is used for certificate login.
+            requestCert: true,
+            rejectUnauthorized: false,
+            handshakeTimeout: handshakeTimeoutMs,
+            ALPNProtocols: ['h2'],
+            noDelay: true,
+          },
+          onConnection,
+        );
+  // Node reports a handshake timeout, but leaves the connection open.
+  listener.on('tlsClientError', (_error: Error, socket: Socket) => socket.destroy());
+  connections.watch(listener);
+  await new Promise<void>((resolve, reject) => {
+    listener.once('error', reject);
+    listener.listen(port, host, () => {
+      listener.off('error', reject);
+      resolve();
+    });
+  });
+  const address = listener.address();
+  if (address === null || typeof address === 'string') throw new Error('the gRPC listener has no port');
+  return {
+    port: address.port,
+    close: () => new Promise((resolve) => listener.close(() => resolve())),
+  };
+}

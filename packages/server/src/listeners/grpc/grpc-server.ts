@@ -1,0 +1,287 @@
+// The gRPC listener. It serves the RPCs defined in rpc-table.ts.
+import { randomUUID } from 'node:crypto';
+import {
+  logVerbosity,
+  type sendUnaryData,
+  Server,
+  type ServerOptions,
+  type ServerReadableStream,
+  type ServerUnaryCall,
+  type ServerWritableStream,
+  setLogVerbosity,
+  status,
+  type UntypedServiceImplementation,
+} from '@grpc/grpc-js';
+import type { ServiceDefinition } from '@grpc/proto-loader';
+import { LockstepError } from '@lockstep/contract/errors';
+import { withErrorHandler } from '@lockstep/core/peers/with-error-handler';
+import type { RequestHandler, RejectionHandler } from '../../request/api-request.ts';
+import {
+  bodyBytesMax,
+  closeGraceMs,
+  connectionsMax,
+  grpcConnectionIdleMs,
+  grpcKeepaliveMs,
+  grpcKeepaliveTimeoutMs,
+  grpcSessionMegabytesMax,
+  grpcStreamsMax,
+  unauthenticatedConnectionsMax,
+} from '../limits.ts';
+import { type ErrorReply, toErrorReply, isEmptyReadResult } from '../../request/response-format.ts';
+import { type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import { toGrpcError } from './grpc-error.ts';
+import { serveEvents } from './grpc-events.ts';
+import { type GrpcAcceptor, startGrpcAcceptor } from './grpc-acceptor.ts';
+import { toGenericCallResponse, createTypedResponseMapper } from './grpc-reply.ts';
+import {
+  parseCallContext,
+  parseGenericCall,
+  type GrpcMessage,
+  describeRejectedCall,
+  type RouteRequest,
+  createTypedRequestParser,
+} from './grpc-request.ts';
+import { serveDownload, serveUpload } from './grpc-streams.ts';
+import { HealthService } from './health.ts';
+import { createMessageLimitInterceptor } from './message-limits.ts';
+import { compilePathTemplate } from './path-template.ts';
+import { listJsonFields, loadProtos, getServiceDefinition } from './protos.ts';
+import { rpcTable } from './rpc-table.ts';
+import { withStrictDecoding, UndecodableMessage } from './strict-message.ts';
+
+export interface GrpcListenerOptions {
+  readonly host: string;
+  /** Port to listen on. 0 selects a free port. */
+  readonly port: number;
+  /**
+   * PEM key and certificate. If omitted, the listener uses plaintext HTTP/2, which is allowed only in `dev` mode on
+   * loopback.
+   */
+  readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
+  readonly handle: RequestHandler;
+  readonly onRefused: RejectionHandler;
+  /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
+  readonly callers?: TokenChecker;
+  /** Returns the status that the health service reports. */
+  readonly isServing: () => boolean;
+  readonly bodyBytesMax?: number;
+  readonly unauthenticatedMax?: number;
+  readonly closeGraceMs?: number;
+  readonly handshakeTimeoutMs?: number;
+  readonly newRequestId?: () => string;
+  /** Returns the wall-clock time in milliseconds, which grpc-js uses for deadlines. */
+  readonly nowMs: () => number;
+  /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */
+  readonly onFault: (error: unknown, requestId: string) => void;
+}
+
+export interface GrpcListener {
+  readonly port: number;
+  /**
+   * Stops accepting connections, waits up to `closeGraceMs` for calls in flight, then closes the remaining connections.
+   */
+  readonly close: () => Promise<void>;
+}
+
+/** Starts the gRPC listener and resolves once it accepts connections. */
+export async function startGrpcListener(options: GrpcListenerOptions): Promise<GrpcListener> {
+  // grpc-js logs headers that it cannot parse, which may include a token.
+  setLogVerbosity(logVerbosity.NONE);
+  const unauthenticatedMax = options.unauthenticatedMax ?? unauthenticatedConnectionsMax;
+  const connections = new ConnectionTracker(options.callers ?? rejectAllTokens, { connectionsMax, unauthenticatedMax });
+  const server = new Server({
+    ...buildGrpcServerOptions(options.bodyBytesMax ?? bodyBytesMax),
+    interceptors: [createMessageLimitInterceptor(connections)],
+  });
+  const closing = new AbortController();
+  const listener: ListenerContext = {
+    closing: closing.signal,
+    handle: options.handle,
+    onRefused: options.onRefused,
+    newRequestId: options.newRequestId ?? randomUUID,
+    nowMs: options.nowMs,
+    onFault: options.onFault,
+  };
+  const protos = loadProtos();
+  for (const name of Object.keys(rpcTable)) {
+    const service = getServiceDefinition(protos, name);
+    server.addService(withStrictDecoding(service), createServiceImplementation(listener, name, service));
+  }
+  const health = new HealthService(options.isServing, Object.keys(rpcTable));
+  server.addService(getServiceDefinition(protos, 'grpc.health.v1.Health'), health.implementation);
+  const acceptor = await startGrpcAcceptor(server, connections, options);
+  return {
+    port: acceptor.port,
+    close: async () => {
+      health.close();
+      closing.abort();
+      await shutDown(server, acceptor, connections, options.closeGraceMs ?? closeGraceMs);
+    },
+  };
+}
+
+/** Returns the server's limits. By default grpc-js limits neither streams nor session memory (CVE-2024-37168). */
+export function buildGrpcServerOptions(messageBytesMax: number): ServerOptions {
+  return {
+    'grpc.max_receive_message_length': messageBytesMax,
+    'grpc.max_concurrent_streams': grpcStreamsMax,
+    'grpc-node.max_session_memory': grpcSessionMegabytesMax,
+    'grpc.keepalive_time_ms': grpcKeepaliveMs,
+    'grpc.keepalive_timeout_ms': grpcKeepaliveTimeoutMs,
+    'grpc.max_connection_idle_ms': grpcConnectionIdleMs,
+    'grpc.enable_channelz': 0,
+  };
+}
+
+interface ListenerContext {
+  /** Ends the event streams, which would otherwise delay a shutdown. */
+  readonly closing: AbortSignal;
+  readonly handle: RequestHandler;
+  readonly onRefused: RejectionHandler;
+  readonly newRequestId: () => string;
+  readonly nowMs: () => number;
+  readonly onFault: (error: unknown, requestId: string) => void;
+}
+
+type SuccessResponse = Parameters<typeof toGenericCallResponse>[0];
+interface Method {
+  readonly isTyped: boolean;
+  readonly target: (message: GrpcMessage) => RouteRequest;
+  readonly response: (result: SuccessResponse, requestId: string) => GrpcMessage;
+}
+
+function createServiceImplementation(
+  listener: ListenerContext,
+  name: string,
+  service: ServiceDefinition,
+): UntypedServiceImplementation {
+  const implementation: UntypedServiceImplementation = {};
+  for (const [method, definition] of Object.entries(service)) {
+    const rpc = rpcTable[name]?.[method];
+    if (definition.requestStream || definition.responseStream) {
+      implementation[method] = createStreamingHandler(listener, `${name}.${method}`);
+      continue;
+    }
+    if (rpc === undefined && method !== 'Call') throw new Error(`the RPC table has no ${name}.${method}`);
+    const served: Method =
+      rpc === undefined
+        ? { isTyped: false, target: parseGenericCall, response: toGenericCallResponse }
+        : {
+            isTyped: true,
+            target: createTypedRequestParser(
+              rpc.operation,
+              compilePathTemplate(rpc.path),
+              listJsonFields(definition.requestType.type),
+            ),
+            response: createTypedResponseMapper(rpc.dataField, listJsonFields(definition.responseType.type)),
+          };
+    implementation[method] = withErrorHandler(
+      (call: ServerUnaryCall<GrpcMessage, GrpcMessage>, callback: sendUnaryData<GrpcMessage>) =>
+        serve(listener, served, call, callback),
+      (error, _call, callback) => {
+        listener.onFault(error, '');
+        callback(fallbackStatus);
+      },
+    );
+  }
+  return implementation;
+}
+
+/** Status sent if building the error response itself fails. */
+const fallbackStatus = { code: status.INTERNAL, details: 'internal error' };
+
+function createStreamingHandler(listener: ListenerContext, name: string): UntypedServiceImplementation[string] {
+  const path = 'sys/storage/raft/snapshot';
+  const onFault = (error: unknown, call: ServerWritableStream<GrpcMessage, GrpcMessage>): void => {
+    listener.onFault(error, '');
+    call.emit('error', fallbackStatus);
+  };
+  switch (name) {
+    case 'lockstep.sys.v1.EventService.Subscribe':
+      return withErrorHandler(
+        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveEvents(listener, call, listener.closing),
+        onFault,
+      );
+    case 'lockstep.sys.v1.SysService.SaveSnapshot':
+      return withErrorHandler(
+        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveDownload(listener, call, path),
+        onFault,
+      );
+    case 'lockstep.sys.v1.SysService.RestoreSnapshot':
+      return withErrorHandler(
+        (call: ServerReadableStream<GrpcMessage, GrpcMessage>, callback: sendUnaryData<GrpcMessage>) => {
+          const getPath = (first: GrpcMessage): string => (first['force'] === true ? `${path}-force` : path);
+          return serveUpload(listener, { call, callback, path: getPath });
+        },
+        (error, _call, callback) => {
+          listener.onFault(error, '');
+          callback(fallbackStatus);
+        },
+      );
+    default:
+      throw new Error(`no such streaming RPC: ${name}`);
+  }
+}
+
+/** Serves a unary call. Rejects only if no response can be sent. */
+async function serve(
+  listener: ListenerContext,
+  method: Method,
+  call: ServerUnaryCall<GrpcMessage, GrpcMessage>,
+  callback: sendUnaryData<GrpcMessage>,
+): Promise<void> {
+  const requestId = listener.newRequestId();
+  const abortController = new AbortController();
+  let target: RouteRequest | undefined;
+  let hasResponded = false;
+  // This event also fires when the deadline passes, and when the stream of a completed call closes.
+  call.once('cancelled', () => {
+    if (!hasResponded) abortController.abort();
+  });
+  try {
+    const context = parseCallContext(call, listener.nowMs());
+    if (call.request instanceof UndecodableMessage) throw call.request.error;
+    // Typed responses have no wrap info field, so the wrapping token would be lost.
+    if (method.isTyped && context.wrapTtl !== undefined)
+      throw new LockstepError('invalid-input', 'only SysService.Call supports response wrapping (x-vault-wrap-ttl)');
+    target = method.target(call.request);
+    const reply = await listener.handle({ ...context, ...target, requestId, signal: abortController.signal });
+    hasResponded = true;
+    if (reply.kind === 'error') sendError(reply);
+    else if (reply.kind === 'stream') {
+      await reply.close();
+      sendError({
+        kind: 'error',
+        code: 'unsupported-operation',
+        messages: ['the response is too large for one message: use SaveSnapshot to stream it'],
+      });
+    } else if (reply.kind === 'events') {
+      // Unreachable: the handler rejects a subscription unless `takesEvents` is set.
+      throw new Error('the handler returned an event stream for a unary call');
+    } else if (reply.kind === 'reply' && isEmptyReadResult(target.operation, reply.reply))
+      sendError({ kind: 'error', code: 'not-found', messages: [] });
+    else callback(null, method.response(reply, requestId));
+  } catch (error) {
+    const rejection = toErrorReply(error);
+    if (rejection.code === 'internal') listener.onFault(error, requestId);
+    sendError(await listener.onRefused({ ...describeRejectedCall(call, target), requestId, refusal: rejection }));
+  }
+
+  function sendError(reply: ErrorReply): void {
+    callback(toGrpcError(reply, requestId));
+  }
+}
+
+async function shutDown(
+  server: Server,
+  acceptor: GrpcAcceptor,
+  connections: ConnectionTracker,
+  graceMs: number,
+): Promise<void> {
+  const forceTimer = setTimeout(() => {
+    server.forceShutdown();
+    connections.closeAll();
+  }, graceMs);
+  await Promise.all([acceptor.close(), new Promise((resolve) => server.tryShutdown(resolve))]);
+  clearTimeout(forceTimer);
+}

@@ -1,0 +1,151 @@
+import { Duplex } from 'node:stream';
+import {
+  ResponderBuilder,
+  type ServerInterceptor,
+  type ServerInterceptingCallInterface,
+  ServerInterceptingCall,
+  ServerListenerBuilder,
+} from '@grpc/grpc-js';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Secret } from '@lockstep/contract/secret';
+import { requestOverheadBytes, requestTimeoutMs, unauthenticatedBodyBytesMax } from '../limits.ts';
+import { toErrorReply } from '../../request/response-format.ts';
+import { ChunkCounter } from '../chunk-counter.ts';
+import type { MemoryReservation, ConnectionTracker } from '../connection-tracker.ts';
+import { toGrpcError } from './grpc-error.ts';
+import { tryParseToken } from './grpc-request.ts';
+import { getPeerAuthContext } from './peer-certificate.ts';
+
+/**
+ * Creates an interceptor that charges incoming bytes to their connection, rejects large unauthenticated messages and
+ * times out incomplete ones. grpc-js limits only the size of a single message.
+ */
+export function createMessageLimitInterceptor(connections: ConnectionTracker): ServerInterceptor {
+  return ({ requestStream }, call) => {
+    const stream = 'stream' in call && call.stream instanceof Duplex ? call.stream : undefined;
+    const responder = new ResponderBuilder().withStart((next) => {
+      const listener = new ServerListenerBuilder().withOnReceiveMetadata((metadata, pass) => {
+        const incoming =
+          stream &&
+          new IncomingMessage(call, stream, {
+            connections,
+            token: tryParseToken(metadata),
+            isClientStream: requestStream,
+          });
+        // Do not start the handler for a call that is already rejected.
+        if (incoming?.begin() === true) pass(metadata);
+      });
+      next(listener.build());
+    });
+    const intercepted = new ServerInterceptingCall(call, responder.build());
+    intercepted.getAuthContext = () => getPeerAuthContext(stream);
+    return intercepted;
+  };
+}
+
+class IncomingMessage {
+  readonly #call: ServerInterceptingCallInterface;
+  readonly #stream: Duplex;
+  readonly #connections: ConnectionTracker;
+  readonly #token: Secret | undefined;
+  readonly #remote: string;
+  readonly #reservation: MemoryReservation;
+  /**
+   * Whether the call is client-streaming. Each message is consumed before the next is read, so they do not accumulate.
+   */
+  readonly #isClientStream: boolean;
+  readonly #timeout: NodeJS.Timeout;
+  readonly #chunkCounter = new ChunkCounter();
+  #isAuthenticated: boolean;
+  #bytes = 0;
+  /** The network read buffer that the last chunk keeps alive. */
+  #pinned: ArrayBufferLike | undefined;
+
+  constructor(
+    call: ServerInterceptingCallInterface,
+    stream: Duplex,
+    options: {
+      readonly connections: ConnectionTracker;
+      readonly token: Secret | undefined;
+      readonly isClientStream: boolean;
+    },
+  ) {
+    this.#call = call;
+    this.#stream = stream;
+    this.#connections = options.connections;
+    this.#token = options.token;
+    this.#isClientStream = options.isClientStream;
+    this.#remote = call.getPeer();
+    this.#connections.markActive(this.#remote);
+    this.#isAuthenticated = this.#connections.authenticate(this.#remote, options.token);
+    this.#reservation = this.#connections.reserve(this.#remote);
+    this.#timeout = setTimeout(
+      () => this.#reject(new LockstepError('deadline-exceeded', 'the message was not complete in time')),
+      requestTimeoutMs,
+    );
+  }
+
+  /** Starts tracking the message. Returns false, and rejects the call, if the memory limit is reached. */
+  begin(): boolean {
+    this.#stream.once('end', () => clearTimeout(this.#timeout));
+    this.#stream.once('close', () => {
+      clearTimeout(this.#timeout);
+      this.#reservation[Symbol.dispose]();
+    });
+    this.#stream.prependListener('data', this.#onData);
+    return this.#tryReserve(requestOverheadBytes);
+  }
+
+  readonly #onData = (chunk: Buffer): void => {
+    if (this.#chunkCounter.exceedsLimit(chunk)) {
+      // Close the connection, because rejecting only the call would not stop the client from sending.
+      this.#connections.close(this.#remote);
+      return;
+    }
+    if (this.#bytes === 0 && chunk[0] === 1) {
+      this.#reject(new LockstepError('unsupported-operation', 'compressed messages are not supported'));
+      return;
+    }
+    // A single-chunk message is freed quickly. In a longer one, each chunk retains its entire network read buffer.
+    const isNew = this.#bytes > 0 && chunk.buffer !== this.#pinned;
+    this.#pinned = chunk.buffer;
+    this.#bytes += chunk.length;
+    // A snapshot upload does not time out while it makes progress.
+    if (this.#isAuthenticated) this.#timeout.refresh();
+    if (this.#isAuthenticated && this.#isClientStream) return;
+    if (!this.#tryReserve(isNew ? chunk.buffer.byteLength : chunk.length)) return;
+    if (!this.#isAuthenticated && this.#bytes > unauthenticatedBodyBytesMax) void this.#authenticate();
+  };
+
+  #tryReserve(bytes: number): boolean {
+    try {
+      this.#reservation.grow(bytes);
+      return true;
+    } catch (error) {
+      this.#reject(error);
+      return false;
+    }
+  }
+
+  /** Pauses the stream until the client's token is verified. */
+  async #authenticate(): Promise<void> {
+    this.#stream.pause();
+    try {
+      if (this.#token === undefined) {
+        const rule = `message is larger than ${unauthenticatedBodyBytesMax} bytes, the most without a token`;
+        throw new LockstepError('too-large', rule);
+      }
+      this.#isAuthenticated = await this.#connections.authenticateAfterCatchUp(this.#remote, this.#token);
+      if (!this.#isAuthenticated) throw new LockstepError('denied', 'permission denied');
+      this.#stream.resume();
+    } catch (error) {
+      this.#reject(error);
+    }
+  }
+
+  /** Rejects the call before grpc-js has the whole message, so no handler sees it. */
+  #reject(error: unknown): void {
+    this.#stream.off('data', this.#onData);
+    this.#call.sendStatus(toGrpcError(toErrorReply(error), ''));
+  }
+}

@@ -1,0 +1,377 @@
+// The HTTP listener. It serves Vault's API under /v1/ over HTTP/1.1.
+import { constants, randomUUID } from 'node:crypto';
+import { createServer, type IncomingMessage, type Server, ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import { Socket } from 'node:net';
+import type { SecureContext } from 'node:tls';
+import { isReadOperation } from '@lockstep/contract/operation';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Secret } from '@lockstep/contract/secret';
+import { formatRemoteAddress } from '@lockstep/net/bounded-connections';
+import { withErrorHandler } from '@lockstep/core/peers/with-error-handler';
+import type { ApiResponse, RequestHandler, RejectionHandler } from '../../request/api-request.ts';
+import {
+  bodyBytesMax,
+  closeGraceMs,
+  connectionsCheckMs,
+  connectionsMax,
+  headerBytesMax,
+  headersTimeoutMs,
+  keepAliveTimeoutMs,
+  requestOverheadBytes,
+  requestsPerConnectionMax,
+  requestTimeoutMs,
+  socketIdleMs,
+  unauthenticatedBodyBytesMax,
+  unauthenticatedConnectionsMax,
+  tlsHandshakeTimeoutMs,
+} from '../limits.ts';
+import { toErrorReply } from '../../request/response-format.ts';
+import { type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import { type BodyLimit, getContentLength, drainBody, hasBody, readBody } from './http-body.ts';
+import { isEventUpgradeRequest, EventWebSocketServer } from './event-sockets.ts';
+import { type HttpReply, toHttpReply } from './http-reply.ts';
+import type { ConsoleHandler } from './console-pages.ts';
+import {
+  parseRequestFields,
+  allowedMethods,
+  describeRejectedRequest,
+  type RequestHead,
+  parseRequestHead,
+} from './http-request.ts';
+import { isUpload, sendStream, UploadTracker } from './http-streams.ts';
+import {
+  recoverCustomVerbBytes,
+  CustomVerbSocket,
+  moveToCustomVerbSocket,
+  getNetworkSocket,
+  trackRequestStart,
+} from './list-verb.ts';
+import { rejectConnection } from './refused-connection.ts';
+import { enforceStateIndex, formatStateIndex, type StateIndex } from './state-index.ts';
+
+export interface HttpLimits {
+  readonly bodyBytesMax: number;
+  readonly connectionsMax: number;
+  readonly unauthenticatedMax: number;
+  readonly headersTimeoutMs: number;
+  readonly requestTimeoutMs: number;
+  readonly closeGraceMs: number;
+}
+
+export interface HttpListenerOptions {
+  readonly host: string;
+  /** Port to listen on. 0 selects a free port. */
+  readonly port: number;
+  /**
+   * PEM key and certificate. If omitted, the listener uses plaintext HTTP, which is allowed only in `dev` mode on
+   * loopback.
+   */
+  readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
+  /** Whether to reject TLS 1.2. By default it is accepted, as in Vault, because the Java driver needs it. */
+  readonly requiresTls13?: boolean | undefined;
+  /** Returns the TLS context for an SNI server name, or undefined to use the default certificate. */
+  readonly contextFor?: (serverName: string) => Promise<SecureContext | undefined>;
+  readonly handle: RequestHandler;
+  readonly onRefused: RejectionHandler;
+  /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
+  readonly callers?: TokenChecker;
+  readonly limits?: Partial<HttpLimits>;
+  /** Handler for the web console. If omitted, only the API is served. */
+  readonly pages?: ConsoleHandler | undefined;
+  /** Source of `X-Vault-Index`. If omitted, the header is neither sent nor checked. */
+  readonly stateIndex?: StateIndex;
+  readonly newRequestId?: () => string;
+  /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */
+  readonly onFault: (error: unknown, requestId: string) => void;
+}
+
+export interface HttpListener {
+  readonly port: number;
+  /**
+   * Stops accepting connections, waits up to `closeGraceMs` for requests in flight, then closes the remaining
+   * connections.
+   */
+  readonly close: () => Promise<void>;
+}
+
+/** Starts the HTTP listener and resolves once it accepts connections. */
+export async function startHttpListener(options: HttpListenerOptions): Promise<HttpListener> {
+  const limits: HttpLimits = {
+    bodyBytesMax,
+    connectionsMax,
+    unauthenticatedMax: unauthenticatedConnectionsMax,
+    headersTimeoutMs,
+    requestTimeoutMs,
+    closeGraceMs,
+    ...options.limits,
+  };
+  const server = createHttpServer(options, limits);
+  const connections = new ConnectionTracker(options.callers ?? rejectAllTokens, limits);
+  connections.watch(server);
+  const uploads = new UploadTracker();
+  const listener: ListenerContext = {
+    handle: options.handle,
+    onRefused: options.onRefused,
+    bodyBytesMax: limits.bodyBytesMax,
+    pages: options.pages,
+    stateIndex: options.stateIndex,
+    newRequestId: options.newRequestId ?? randomUUID,
+    onFault: options.onFault,
+    uploads,
+    sockets: new EventWebSocketServer({
+      onFault: options.onFault,
+      onActivity: (request) => connections.markActive(formatRemoteAddress(getNetworkSocket(request))),
+    }),
+    connections,
+    isClosing: false,
+  };
+  const onRequest = withErrorHandler(
+    (request: IncomingMessage, response: ServerResponse) => serve(listener, request, response),
+    (error, { socket }) => {
+      options.onFault(error, '');
+      socket.destroy();
+    },
+  );
+  server.on('request', onRequest);
+  // Defer "100 Continue" until the body is needed, so that invalid headers are rejected first.
+  server.on('checkContinue', onRequest);
+  // Only event subscriptions get here: see `isEventUpgradeRequest`.
+  server.on('upgrade', (request, socket, head) => {
+    const response = new ServerResponse(request);
+    if (listener.sockets.prepareUpgrade(response, { socket, head })) onRequest(request, response);
+  });
+  enableCustomVerbs(server, uploads);
+  await listen(server, options);
+  const address = server.address();
+  if (address === null || typeof address === 'string') throw new Error('the HTTP listener has no port');
+  return {
+    port: address.port,
+    close: async () => {
+      listener.isClosing = true;
+      listener.sockets.close();
+      await closeServer(server, connections, limits.closeGraceMs);
+    },
+  };
+}
+
+interface ListenerContext {
+  readonly handle: RequestHandler;
+  readonly onRefused: RejectionHandler;
+  readonly bodyBytesMax: number;
+  readonly pages: ConsoleHandler | undefined;
+  readonly stateIndex: StateIndex | undefined;
+  readonly newRequestId: () => string;
+  readonly onFault: (error: unknown, requestId: string) => void;
+  readonly uploads: UploadTracker;
+  readonly sockets: EventWebSocketServer;
+  readonly connections: ConnectionTracker;
+  isClosing: boolean;
+}
+
+const noBody = Buffer.alloc(0);
+
+/** Serves one request. Rejects only if no response can be sent. */
+async function serve(listener: ListenerContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  trackRequestStart(request, response);
+  if (listener.pages?.(request, response) === true) return;
+  const { connections } = listener;
+  const remote = formatRemoteAddress(getNetworkSocket(request));
+  connections.markActive(remote);
+  using reservation = connections.reserve(remote);
+  const requestId = listener.newRequestId();
+  let known: RequestHead['known'] | undefined;
+  let apiResponse: ApiResponse;
+  const abortController = new AbortController();
+  response.once('close', () => {
+    if (!response.writableFinished) abortController.abort();
+  });
+  try {
+    // Charge a fixed cost per request, because a pipelining client can have many in flight.
+    reservation.grow(requestOverheadBytes);
+    const head = parseRequestHead(request);
+    ({ known } = head);
+    if (isUpload(request)) {
+      using body = listener.uploads.open(request, response);
+      apiResponse = await listener.handle({ ...head.known, data: {}, body, requestId, signal: abortController.signal });
+    } else {
+      const body = head.takesBody
+        ? await readBody(request, response, {
+            held: reservation,
+            ...(await getBodyLimit(listener, request, { remote, token: known.token })),
+          })
+        : noBody;
+      if (!head.takesBody && hasBody(request)) drainBody(request);
+      const raw = head.isRaw ? { rawBody: body } : {};
+      const data = parseRequestFields(head, body);
+      const takesEvents = listener.sockets.isUpgradePending(response);
+      apiResponse = await listener.handle({
+        ...head.known,
+        data,
+        ...raw,
+        requestId,
+        signal: abortController.signal,
+        takesEvents,
+      });
+    }
+    connections.authenticate(remote, known.token);
+  } catch (error) {
+    const rejection = toErrorReply(error);
+    if (rejection.code === 'internal') listener.onFault(error, requestId);
+    if (!request.complete) drainBody(request);
+    apiResponse = await listener.onRefused({
+      ...(known ?? describeRejectedRequest(request)),
+      requestId,
+      refusal: rejection,
+    });
+  }
+  if (apiResponse.kind === 'stream') {
+    await sendStream(response, apiResponse, (error) => listener.onFault(error, requestId));
+    return;
+  }
+  if (apiResponse.kind === 'events') {
+    listener.sockets.open(response, apiResponse);
+    return;
+  }
+  if (response.destroyed) return;
+  const operation = known?.operation ?? 'read';
+  const isRead = isReadOperation(operation);
+  const { stateIndex } = listener;
+  const checkedResponse =
+    isRead && stateIndex !== undefined ? enforceStateIndex(apiResponse, stateIndex, request) : apiResponse;
+  const reply = toHttpReply(operation, known?.path ?? '', checkedResponse);
+  // Only writes return an index, which clients use to read their own writes.
+  const isWritten = !isRead && apiResponse.kind === 'reply';
+  const index = isWritten && stateIndex !== undefined ? ['X-Vault-Index', formatStateIndex(stateIndex)] : [];
+  send(listener, response, { ...reply, headers: [...reply.headers, ...index] });
+}
+
+/** Returns the body size limit for a request. Large bodies require a valid token. */
+async function getBodyLimit(
+  listener: ListenerContext,
+  request: IncomingMessage,
+  { remote, token }: { readonly remote: string; readonly token: Secret | undefined },
+): Promise<Omit<BodyLimit, 'held'>> {
+  const tooLarge = (bytesMax: number, suffix = ''): Omit<BodyLimit, 'held'> => ({
+    bytesMax,
+    createError: () => new LockstepError('too-large', `request body is larger than ${bytesMax} bytes${suffix}`),
+  });
+  const declared = getContentLength(request) ?? listener.bodyBytesMax;
+  if (declared <= unauthenticatedBodyBytesMax || declared > listener.bodyBytesMax)
+    return tooLarge(listener.bodyBytesMax);
+  if (await listener.connections.authenticateAfterCatchUp(remote, token)) return tooLarge(listener.bodyBytesMax);
+  if (token === undefined) return tooLarge(unauthenticatedBodyBytesMax, ', the most without a token');
+  return { bytesMax: unauthenticatedBodyBytesMax, createError: () => new LockstepError('denied', 'permission denied') };
+}
+
+function send(listener: ListenerContext, response: ServerResponse, reply: HttpReply): void {
+  const headers: (string | number)[] = ['Cache-Control', 'no-store'];
+  // Vault Agent and Proxy notice a revocation only if its 204 has the JSON type. Otherwise they keep serving the revoked secret.
+  if (reply.body !== undefined || reply.status === 204) headers.push('Content-Type', reply.contentType);
+  if (reply.body !== undefined) headers.push('Content-Length', Buffer.byteLength(reply.body));
+  headers.push(...reply.headers);
+  if (reply.status === 405) headers.push('Allow', allowedMethods);
+  const namespace = response.req.headers['x-vault-namespace'];
+  if (typeof namespace === 'string' && /^[\u0020-\u007e]{1,512}$/.test(namespace))
+    headers.push('X-Vault-Namespace', namespace);
+  // If a client that expects "100 Continue" is rejected, its body may still arrive and be mistaken for the next
+  // request.
+  if (listener.isClosing || (response.req.headers.expect !== undefined && !response.req.complete))
+    headers.push('Connection', 'close');
+  response.writeHead(reply.status, headers);
+  response.end(reply.body);
+}
+
+function createHttpServer(options: HttpListenerOptions, limits: HttpLimits): Server {
+  const common = {
+    maxHeaderSize: headerBytesMax,
+    headersTimeout: limits.headersTimeoutMs,
+    requestTimeout: limits.requestTimeoutMs,
+    keepAliveTimeout: keepAliveTimeoutMs,
+    connectionsCheckingInterval: connectionsCheckMs,
+    noDelay: true,
+    shouldUpgradeCallback: isEventUpgradeRequest,
+  };
+  const { contextFor } = options;
+  const server =
+    options.tls === undefined
+      ? createServer(common)
+      : createTlsServer({
+          ...common,
+          key: options.tls.key,
+          cert: options.tls.cert,
+          minVersion: options.requiresTls13 === true ? 'TLSv1.3' : 'TLSv1.2',
+          // For TLS 1.2: only forward secrecy with authenticated encryption, and one handshake for each connection.
+          ciphers: 'ECDHE+AESGCM:ECDHE+CHACHA20',
+          // No resumption: a ticket omits the client's intermediate CAs, and allows a certificate login without the private key.
+          // Node also never rotates the ticket key, which decrypts recorded TLS 1.2 connections.
+          secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
+          // A client certificate is optional. It is used for certificate login.
+          requestCert: true,
+          rejectUnauthorized: false,
+          handshakeTimeout: tlsHandshakeTimeoutMs,
+          ALPNProtocols: ['http/1.1'],
+          ...(contextFor === undefined ? {} : { SNICallback: createSniCallback(contextFor) }),
+        });
+  server.timeout = socketIdleMs;
+  server.maxRequestsPerSocket = requestsPerConnectionMax;
+  server.on('connect', (_request, socket) => {
+    // Node no longer handles this socket's errors.
+    socket.on('error', () => socket.destroy());
+    socket.end('HTTP/1.1 405 Method Not Allowed\r\nConnection: close\r\nContent-Length: 0\r\n\r\n', () =>
+      socket.destroy(),
+    );
+  });
+  return server;
+}
+
+/** Adapts `contextFor` to Node's SNICallback. Node uses the default certificate if the context is undefined. */
+function createSniCallback(
+  contextFor: NonNullable<HttpListenerOptions['contextFor']>,
+): (name: string, done: (error: Error | null, context?: SecureContext) => void) => void {
+  return (name, done) => {
+    contextFor(name).then(
+      (context) => done(null, context),
+      (error: unknown) => done(error instanceof Error ? error : new Error(String(error))),
+    );
+  };
+}
+
+/** Handles parse errors: moves a connection that sent LIST or SCAN to a new parser, and rejects all others. */
+function enableCustomVerbs(server: Server, uploads: UploadTracker): void {
+  const moved = new WeakSet<object>();
+  const accepted = server instanceof Object && 'setSecureContext' in server ? 'secureConnection' : 'connection';
+  server.on('clientError', (error, socket) => {
+    // The original parser of a moved connection still reports its request as incomplete.
+    if (moved.has(socket) || uploads.isUploadTimeout(error, socket)) return;
+    const bytes = socket instanceof Socket && socket.writable ? recoverCustomVerbBytes(error, socket) : undefined;
+    if (bytes === undefined || !(socket instanceof Socket)) {
+      rejectConnection(error, socket);
+      return;
+    }
+    moved.add(socket);
+    const verbSocket: CustomVerbSocket = moveToCustomVerbSocket(socket, bytes);
+    server.emit(accepted, verbSocket);
+  });
+}
+
+async function listen(server: Server, { host, port }: HttpListenerOptions): Promise<void> {
+  await new Promise<void>((resolve, reject) => {
+    server.once('error', reject);
+    server.listen(port, host, () => {
+      server.off('error', reject);
+      resolve();
+    });
+  });
+}
+
+async function closeServer(server: Server, connections: ConnectionTracker, graceMs: number): Promise<void> {
+  await new Promise<void>((resolve) => {
+    const forceTimer = setTimeout(() => connections.closeAll(), graceMs);
+    server.close(() => {
+      clearTimeout(forceTimer);
+      resolve();
+    });
+    server.closeIdleConnections();
+  });
+}

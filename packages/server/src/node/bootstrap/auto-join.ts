@@ -1,0 +1,126 @@
+import { randomBytes } from 'node:crypto';
+import { readdirSync } from 'node:fs';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { DynamicNodeConfig } from '../config.ts';
+import type { Logger } from '../../telemetry/log.ts';
+import { createBootstrapIdentity, generateClusterId } from './bootstrap-cluster.ts';
+import { loadOrCreateNodeClaim, joinCluster } from './join-cluster.ts';
+import type { JoinToken } from '../../features/cluster/join-token.ts';
+import { autoJoinPollIntervalMs } from '../../features/cluster/limits.ts';
+import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
+import { pause } from '../../features/cluster/pause.ts';
+import { postWithoutTlsVerification } from '../../features/cluster/pinned-request.ts';
+import {
+  type AutoJoinResponse,
+  type AutoJoinConfig,
+  deriveInvitation,
+  openAutoJoinResponse,
+  sealAutoJoinRequest,
+} from '../../features/cluster/auto-join/protocol.ts';
+
+interface AutoJoinOptions {
+  readonly config: DynamicNodeConfig;
+  readonly autoJoin: AutoJoinConfig;
+  readonly log: Logger;
+  readonly wallMs: () => number;
+  readonly signal: AbortSignal;
+}
+
+interface ProbeResult {
+  readonly address: string;
+  readonly answer: AutoJoinResponse | 'silent';
+  /** Explanation for an unusable response, if the node responded at all. */
+  readonly reason?: string;
+}
+
+/**
+ * Polls the configured nodes until this node can join or bootstrap a cluster, and returns its identity.
+ *
+ * If any node is a member, this node joins its cluster. The first node in the list bootstraps only after all others
+ * report that they have no cluster, so a node that lost its disk does not create a second one.
+ */
+export async function runAutoJoin(options: AutoJoinOptions): Promise<NodeIdentity> {
+  const { config, autoJoin, log, signal } = options;
+  const folder = new NodeIdentityStore(config.dataDirectory);
+  requireUnusedDirectory(config.dataDirectory);
+  const { claim } = await loadOrCreateNodeClaim(folder, config.name);
+  const nonce = randomBytes(16).toString('hex');
+  const others = autoJoin.nodes.filter((address) => address !== config.advertised.api);
+  const isFirst = autoJoin.nodes[0] === config.advertised.api;
+  const request = { nonce, node: claim.node, address: config.advertised.api };
+  for (let lastLogged = ''; ; await pause(autoJoinPollIntervalMs)) {
+    signal.throwIfAborted();
+    const results = await Promise.all(others.map((address) => probeNode(address, autoJoin, request)));
+    const member = results.find(({ answer: response }) => response !== 'silent' && response.is === 'member');
+    if (member !== undefined) return await joinCluster(buildJoinToken(autoJoin, nonce, results), options);
+    const unreachable = results.filter(({ answer: response }) => response === 'silent');
+    if (isFirst && unreachable.length === 0) {
+      log.info('founding', { nodes: autoJoin.nodes.length });
+      return await createBootstrapIdentity(config, { clusterId: generateClusterId(), nowMs: options.wallMs() });
+    }
+    const summary = unreachable.map(({ address, reason = '' }) => `${address}${reason}`).join(', ');
+    if (summary !== lastLogged) log.info('gathering', { founder: autoJoin.nodes[0] ?? '', silent: summary });
+    lastLogged = summary;
+  }
+}
+
+/** Throws if the directory holds data of an earlier node, which must not bootstrap or join under a new identity. */
+function requireUnusedDirectory(dataDirectory: string): void {
+  let names: readonly string[] = [];
+  try {
+    names = readdirSync(dataDirectory);
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error && error.code === 'ENOENT')) throw error;
+  }
+  const others = names.filter((name) => name !== 'identity' && name !== 'lost+found');
+  if (others.length > 0)
+    throw new LockstepError(
+      'failed-precondition',
+      `data directory ${dataDirectory} has ${others.slice(0, 3).join(', ')}, but no node identity: put back its identity folder, or empty it`,
+    );
+}
+
+/** Sends an auto-join request to one node. A missing or undecryptable response counts as `silent`. */
+async function probeNode(
+  address: string,
+  { keys }: AutoJoinConfig,
+  request: { readonly nonce: string; readonly node: number; readonly address: string },
+): Promise<ProbeResult> {
+  try {
+    const ciphertext = sealAutoJoinRequest(keys, request, randomBytes);
+    const { status, body } = await postWithoutTlsVerification(
+      { address, path: 'sys/cluster/gather' },
+      { question: ciphertext },
+    );
+    const data = body['data'];
+    const sealed = typeof data === 'object' && data !== null && 'answer' in data ? data.answer : undefined;
+    const response =
+      status === 200 && typeof sealed === 'string' ? openAutoJoinResponse(keys, request.nonce, sealed) : undefined;
+    if (response?.is === 'waiting' && response.address !== address)
+      return { address, answer: 'silent', reason: ` (answers as ${response.address})` };
+    if (response !== undefined) return { address, answer: response };
+    return { address, answer: 'silent', reason: ` (${describeFailure(status, body)})` };
+  } catch (error) {
+    if (error instanceof LockstepError) return { address, answer: 'silent' };
+    throw error;
+  }
+}
+
+/** Formats an error response for the log. The text is unauthenticated, so it is truncated and used only for display. */
+function describeFailure(status: number, { errors }: { readonly [name: string]: unknown }): string {
+  const message = Array.isArray(errors) ? errors.map(String).join('; ') : '';
+  return message === '' ? `status ${status}` : message.slice(0, 300);
+}
+
+/** Builds a join token from the derived invitation and the addresses of the members that responded. */
+function buildJoinToken(autoJoin: AutoJoinConfig, nonce: string, results: readonly ProbeResult[]): JoinToken {
+  const members = results.flatMap(({ address, answer: response }) =>
+    response !== 'silent' && response.is === 'member' ? [{ address, ...response }] : [],
+  );
+  const [first] = members;
+  if (first === undefined) throw new LockstepError('unavailable', 'no member answered');
+  const { clusterId, pin, expiresMs } = first;
+  const { id: inviteId, secret } = deriveInvitation(autoJoin.keys, nonce);
+  const addresses = members.filter((member) => member.clusterId === clusterId).map(({ address }) => address);
+  return { clusterId, pin, inviteId, secret, addresses, expiresMs };
+}

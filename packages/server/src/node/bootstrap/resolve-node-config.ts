@@ -1,0 +1,105 @@
+import { readFileSync } from 'node:fs';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { DynamicListenerConfig, DynamicNodeConfig, ListenerConfig, NodeConfig, StartConfig } from '../config.ts';
+import type { Logger } from '../../telemetry/log.ts';
+import { runAutoJoin } from './auto-join.ts';
+import type { AutoJoinConfig } from '../../features/cluster/auto-join/protocol.ts';
+import { joinCluster } from './join-cluster.ts';
+import { decodeJoinToken } from '../../features/cluster/join-token.ts';
+import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
+import { waitForJoinToken } from './waiting-node.ts';
+
+export interface ResolveNodeConfigOptions {
+  readonly log: Logger;
+  readonly wallMs: () => number;
+  /** Aborted when the process is shutting down. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Resolves the node's identity and returns the configuration to start with.
+ *
+ * The identity comes from the configuration file or the data directory. A node without one first joins a cluster, by
+ * auto-join, with a configured join token, or with a token sent by an operator.
+ */
+export async function resolveNodeConfig(
+  start: StartConfig,
+  options: ResolveNodeConfigOptions,
+): Promise<NodeConfig | 'stopping'> {
+  if (start.kind === 'configured') return start.config;
+  try {
+    return await loadIdentityOrJoin(start.config, options);
+  } catch (error) {
+    if (options.signal.aborted) return 'stopping';
+    throw error;
+  }
+}
+
+async function loadIdentityOrJoin(config: DynamicNodeConfig, options: ResolveNodeConfigOptions): Promise<NodeConfig> {
+  const folder = new NodeIdentityStore(config.dataDirectory);
+  const identity = folder.read();
+  if (identity !== undefined) return buildNodeConfig(config, identity);
+  const { joinTokenFile, autoJoin } = config;
+  if (joinTokenFile === undefined && autoJoin !== undefined)
+    return buildNodeConfig(config, await autoJoinWhileListening(config, autoJoin, options));
+  if (joinTokenFile === undefined) {
+    options.log.info('waiting-to-join', { http: config.http.port, grpc: config.grpc.port });
+    return buildNodeConfig(config, await waitForJoinToken(config, options));
+  }
+  const token = decodeJoinToken(readToken(joinTokenFile));
+  options.log.info('joining', { members: token.addresses.length });
+  return buildNodeConfig(config, await joinCluster(token, { config, ...options }));
+}
+
+/**
+ * Runs auto-join while temporary listeners serve the other nodes' auto-join requests. Closes the listeners before
+ * returning.
+ */
+async function autoJoinWhileListening(
+  config: DynamicNodeConfig,
+  autoJoin: AutoJoinConfig,
+  options: ResolveNodeConfigOptions,
+): Promise<NodeIdentity> {
+  const controller = new AbortController();
+  const signal = AbortSignal.any([options.signal, controller.signal]);
+  const listening = waitForJoinToken(config, { ...options, signal });
+  try {
+    return await Promise.race([runAutoJoin({ config, autoJoin, ...options, signal }), listening]);
+  } finally {
+    controller.abort();
+    await Promise.allSettled([listening]);
+  }
+}
+
+/** Builds the full configuration of a node that has bootstrapped or joined a cluster. */
+export function buildNodeConfig(config: DynamicNodeConfig, identity: NodeIdentity): NodeConfig {
+  const { name, http, grpc, peer, advertised: _, joinTokenFile: __, ...common } = config;
+  const { keyPem, certificatePem, authorityPem } = new NodeIdentityStore(config.dataDirectory).readKeys();
+  const own = { certPem: `${certificatePem}${authorityPem}`, keyPem };
+  const withTls = (listener: DynamicListenerConfig): ListenerConfig => ({
+    ...listener,
+    tls: listener.tls === 'node-certificate' ? own : listener.tls,
+  });
+  return {
+    ...common,
+    clusterId: identity.clusterId,
+    node: { id: identity.node, name },
+    http: withTls(http),
+    grpc: withTls(grpc),
+    peer: { ...peer, certPem: certificatePem, keyPem },
+    members: identity.members,
+    isJoining: !identity.isFounder,
+    incarnation: identity.incarnation,
+  };
+}
+
+function readToken(file: string): string {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new LockstepError('invalid-input', `join_token_file names ${file}, which can't be read: ${reason}`, {
+      cause,
+    });
+  }
+}

@@ -1,0 +1,97 @@
+import { createRootToken } from '@lockstep/auth/token/create-root-token';
+import { LockstepError } from '@lockstep/contract/errors';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
+import type { JsonObject } from '@lockstep/contract/json';
+import type { Secret } from '@lockstep/contract/secret';
+import { raiseFactVersion } from '@lockstep/engine-system/fact-version';
+import { Barrier } from '@lockstep/seal/barrier';
+import { initialiseSeals } from '@lockstep/seal/initialise';
+import { encryptWithPgp, type PgpKey, formatShares } from '@lockstep/seal/pgp-keys';
+import type { Random } from '@lockstep/seal/random';
+import type { SealMethod } from '@lockstep/seal/root-key';
+import { type SealConfiguration, shamirKind } from '@lockstep/seal/seal-configuration';
+import { encodeControlEntry, bootstrapPosition } from '../apply/control-entry.ts';
+import { buildLeaderVersionFacts } from '../apply/leader-version.ts';
+import { rootMounts } from '@lockstep/storage/mounts';
+import { encodeTransaction } from '../apply/transaction.ts';
+
+export interface ClusterInitialization {
+  /** The control entry that initializes the cluster when it commits. */
+  readonly controlEntry: Uint8Array;
+  readonly configuration: SealConfiguration;
+  readonly rootKey: Secret;
+  readonly shares: readonly Secret[];
+  readonly rootToken: Secret;
+}
+
+/** Generates a new cluster's keys, key shares and root token. Has no effect until the control entry is committed. */
+export async function prepareClusterInitialization(options: {
+  readonly clusterId: string;
+  readonly seals: readonly SealMethod[];
+  /** The root token to use. Generated if omitted. */
+  readonly rootToken?: Secret;
+  readonly nowMs: number;
+  readonly random: Random;
+  readonly signal: AbortSignal;
+}): Promise<ClusterInitialization> {
+  const { clusterId, nowMs, random } = options;
+  const { configuration, rootKey, shares } = await initialiseSeals(options);
+  const { token, facts } = createRootToken({
+    random,
+    nowMs,
+    ...(options.rootToken === undefined ? {} : { token: options.rootToken }),
+  });
+  const bootstrapTransaction = encodeTransaction({
+    expects: [],
+    facts: [
+      { mount: rootMounts.system, factVersion: newestFactVersion, fact: raiseFactVersion(newestFactVersion) },
+      ...buildLeaderVersionFacts({ get: () => undefined }, newestFactVersion),
+      ...facts.map((fact) => ({ mount: rootMounts.token, factVersion: newestFactVersion, fact })),
+    ],
+    idempotency: undefined,
+    restoredIndex: 0,
+  });
+  // Use a temporary barrier, so that this node stays sealed until the entry is committed.
+  const barrier = new Barrier({ clusterId, random });
+  barrier.unseal(configuration, rootKey.copy());
+  const encoder = barrier.entryEncoder();
+  if (encoder === undefined) throw new LockstepError('internal', 'the new barrier failed to unseal');
+  const sealed = encoder.encode(bootstrapPosition, nowMs, [bootstrapTransaction]);
+  barrier.seal();
+  return {
+    controlEntry: encodeControlEntry({ seal: configuration, bootstrap: sealed, restore: undefined }),
+    configuration,
+    rootKey,
+    shares,
+    rootToken: token,
+  };
+}
+
+/**
+ * PGP keys that encrypt the secrets in the `sys/init` response. Without them, the secrets are returned in plaintext.
+ */
+export interface InitPgpKeys {
+  /** One PGP key per share, or empty. */
+  readonly shareKeys: readonly PgpKey[];
+  readonly tokenKey: PgpKey | undefined;
+}
+
+/**
+ * Builds the `sys/init` response in Vault's format. This is the only time that the shares and root token are revealed.
+ */
+export async function buildInitReply(
+  initialized: ClusterInitialization,
+  { shareKeys, tokenKey }: InitPgpKeys,
+): Promise<JsonObject> {
+  const { hex: keys, base64 } = await formatShares(initialized.shares, shareKeys);
+  const hasAutoSeal = initialized.configuration.seals.some(({ kind }) => kind !== shamirKind);
+  const keyFields = hasAutoSeal
+    ? { keys: [], keys_base64: [], recovery_keys: keys, recovery_keys_base64: base64 }
+    : { keys, keys_base64: base64 };
+  const { rootToken } = initialized;
+  const token =
+    tokenKey === undefined
+      ? rootToken.revealText()
+      : (await encryptWithPgp(tokenKey, rootToken.reveal())).toString('base64');
+  return { ...keyFields, root_token: token };
+}

@@ -1,0 +1,69 @@
+import { randomBytes } from 'node:crypto';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
+import type { SealMethod } from '@lockstep/seal/root-key';
+import {
+  type ClusterInitialization,
+  prepareClusterInitialization,
+  type InitPgpKeys,
+  buildInitReply,
+} from './initialize-cluster.ts';
+import type { Secret } from '@lockstep/contract/secret';
+import { initializeRetryMs, requestDeadlineMs } from '../limits.ts';
+import { pause } from '../features/cluster/pause.ts';
+import type { NodeContext } from './node-context.ts';
+import { commitControlEntry } from '../features/seals/commit-control.ts';
+
+/**
+ * Initializes the cluster with the given root token and no key shares, unless it is already initialized. Retries while
+ * no leader or seal is available. Throws `failed-precondition` if auto-unseal is not configured.
+ */
+export async function autoInitialize(node: NodeContext, rootToken: Secret): Promise<void> {
+  const seals = node.sealController.autoSeals.map((seal): SealMethod => ({ kind: 'auto', seal }));
+  if (seals.length === 0)
+    throw new LockstepError(
+      'failed-precondition',
+      'automatic initialization requires auto-unseal: see docs/operations/seals.md',
+    );
+  while (!node.sealController.isInitialized) {
+    try {
+      (await commitInitialization(node, { seals, rootToken })).rootToken.wipe();
+    } catch (error) {
+      if (!(error instanceof LockstepError)) throw error;
+      node.log.info('initialization-waits', { reason: error.message });
+      await pause(initializeRetryMs);
+    }
+  }
+}
+
+/** Serves `sys/init` on any node: generates the cluster's keys and returns once the initialization is committed. */
+export async function initializeNode(
+  node: NodeContext,
+  seals: readonly SealMethod[],
+  pgpKeys: InitPgpKeys,
+): Promise<JsonObject> {
+  if (node.config.initialisesItself === true && node.sealController.autoSeals.length > 0)
+    throw new LockstepError('failed-precondition', 'this cluster initializes itself from its file');
+  return await buildInitReply(await commitInitialization(node, { seals }), pgpKeys);
+}
+
+async function commitInitialization(
+  node: NodeContext,
+  options: { readonly seals: readonly SealMethod[]; readonly rootToken?: Secret },
+): Promise<ClusterInitialization> {
+  if (node.sealController.isInitialized) throw new LockstepError('failed-precondition', 'Vault is already initialized');
+  const initialized = await prepareClusterInitialization({
+    ...options,
+    clusterId: node.config.clusterId,
+    nowMs: node.wallMs(),
+    random: randomBytes,
+    signal: AbortSignal.timeout(requestDeadlineMs),
+  });
+  await commitControlEntry(node, initialized.controlEntry, 'the initialization');
+  // A concurrent initialization committed first, so these keys are useless.
+  if (!node.sealController.hasAdopted(initialized.configuration))
+    throw new LockstepError('failed-precondition', 'Vault is already initialized');
+  node.log.info('cluster-initialized', { seals: initialized.configuration.seals.map(({ name }) => name).join(',') });
+  initialized.rootKey.wipe();
+  return initialized;
+}

@@ -1,0 +1,43 @@
+import { randomBytes } from 'node:crypto';
+import { pem } from '@lockstep/x509/pem';
+import { expect, test } from 'vitest';
+import { testCertificate } from '../listeners/test-certificate.fixture.ts';
+import { generateNodeKey, createSelfSignedCertificate } from '../features/cluster/cluster-ca.ts';
+import { logCertificateValidityErrors, findCertificateProblem } from './listener-certificate.ts';
+import { createLogger } from '../telemetry/log.ts';
+
+const nowMs = Date.UTC(2026, 11, 1);
+const random = (size: number): Buffer => randomBytes(size);
+const key = await generateNodeKey(random);
+const keyPem = pem('PRIVATE KEY', key.pkcs8);
+const createCertificate = (hosts: readonly string[]): string =>
+  pem('CERTIFICATE', createSelfSignedCertificate(key, { name: 'node-1', hosts, nowMs, random }));
+const certPem = createCertificate(['node-1.example.com']);
+
+test.each([
+  ['a valid certificate', { certPem, keyPem }, undefined],
+  ['a certificate for another key', { certPem, keyPem: testCertificate.key }, 'does not match its private key'],
+  ['a certificate without host names', { certPem: createCertificate([]), keyPem }, 'names no host'],
+  ['no certificate', { certPem: keyPem, keyPem }, 'holds no certificate'],
+  ['no key', { certPem, keyPem: certPem }, 'needs a private key'],
+])('validates a listener with %s', (_what, tls, reason) => {
+  if (reason === undefined) expect(findCertificateProblem(tls)).toBeUndefined();
+  else expect(findCertificateProblem(tls)).toContain(reason);
+});
+
+test.each([
+  [0, ''],
+  [-30, 'it is not valid before 20'],
+  [365 * 100, 'it expired at 20'],
+])('after %i days: "%s"', (days, reason) => {
+  let logged = '';
+  const log = createLogger({ node: 'node-1', wallMs: () => nowMs, write: (line) => (logged += line) });
+  const listener = { host: '127.0.0.1', port: 0, tls: { certPem, keyPem } };
+  logCertificateValidityErrors(
+    { http: listener, grpc: { ...listener, tls: undefined } },
+    log,
+    nowMs + days * 86_400_000,
+  );
+  if (reason === '') expect(logged).toBe('');
+  else expect(JSON.parse(logged)).toMatchObject({ door: 'http', reason: expect.stringContaining(reason) });
+});

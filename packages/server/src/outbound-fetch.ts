@@ -1,0 +1,45 @@
+import type { OutboundRequest } from '@lockstep/contract/outbound-request';
+import { LockstepError } from '@lockstep/contract/errors';
+import { HttpClient, ResponseTooLargeError } from '@lockstep/net/http-client';
+import { outboundResponseBytesMax } from './limits.ts';
+
+const client = new HttpClient();
+
+/**
+ * Sends an HTTP request to an external system and resolves for any valid status. Unlike the global `fetch`, it accepts
+ * custom CA certificates.
+ *
+ * @throws {LockstepError} `unavailable` on a network error, a timeout or an oversized response.
+ */
+export async function outboundFetch(url: string, init: OutboundRequest, deadline: AbortSignal): Promise<Response> {
+  const target = requireUrl(url);
+  const { method = 'GET', body, ca, timeoutMs, responseBytesMax: bytesMax = outboundResponseBytesMax } = init;
+  const signal = timeoutMs === undefined ? deadline : AbortSignal.any([deadline, AbortSignal.timeout(timeoutMs)]);
+  const request = { method, headers: { accept: 'application/json', ...init.headers }, body, ca, signal };
+  const response = await client.request(target, { ...request, responseBytesMax: bytesMax }).catch((cause: unknown) => {
+    if (cause instanceof ResponseTooLargeError)
+      throw new LockstepError('unavailable', `${target.host} returned more than ${bytesMax} bytes`);
+    throw new LockstepError('unavailable', `no answer from ${target.host}${describeFailure(cause, signal)}`, { cause });
+  });
+  const { status } = response;
+  if (status > 599) throw new LockstepError('unavailable', `${target.host} returned an invalid HTTP status`);
+  const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [name, String(value)]);
+  const hasBody = status !== 204 && status !== 205 && status !== 304;
+  return new Response(hasBody ? response.body : null, { status, headers });
+}
+
+function requireUrl(url: string): URL {
+  const target = URL.parse(url);
+  if (target === null || !/^https?:$/.test(target.protocol))
+    throw new LockstepError('invalid-input', `"${url}" is not a URL such as https://host:port/path`);
+  return target;
+}
+
+/** Returns a message suffix with the cause of a failure. It never includes request data. */
+function describeFailure(cause: unknown, signal: AbortSignal): string {
+  if (signal.aborted) return ' in time';
+  // undici's parser errors have no code.
+  if (cause instanceof Error && cause.name === 'HTTPParserError') return ': malformed HTTP response';
+  const code = cause instanceof Error && 'code' in cause && typeof cause.code === 'string' ? cause.code : undefined;
+  return code === undefined ? '' : `: ${code}`;
+}

@@ -1,0 +1,172 @@
+import { isBatchToken, openBatchToken } from '@lockstep/auth/token/batch-token';
+import { authenticate, getTokenLineage, mayBeUsedUp, type Token } from '@lockstep/auth/token/lookup';
+import { effectiveGroupsMax } from '@lockstep/auth/identity/limits';
+import { type Identity, resolveIdentity } from '@lockstep/auth/identity/read-identity';
+import { isAddressInCidrs } from '@lockstep/net/cidr';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { MountId, TimeMs } from '@lockstep/contract/ids';
+import type { Secret } from '@lockstep/contract/secret';
+import type { ReadableState } from '@lockstep/contract/state';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import type { Acl } from '@lockstep/policy/acl';
+import type { HostExpectation } from '../apply/transaction.ts';
+import type { ApiRequest } from './api-request.ts';
+import { buildOldVaultIdentity, type OldVaultToken } from './old-identity.ts';
+import { type VersionedIdentity, listPolicyKeys } from './caller-acl.ts';
+import type { Host } from './host.ts';
+
+/**
+ * An authenticated caller: its token, its permissions and the expectations that must still hold when its transaction is
+ * applied.
+ */
+export interface Principal extends Permissions {
+  readonly token: Token;
+}
+
+export interface Permissions {
+  readonly acl: Acl;
+  /** Names of all effective policies, from the token and its identity. */
+  readonly policies: readonly string[];
+  readonly identity: Identity | undefined;
+  readonly expects: readonly HostExpectation[];
+}
+
+/**
+ * Authenticates a request. All requests pass through here, except those that a sealed node serves.
+ *
+ * @returns Undefined if the token is missing, invalid or bound to other addresses. The reason is not disclosed.
+ */
+export function authenticateRequest(host: Host, request: ApiRequest, now: TimeMs): Principal | undefined {
+  if (request.token === undefined) return undefined;
+  const token = findValidToken(host, request.token, now) ?? host.features.externalTokens.getResolvedToken(request);
+  if (token === undefined) return undefined;
+  if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
+  host.audit.setCaller(request, token);
+  const permissions = resolveTokenPermissions(host, token);
+  return permissions === undefined ? undefined : { token, ...permissions };
+}
+
+/** Returns the service or batch token for a presented secret, if it is valid. */
+export function findValidToken(host: Host, presented: Secret, nowMs: number): Token | undefined {
+  const state = host.state(host.mounts.token);
+  const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticate(state, presented, nowMs);
+  if (token === undefined) return undefined;
+  const rollbackMs = host.rollback.timeMs;
+  const isInvalid = (item: Token): boolean => isAuthMethodDisabled(host, item) || mayBeUsedUp(item, rollbackMs);
+  return getTokenLineage(state, token).some(isInvalid) ? undefined : token;
+}
+
+/**
+ * Returns true if the token's auth method is disabled. That invalidates the token immediately, before the sweeper
+ * revokes it.
+ */
+function isAuthMethodDisabled(host: Host, { loginMount }: Token): boolean {
+  if (loginMount === '') return false;
+  return readMountTable(host.state(host.mounts.system)).byId.get(loginMount)?.isClosing !== false;
+}
+
+/**
+ * Builds the expectations that a token is still valid. A batch token has no record, so its expiry and parent are
+ * checked instead.
+ */
+function expectTokenValid(token: Token): readonly HostExpectation[] {
+  if (!isBatchToken(token)) return [{ kind: 'token-alive', tokenId: token.id }];
+  const parent: readonly HostExpectation[] =
+    token.parentId === '' ? [] : [{ kind: 'token-alive', tokenId: token.parentId }];
+  return [{ kind: 'before', timeMs: token.expiresMs }, ...parent];
+}
+
+/**
+ * Resolves a token's permissions from its policies and identity. Returns undefined if its entity is deleted or
+ * disabled.
+ */
+export function resolveTokenPermissions(host: Host, token: Token): Permissions | undefined {
+  const permissions = resolvePermissions(host, token);
+  return permissions === undefined
+    ? undefined
+    : { ...permissions, expects: [...expectTokenValid(token), ...permissions.expects] };
+}
+
+/** Resolves permissions from policies and an entity alone, without requiring that the token still exists. */
+export function resolvePermissions(
+  host: Host,
+  token: Pick<OldVaultToken, 'policies' | 'entityId' | 'oldEntity'>,
+): Permissions | undefined {
+  const owner = readTokenIdentity(host, token);
+  if (owner === 'nobody') return undefined;
+  const policies = host.state(host.mounts.policy);
+  const names = [...new Set([...token.policies, ...listIdentityPolicies(owner?.identity)])];
+  const baseAcl = host.acls.compile(policies, names);
+  const expanded = owner === undefined ? undefined : host.acls.expand(baseAcl, owner);
+  return {
+    policies: names,
+    identity: owner?.identity,
+    acl: expanded?.acl ?? withOldEntity(host, baseAcl, token.oldEntity),
+    expects: [
+      ...listPolicyKeys(names).map(
+        (key): HostExpectation => expectUnchanged(host.mounts.policy, key, policies.version(key)),
+      ),
+      ...(owner === undefined
+        ? []
+        : expectIdentityUnchanged(host, owner, { hasAliases: expanded?.usesAliases === true })),
+    ],
+  };
+}
+
+function withOldEntity(host: Host, baseAcl: Acl, entity: OldVaultToken['oldEntity']): Acl {
+  if (entity === undefined) return baseAcl;
+  const { byPath } = readMountTable(host.state(host.mounts.system));
+  return baseAcl.forIdentity(buildOldVaultIdentity(entity, (path) => byPath.get(path)?.accessor));
+}
+
+/** Returns the token's identity, undefined if it has no entity, or `nobody` if the entity is deleted or disabled. */
+function readTokenIdentity(
+  host: Host,
+  { entityId }: Pick<Token, 'entityId'>,
+): VersionedIdentity | 'nobody' | undefined {
+  if (entityId === '') return undefined;
+  const state = host.state(host.mounts.identity);
+  const identity = readIdentity(host, entityId);
+  if (identity === undefined || identity.entity.isDisabled) return 'nobody';
+  // A group that was not read could have a deny rule.
+  if (identity.groups.length > effectiveGroupsMax)
+    throw new LockstepError('denied', `permission denied: the entity is in more than ${effectiveGroupsMax} groups`);
+  const getVersion = (key: string): number => state.version(key);
+  return { identity, versions: identity.keys.map(getVersion), aliasVersions: identity.aliasKeys.map(getVersion) };
+}
+
+/** Reads an entity with its current groups. Returns undefined if the entity does not exist. */
+export function readIdentity(
+  host: Host,
+  entityId: string,
+  state: Pick<ReadableState, 'get'> = host.state(host.mounts.identity),
+): Identity | undefined {
+  return resolveIdentity(state, entityId, (accessor) =>
+    readMountTable(host.state(host.mounts.system)).mounts.some(
+      (mount) => mount.accessor === accessor && !mount.isClosing,
+    ),
+  );
+}
+
+function expectIdentityUnchanged(
+  host: Host,
+  { identity, versions, aliasVersions }: VersionedIdentity,
+  { hasAliases }: { readonly hasAliases: boolean },
+): readonly HostExpectation[] {
+  const expectVersions = (keys: readonly string[], keyVersions: readonly number[]): readonly HostExpectation[] =>
+    keys.map((key, index) => expectUnchanged(host.mounts.identity, key, keyVersions[index] ?? 0));
+  return [
+    ...expectVersions(identity.keys, versions),
+    ...(hasAliases ? expectVersions(identity.aliasKeys, aliasVersions) : []),
+  ];
+}
+
+function expectUnchanged(mount: MountId, key: string, version: number): HostExpectation {
+  return { kind: 'unchanged', mount, key, version };
+}
+
+/** Returns the sorted policy names of an entity and its groups. */
+export function listIdentityPolicies(identity: Identity | undefined): readonly string[] {
+  if (identity === undefined) return [];
+  return [...new Set([identity.entity, ...identity.groups].flatMap(({ policies }) => policies))].sort();
+}

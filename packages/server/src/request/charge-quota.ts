@@ -1,0 +1,30 @@
+import { findByRoleId } from '@lockstep/auth/approle/find-role';
+import { saltKey } from '@lockstep/auth/approle/keys';
+import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import { readDefaultRole } from '@lockstep/auth/jwt/config';
+import type { ApiRequest } from './api-request.ts';
+import type { Host } from './host.ts';
+
+/** Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded. */
+export function chargeRateLimitQuota(host: Host, request: ApiRequest): void {
+  const { path, remoteAddress } = request;
+  const role = (): string => getLoginRole(host, request);
+  host.rateLimits.take(host.state(host.mounts.system), { path, remoteAddress, role });
+}
+
+/** Returns the role of a login request, or an empty string if there is none. */
+function getLoginRole(host: Host, { path, data }: Pick<ApiRequest, 'path' | 'data'>): string {
+  const mount = findMountByPath(host.state(host.mounts.system), path);
+  if (mount?.class !== 'auth' || path !== `${mount.view.path}login`) return '';
+  const text = (name: string): string => {
+    const value = data[name];
+    // Text fields also accept numbers and booleans.
+    return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' ? String(value) : '';
+  };
+  if (mount.kind === 'cert') return text('name');
+  const state = host.state(mount.view.id);
+  if (mount.kind === 'jwt' || mount.kind === 'oidc') return text('role') || readDefaultRole(state);
+  if (mount.kind !== 'approle') return text('role');
+  const salt = state.get(saltKey);
+  return salt === undefined ? '' : (findByRoleId(state, { salt, roleId: text('role_id') })?.role.name ?? '');
+}

@@ -1,0 +1,35 @@
+import { randomBytes } from 'node:crypto';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { KeyPurpose } from '@lockstep/seal/keyring';
+import { RecordSealer } from '@lockstep/seal/record-sealer';
+import type { SealController } from '../apply/seal-controller.ts';
+
+/** Encrypts values that clients hold but only this cluster may read, using the current keyring. */
+export class KeyringSealer {
+  readonly #sealController: SealController;
+  readonly #use: KeyPurpose;
+  #cached: { readonly keyring: object; readonly sealer: RecordSealer } | undefined;
+
+  constructor(sealController: SealController, use: KeyPurpose) {
+    this.#sealController = sealController;
+    this.#use = use;
+  }
+
+  seal(plaintext: Uint8Array): Buffer {
+    return this.#current().startBatch().seal(this.#use, plaintext);
+  }
+
+  /** Decrypts a value. Throws if it was encrypted by another cluster or for another key use. */
+  open(sealed: Uint8Array): Buffer {
+    return this.#current().open(this.#use, sealed);
+  }
+
+  #current(): RecordSealer {
+    const { state } = this.#sealController.barrier;
+    if (state.state === 'sealed') throw new LockstepError('sealed', 'Vault is sealed');
+    const { keyring } = state;
+    if (this.#cached?.keyring !== keyring)
+      this.#cached = { keyring, sealer: new RecordSealer({ keyring, use: this.#use, random: randomBytes }) };
+    return this.#cached.sealer;
+  }
+}

@@ -1,0 +1,257 @@
+import type { AuditBroker } from '@lockstep/audit/devices';
+import {
+  type AuditedCaller,
+  type AuditedHeader,
+  type AuditedRequest,
+  type AuditedResponse,
+  formatAuditRequest,
+  formatAuditResponse,
+} from '@lockstep/audit/entry';
+import { AuditHasher } from '@lockstep/audit/fingerprint';
+import type { AuditLineFormat } from '@lockstep/audit/line-format';
+import { UnauthenticatedAuditLimiter } from '@lockstep/audit/unauthenticated-limiter';
+import { isListOperation } from '@lockstep/contract/operation';
+import type { Reply } from '@lockstep/contract/engine';
+import { errorTable, LockstepError } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
+import type { AuditHeaderConfig } from '@lockstep/engine-system/audit/facts.generated';
+import type { ApiResponse, ApiRequest, RejectedRequest } from './api-request.ts';
+import type { SealController } from '../apply/seal-controller.ts';
+import { type Denial, DenialIdCodec } from './denials.ts';
+
+/** The caller and mount to include in a request's audit line. */
+export interface AuditContext {
+  readonly caller: AuditedCaller | undefined;
+  readonly mount: { readonly engine: { readonly kind: string }; readonly view: { readonly path: string } } | undefined;
+}
+
+/** The audited fields of a request from a listener or from autopilot. */
+export type AuditableRequest = Pick<
+  ApiRequest,
+  'requestId' | 'operation' | 'path' | 'data' | 'remoteAddress' | 'token'
+> & {
+  readonly transport: ApiRequest['transport'] | 'autopilot';
+  readonly headerValues?: ApiRequest['headerValues'];
+};
+
+/**
+ * Writes a request's two audit lines: one before handling and one before responding. Each call resolves once a sink has
+ * the line.
+ */
+export interface RequestAuditWriter {
+  readonly request: (context: AuditContext) => Promise<void>;
+  readonly response: (reply: Reply) => Promise<void>;
+  /** Audits an error at any stage, even before admission. */
+  readonly refusal: (refusal: ApiResponse & { readonly kind: 'error' }) => Promise<void>;
+}
+
+/** The audit devices that a node writes to. */
+export type AuditOutput = Pick<AuditBroker, 'record' | 'failures' | 'waitingCount' | 'reopen' | 'close'>;
+
+/** Writes the audit lines for a node's requests and responses. */
+export class RequestAuditor {
+  readonly #lines: AuditOutput;
+  readonly #sealController: SealController;
+  readonly #auditedHeaders: () => readonly AuditHeaderConfig[];
+  /** Audit writers of node-local requests whose request line is written. */
+  readonly #localWriters = new WeakMap<ApiRequest, RequestAuditWriter>();
+  /** Authenticated callers by request, including requests that are later denied. */
+  readonly #callers = new WeakMap<object, AuditedCaller>();
+  readonly #unauthenticated: UnauthenticatedAuditLimiter;
+  readonly denials: DenialIdCodec;
+  #fingerprints: { readonly keyring: object; readonly fingerprints: AuditHasher } | undefined;
+
+  constructor(options: {
+    readonly lines: AuditOutput;
+    readonly sealController: SealController;
+    /** Returns the request headers that are configured for auditing. */
+    readonly auditedHeaders?: () => readonly AuditHeaderConfig[];
+  }) {
+    this.#lines = options.lines;
+    this.#auditedHeaders = options.auditedHeaders ?? (() => []);
+    this.#unauthenticated = new UnauthenticatedAuditLimiter({
+      nowMs: () => performance.now(),
+      record: async (members) => await this.#lines.record('response', () => members),
+      after: (ms, run) => {
+        const timer = setTimeout(run, ms);
+        timer.unref();
+        return () => clearTimeout(timer);
+      },
+    });
+    this.#sealController = options.sealController;
+    this.denials = new DenialIdCodec(options.sealController);
+  }
+
+  get waitingCount(): number {
+    return this.#lines.waitingCount;
+  }
+
+  /** Number of failed writes to audit devices since process start. */
+  get sinkFailures(): { readonly request: number; readonly response: number } {
+    return this.#lines.failures;
+  }
+
+  /** Returns the HMAC that represents `text` in the audit log. */
+  fingerprint(text: string): string {
+    // Bypass the cache, because the input is client-controlled.
+    return this.#currentFingerprints().hashBytes(Buffer.from(text));
+  }
+
+  /** Records the caller as soon as it is authenticated, so that a later error is attributed to it. */
+  setCaller(request: ApiRequest, caller: AuditedCaller): void {
+    this.#callers.set(request, caller);
+  }
+
+  /** Returns an id with which an operator can look up why the request was denied. */
+  createDenialId(
+    request: ApiRequest,
+    refused: Pick<Denial, 'atMs' | 'path' | 'anyOf' | 'needsSudo' | 'broken'>,
+  ): string {
+    const caller = this.#callers.get(request);
+    const { accessor = '', displayName = '', policies = [] } = caller ?? {};
+    return this.denials.createId({ ...refused, accessor, displayName, policies });
+  }
+
+  begin(request: AuditableRequest): RequestAuditWriter {
+    let isUnauthenticated = true;
+    const requestFields = new Map<AuditLineFormat, string>();
+    let headers: readonly AuditedHeader[] | undefined;
+    let fingerprints: AuditHasher | undefined;
+    // Retain the HMAC key, so that a request that seals this node can still write its response line.
+    const current = (): AuditHasher => (fingerprints ??= this.#currentFingerprints());
+    const formatRequest = (context: AuditContext | undefined, form: AuditLineFormat): string => {
+      const cached = requestFields.get(form);
+      if (cached !== undefined) return cached;
+      const caller = context?.caller ?? this.#callers.get(request);
+      isUnauthenticated = caller === undefined;
+      headers ??= selectHeaders(request, this.#auditedHeaders());
+      const formatted = formatAuditRequest(current(), toAuditedRequest(request, { context, headers }), caller, form);
+      requestFields.set(form, formatted);
+      return formatted;
+    };
+    const isList = request.operation !== undefined && isListOperation(request.operation);
+    const auditLine = (response: AuditedResponse, form: AuditLineFormat): string =>
+      `${formatRequest(undefined, form)},${formatAuditResponse(current(), response, { isUnauthenticated, isList, form })}`;
+    return {
+      request: async (context) => await this.#lines.record('request', (form) => formatRequest(context, form)),
+      response: async (reply) =>
+        await this.#lines.record('response', (form) => auditLine(toAuditedResponse(reply), form)),
+      refusal: async (refusal) => {
+        // A request line must always be followed by a response line.
+        const isAnonymousRejection = requestFields.size === 0 && !this.#callers.has(request);
+        if (isAnonymousRejection && !this.#unauthenticated.tryAcquire(request.remoteAddress)) return;
+        await this.#recordRefusal(refusal, (form) => auditLine(toAuditedError(refusal), form));
+      },
+    };
+  }
+
+  /** Writes the request line of a node-local request, after authentication. */
+  async beginLocal(request: ApiRequest, caller: AuditedCaller | undefined): Promise<void> {
+    const lines = this.begin(request);
+    await lines.request({ caller, mount: undefined });
+    this.#localWriters.set(request, lines);
+  }
+
+  /** Returns the audit writer that `beginLocal` created for the request. */
+  getLocalWriter(request: ApiRequest): RequestAuditWriter | undefined {
+    return this.#localWriters.get(request);
+  }
+
+  /** Writes the single audit line of a request that a listener rejected. */
+  async recordListenerRejection({ refusal, ...request }: RejectedRequest): Promise<void> {
+    if (!this.#unauthenticated.tryAcquire(request.remoteAddress)) return;
+    const fingerprints = this.#currentFingerprints();
+    const requestFields: AuditedRequest = {
+      id: request.requestId,
+      operation: request.operation ?? 'unknown',
+      path: request.path,
+      data: undefined,
+      remoteAddress: request.remoteAddress,
+      door: request.transport,
+      token: request.token?.reveal(),
+      mount: undefined,
+    };
+    const auditLine = `${formatAuditRequest(fingerprints, requestFields, undefined)},${formatAuditResponse(fingerprints, toAuditedError(refusal), { isUnauthenticated: true })}`;
+    await this.#recordRefusal(refusal, () => auditLine);
+  }
+
+  /**
+   * Reopens the devices after log rotation. Rejects if one fails to open, in which case that device keeps its old
+   * target.
+   */
+  async reopen(): Promise<void> {
+    await this.#lines.reopen();
+  }
+
+  async close(): Promise<void> {
+    await this.#unauthenticated.close();
+    await this.#lines.close();
+  }
+
+  async #recordRefusal(
+    refusal: RejectedRequest['refusal'],
+    formatFields: (form: AuditLineFormat) => string,
+  ): Promise<void> {
+    try {
+      await this.#lines.record('response', formatFields);
+    } catch (cause) {
+      // The default audit error says that the request may have taken effect, which is wrong for a rejected request.
+      if (!errorTable[refusal.code].refused) throw cause;
+      throw new LockstepError(
+        'unavailable',
+        'the request was refused, and this could not be audited; nothing was changed',
+        { cause },
+      );
+    }
+  }
+
+  #currentFingerprints(): AuditHasher {
+    const { state } = this.#sealController.barrier;
+    if (state.state === 'sealed') throw new LockstepError('sealed', 'Vault is sealed');
+    // The HMAC key always derives from the first key version, so values remain searchable after a rotation.
+    if (this.#fingerprints?.keyring !== state.keyring)
+      this.#fingerprints = {
+        keyring: state.keyring,
+        fingerprints: new AuditHasher(state.keyring.getStableKey('audit')),
+      };
+    return this.#fingerprints.fingerprints;
+  }
+}
+
+function toAuditedError(refusal: RejectedRequest['refusal']): AuditedResponse {
+  return { kind: 'refused', error: [refusal.code, ...refusal.messages].join(': ') };
+}
+
+function toAuditedRequest(
+  request: AuditableRequest,
+  { context, headers }: { readonly context: AuditContext | undefined; readonly headers: readonly AuditedHeader[] },
+): AuditedRequest {
+  return {
+    id: request.requestId,
+    operation: request.operation,
+    path: request.path,
+    data: request.data as JsonObject,
+    remoteAddress: request.remoteAddress,
+    door: request.transport,
+    token: request.token?.reveal(),
+    mount:
+      context?.mount === undefined ? undefined : { type: context.mount.engine.kind, point: context.mount.view.path },
+    headers,
+  };
+}
+
+function selectHeaders(
+  { headerValues }: AuditableRequest,
+  audited: readonly AuditHeaderConfig[],
+): readonly AuditedHeader[] {
+  if (headerValues === undefined) return [];
+  return audited.flatMap(({ name, isHashed }) => {
+    const values = headerValues(name);
+    return values.length === 0 ? [] : [{ name, values, isHashed }];
+  });
+}
+
+function toAuditedResponse({ raw, data, auth, lease, wrapped }: Reply): AuditedResponse {
+  const audited = raw === undefined ? data : { content_type: raw.contentType, bytes: raw.body.length };
+  return { kind: 'answered', data: audited, auth, leaseId: lease?.id, wrapped };
+}

@@ -1,0 +1,59 @@
+import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
+import { LockstepError } from '@lockstep/contract/errors';
+import { unauthenticatedTimeSliceMs } from '../limits.ts';
+import { RoundRobinQueue } from './round-robin-queue.ts';
+
+/** An unauthenticated client's address, and a signal that aborts when it disconnects. */
+export interface UnauthenticatedClient {
+  readonly address: string;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Schedules the handlers of unauthenticated requests. Some take milliseconds of CPU time, such as RSA signatures, so
+ * they get only a short time slice per event loop turn and cannot starve consensus or other requests.
+ */
+export class UnauthenticatedQueue {
+  readonly #waiting = new RoundRobinQueue<() => void>();
+  #sliceStartMs = 0;
+  #isRunning = false;
+
+  /** Queues `work`. Rejects without running it if the client has disconnected by its turn. */
+  run<T>({ address, signal }: UnauthenticatedClient, work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.add(getNetworkPrefix({ remoteAddress: address }), () => {
+        if (signal.aborted) reject(clientDisconnectedError());
+        else work().then(resolve, reject);
+      });
+      if (this.#isRunning) return;
+      this.#isRunning = true;
+      this.#startSlice();
+    });
+  }
+
+  #startSlice = (): void => {
+    this.#sliceStartMs = performance.now();
+    this.#next();
+  };
+
+  #next = (): void => {
+    const begin = this.#waiting.next();
+    if (begin === undefined) {
+      this.#isRunning = false;
+      return;
+    }
+    begin();
+    // Measure the time after the task's promise continuations have run: Node drains the microtask queue before the next
+    // tick.
+    queueMicrotask(() => process.nextTick(this.#continueOrYield));
+  };
+
+  #continueOrYield = (): void => {
+    if (performance.now() - this.#sliceStartMs < unauthenticatedTimeSliceMs) this.#next();
+    else setImmediate(this.#startSlice);
+  };
+}
+
+export function clientDisconnectedError(): LockstepError {
+  return new LockstepError('deadline-exceeded', 'the client has disconnected; nothing was changed by this request');
+}

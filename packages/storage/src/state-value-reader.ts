@@ -1,0 +1,72 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { isLevelDbCorruption } from '@lockstep/core/log/leveldb-error';
+import type { RecordSealer } from '@lockstep/seal/record-sealer';
+import { cacheBytesMax } from './limits.ts';
+import { absentValueMarker, PlaintextCache } from './plaintext-cache.ts';
+import { corruptStateError } from './corruption-marker.ts';
+import { openStateValue, type VersionedValue } from './stored-value.ts';
+
+export interface StateValueReaderOptions {
+  /** Returns the cipher for state values, or undefined while the node is sealed. */
+  readonly values: () => RecordSealer | undefined;
+  /** Returns the encrypted value of a key, including writes that are still queued. */
+  readonly readStored: (fullKey: string) => Uint8Array | undefined;
+  /** Called when a stored value fails its integrity check. */
+  readonly onCorruption: (reason: string) => void;
+}
+
+/** Decrypts and caches stored values, and reports corruption. */
+export class StateValueReader {
+  readonly #options: StateValueReaderOptions;
+  readonly #cache = new PlaintextCache(cacheBytesMax);
+
+  constructor(options: StateValueReaderOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Reads a value like `load`, but also caches misses. Handlers look up the same missing keys repeatedly, whereas apply
+   * checks a new key only once.
+   */
+  read(fullKey: string): VersionedValue | undefined {
+    const cell = this.load(fullKey);
+    if (cell === undefined && this.#cache.get(fullKey) === undefined) this.#cache.add(fullKey, absentValueMarker);
+    return cell;
+  }
+
+  /**
+   * Returns a decrypted value. Throws `sealed` on a sealed node. If decryption fails, reports corruption and throws
+   * `unavailable`.
+   */
+  load(fullKey: string): VersionedValue | undefined {
+    const sealer = this.#options.values();
+    if (sealer === undefined) throw new LockstepError('sealed', 'this node is sealed');
+    const cached = this.#cache.get(fullKey);
+    if (cached !== undefined) return cached === absentValueMarker ? undefined : cached;
+    if (!fullKey.isWellFormed()) return undefined;
+    const cell = this.#open(sealer, fullKey);
+    if (cell !== undefined) this.#cache.add(fullKey, cell);
+    return cell;
+  }
+
+  onWrite(fullKey: string, cell: VersionedValue | undefined): void {
+    this.#cache.onWrite(fullKey, cell);
+  }
+
+  clear(): void {
+    this.#cache.clear();
+  }
+
+  #open(sealer: RecordSealer, fullKey: string): VersionedValue | undefined {
+    try {
+      const stored = this.#options.readStored(fullKey);
+      return stored === undefined ? undefined : openStateValue(sealer, fullKey, stored);
+    } catch (cause) {
+      // Rethrow I/O errors: they indicate a failing disk rather than one corrupt value.
+      if (!isLevelDbCorruption(cause) && !(cause instanceof LockstepError && cause.code === 'internal')) throw cause;
+      const reason = 'a stored value failed its integrity check';
+      this.#options.onCorruption(reason);
+      throw corruptStateError(reason, cause);
+    }
+  }
+}

@@ -1,0 +1,125 @@
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { ChaosHarness } from './chaos-harness.ts';
+import type { Fault, InjectedFault } from './fault.ts';
+import { exitCorruptData } from './corruption-faults.ts';
+import { pollUntil, pause, pickRandom } from '../../support/wait.ts';
+
+/**
+ * Entries to write so that the older copy is certain to be stale. Exceeds the number that can arrive during shutdown.
+ */
+const lostEntriesMin = 100;
+const writtenWithinMs = 60_000;
+/** Wait for one status report. Nodes exchange their durable index every second. */
+const statusReportWaitMs = 1_500;
+const detectionTimeoutMs = 15_000;
+
+/**
+ * Faults that replace a node's data with an older copy or an empty disk. The cluster must detect this and exclude the
+ * node.
+ */
+export const diskRollbackFaults: readonly Fault[] = [
+  { name: 'disk set back to an older copy', inject: async (harness) => await rollBackDisk(harness) },
+  { name: 'disk wiped', inject: async (harness) => await wipeDisk(harness) },
+];
+
+/** Restores an older copy of a follower's data, so that it loses acknowledged entries and possibly a vote. */
+async function rollBackDisk(harness: ChaosHarness): Promise<InjectedFault> {
+  const { node, data, backup: kept, older } = await pickFollower(harness);
+  const lastIndex = async (): Promise<number> => (await harness.metric(node, 'lockstep_raft_last_index')) ?? 0;
+  const before = await lastIndex();
+  await harness.stop(node);
+  copyInto(data, older);
+  harness.start(node);
+  await harness.waitUntilReady(node);
+  await pollUntil(writtenWithinMs, async () => (await lastIndex()) >= before + lostEntriesMin);
+  await pause(statusReportWaitMs);
+  await harness.kill(node);
+  copyInto(data, kept);
+  copyInto(older, data);
+  return startAndExpectDetection(harness, {
+    node,
+    logPattern: /"event":"quarantined".*|a backup of an older time.*/,
+    observers: [node],
+  });
+}
+
+/** Empties a follower's data directory. */
+async function wipeDisk(harness: ChaosHarness): Promise<InjectedFault> {
+  const { node, data, backup: kept } = await pickFollower(harness);
+  await harness.kill(node);
+  copyInto(data, kept);
+  emptyFolder(data);
+  return startAndExpectDetection(harness, {
+    node,
+    logPattern: /came back with another disk[^"]*|another incarnation[^"]*|data directory \S+ is incomplete[^"\n]*/,
+    observers: harness.nodes,
+  });
+}
+
+interface ExpectedDetection {
+  readonly node: DevNode;
+  readonly logPattern: RegExp;
+  /** Nodes whose logs are searched for the pattern. */
+  readonly observers: readonly DevNode[];
+}
+
+/**
+ * Starts the node and watches the logs for detection of the data loss. The backup is restored only after detection: a
+ * node that rejoined undetected would be rolled back a second time.
+ */
+function startAndExpectDetection(
+  harness: ChaosHarness,
+  { node, logPattern: sign, observers: by }: ExpectedDetection,
+): InjectedFault {
+  const logged = by.map((one) => ({ one, bytes: harness.logBytes(one) }));
+  harness.allowExitCodes(node, [exitCorruptData]);
+  harness.start(node);
+  return {
+    target: node.name,
+    heal: async () => {
+      let observed: string | undefined;
+      await pollUntil(detectionTimeoutMs, () => {
+        observed ??= logged.map(({ one, bytes }) => sign.exec(harness.logSince(one, bytes))?.[0]).find((one) => one);
+        return observed !== undefined;
+      });
+      const { data, backup: kept } = getFolders(node);
+      if (observed !== undefined) {
+        await harness.kill(node);
+        copyInto(kept, data);
+        harness.start(node);
+      }
+      harness.allowExitCodes(node, []);
+      await harness.waitUntilReady(node);
+      return observed?.slice(0, 120);
+    },
+  };
+}
+
+async function pickFollower(harness: ChaosHarness): Promise<Folders & { readonly node: DevNode }> {
+  const node = pickRandom(harness.others(await harness.cluster.waitForLeader()), harness.random);
+  return { node, ...getFolders(node) };
+}
+
+interface Folders {
+  readonly data: string;
+  readonly backup: string;
+  readonly older: string;
+}
+
+function getFolders(node: DevNode): Folders {
+  const home = dirname(node.configFile);
+  return { data: join(home, 'data'), backup: join(home, 'data.kept'), older: join(home, 'data.older') };
+}
+
+/** Removes only the contents, because the directory may be a mount point. */
+function emptyFolder(folder: string): void {
+  for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true });
+}
+
+function copyInto(from: string, to: string): void {
+  if (existsSync(to)) emptyFolder(to);
+  else mkdirSync(to, { mode: 0o700 });
+  cpSync(from, to, { recursive: true, preserveTimestamps: true });
+}

@@ -1,0 +1,64 @@
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { FloodProcess } from './flood-process.ts';
+import { sampleNode, watchPeakMegabytes } from './node-watch.ts';
+import { runAuthenticatedClients } from './authenticated-clients.ts';
+import { findFloodFailures, type FloodResult, formatFloodTable } from './flood-result.ts';
+
+export interface FloodOptions {
+  readonly attackers: number;
+  readonly seconds: number;
+  readonly basePort: number;
+}
+
+/** Floods every port of a cluster with unauthenticated clients. Returns the failed checks. */
+export async function runFlood(options: FloodOptions, report: (line: string) => void): Promise<readonly string[]> {
+  const folder = createTemporaryFolder('lockstep-flood-');
+  const clusterOptions = { directory: folder.path, nodes: 3, basePort: options.basePort, plainHttp: false };
+  const cluster = await DevCluster.start(clusterOptions, { report });
+  const failures: string[] = [];
+  for (const node of cluster.nodes)
+    node.process.onUnexpectedExit((code, signal) => failures.push(`${node.name} ended (${signal ?? `exit ${code}`})`));
+  try {
+    const result = await measureFlood(cluster, options, report);
+    report(`impact of the flood:\n\n${formatFloodTable(result)}`);
+    failures.push(...findFloodFailures(result));
+  } catch (error) {
+    failures.push(error instanceof Error ? error.message : String(error));
+  } finally {
+    await cluster.stop();
+    if (failures.length === 0) folder.remove();
+    else folder.keep();
+  }
+  return failures;
+}
+
+/** Runs authenticated clients from the start of the flood until all attackers have been active for `seconds`. */
+async function measureFlood(
+  cluster: DevCluster,
+  { attackers, seconds }: FloodOptions,
+  report: (line: string) => void,
+): Promise<FloodResult> {
+  const before = await Promise.all(cluster.nodes.map((node) => sampleNode(cluster, node)));
+  const flood = new FloodProcess({ attackers, nodes: cluster.nodes });
+  const controller = new AbortController();
+  const watched = Promise.all(cluster.nodes.map((node) => watchPeakMegabytes(node, controller.signal)));
+  const serving = runAuthenticatedClients(cluster, controller.signal);
+  try {
+    await flood.waitUntilStarted();
+    report(`${attackers} attackers started; flooding for ${seconds} s`);
+    await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
+    report(flood.formatStats());
+  } finally {
+    controller.abort();
+    await serving;
+    flood.stop();
+  }
+  const [peaks, served] = [await watched, await serving];
+  const after = await Promise.all(cluster.nodes.map((node) => sampleNode(cluster, node)));
+  const nodes = cluster.nodes.flatMap((node, at) => {
+    const [first, last, megabytes] = [before[at], after[at], peaks[at]];
+    return first && last && megabytes !== undefined ? [{ node, first, last, peakMegabytes: megabytes }] : [];
+  });
+  return { nodes, served };
+}

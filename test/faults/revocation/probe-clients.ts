@@ -1,0 +1,30 @@
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { type ProbeResult, sendProbe, type AccessProbe } from '../grants/access-probe.ts';
+import { openNodeClient, type Transport, transports } from '../../support/pki-cluster.ts';
+
+export interface ProbeClient {
+  readonly node: DevNode;
+  readonly transport: Transport;
+  readonly send: (probe: AccessProbe, deadlineMs?: number) => Promise<ProbeResult>;
+  readonly close: () => void;
+}
+
+/** Longer than two elections, so that a paused or lagging node has time to respond. */
+const responseTimeoutMs = 15_000;
+
+/**
+ * Opens one client per node and transport. Retries are disabled, so that each response comes from the intended node.
+ */
+export function openProbeClients(cluster: DevCluster): readonly ProbeClient[] {
+  return cluster.nodes.flatMap((node) =>
+    transports.map((transport) => {
+      const client = openNodeClient(cluster, node, transport, { attemptsMax: 1 });
+      return {
+        node,
+        door: transport,
+        ask: (probe, deadlineMs = responseTimeoutMs) => sendProbe(client, probe, deadlineMs),
+        close: () => client.close(),
+      };
+    }),
+  );
+}

@@ -1,0 +1,344 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { revalidateAfterMs } from '@lockstep/server/limits';
+import { type PausePoint, externalSystemPlugin, FakeExternalSystem } from './external-system.fixture.ts';
+
+// Runs real nodes against a fake external system. With one request stopped at each stage, the serving node is killed,
+// or paused until all leases have ended. No client may receive an invalid credential, and no account may be orphaned.
+
+/** Stages at which a request is stopped. Each stage has its own database role. */
+const steps: readonly (readonly [role: string, where: string, gate: PausePoint | undefined])[] = [
+  ['begun', 'before its lease is recorded', undefined],
+  ['greeted', 'after its lease is recorded, before the external call', 'greeted'],
+  ['asked', 'during the external call, before it takes effect', 'asked'],
+  ['done', 'during the external call, after it takes effect', 'done'],
+  ['cut', 'after the external call, before its result is recorded', 'done'],
+  ['recorded', 'after its result is recorded, before the response', 'done'],
+];
+const operations = ['create', 'renew', 'revoke'] as const;
+type Operation = (typeof operations)[number];
+const rows = operations.flatMap((operation) => steps.map(([role, stage]) => [operation, stage, role] as const));
+
+/** Cold starts and elections can take minutes on a heavily loaded machine. */
+const timeoutMs = 300_000;
+const external = new FakeExternalSystem();
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-broken-off-'));
+let cluster: DevCluster;
+
+beforeAll(async () => {
+  const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
+  for (const { configFile } of (await openClusterFiles(choice)).nodes) {
+    const config = JSON.parse(readFileSync(configFile, 'utf8'));
+    writeFileSync(configFile, JSON.stringify({ ...config, database_plugins: [externalSystemPlugin()] }));
+  }
+  const nodeArguments = ['--import', join(import.meta.dirname, 'held-answers.fixture.ts')];
+  cluster = await DevCluster.start(choice, { report: () => undefined, nodeArguments });
+  const address = await external.start();
+  const [node = expect.unreachable()] = cluster.nodes;
+  await callOrThrow(node, 'POST', 'sys/mounts/database', { type: 'database' });
+  const connection = { plugin_name: 'outside', address, username: 'admin', password: 'admin', allowed_roles: '*' };
+  await callOrThrow(node, 'POST', 'database/config/outside', connection);
+  for (const [role] of steps)
+    await callOrThrow(node, 'POST', `database/roles/${role}`, { db_name: 'outside', creation_statements: 'any' });
+}, timeoutMs);
+
+afterAll(async () => {
+  await cluster?.stop();
+  await external.stop();
+  rmSync(directory, { recursive: true, force: true });
+}, timeoutMs);
+
+type Body = Parameters<DevCluster['call']>[3];
+
+async function callOrThrow(node: DevNode, method: string, path: string, body?: Body): Promise<AdminResponse['body']> {
+  const response = await cluster.call(node, method, path, body);
+  if (response.status >= 300)
+    throw new Error(`${node.name}: ${method} ${path} is ${response.status}: ${response.text}`);
+  return response.body;
+}
+
+/** Sends a request with the test's full timeout. Returns undefined if the connection fails. */
+function callWithLongTimeout(
+  node: DevNode,
+  method: string,
+  path: string,
+  body?: Body,
+): Promise<AdminResponse | undefined> {
+  return adminCall({
+    address: node.http,
+    caFile: cluster.files.caFile,
+    token: cluster.rootToken,
+    method,
+    path,
+    withinMs: timeoutMs,
+    ...(body === undefined ? {} : { body }),
+  }).catch(() => undefined);
+}
+
+async function until(description: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+  const deadline = performance.now() + timeoutMs / 3;
+  while (!(await condition())) {
+    if (performance.now() > deadline) throw new Error(`timed out waiting until ${description}`);
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+}
+
+interface Credential {
+  readonly leaseId: string;
+  readonly username: string;
+}
+
+function parseCredential({ lease_id, data }: AdminResponse['body']): Credential {
+  return { leaseId: String(lease_id), username: (data as { username: string }).username };
+}
+
+const isLeased = async (node: DevNode, { leaseId }: Credential): Promise<boolean> =>
+  (await cluster.call(node, 'POST', 'sys/leases/lookup', { lease_id: leaseId })).status === 200;
+
+const isActive = async (node: DevNode, credential: Credential): Promise<boolean> =>
+  external.accounts.has(credential.username) && (await isLeased(node, credential));
+
+/** A set of create, renew and revoke requests to one node, stopped at every stage. */
+class Round {
+  readonly node: DevNode;
+  /** Another node, used to observe the cluster's state. */
+  readonly witness: DevNode;
+  /** Responses by operation and role. Undefined if the connection failed. */
+  readonly responses = new Map<string, Promise<AdminResponse | undefined>>();
+  readonly credentials = new Map<string, Credential>();
+
+  constructor(node: DevNode) {
+    this.node = node;
+    this.witness = this.others[0] ?? expect.unreachable();
+  }
+
+  get others(): readonly DevNode[] {
+    return cluster.nodes.filter((other) => other !== this.node);
+  }
+
+  get flag(): string {
+    return join(dirname(this.node.configFile), 'HOLD');
+  }
+
+  getCredential(operation: Operation, role: string): Credential {
+    return this.credentials.get(`${operation} ${role}`) ?? expect.unreachable();
+  }
+
+  /** Brings a request of each kind to each step. */
+  async begin(): Promise<void> {
+    const pid = this.node.process.pid ?? expect.unreachable();
+    for (const [role, , gate] of steps) {
+      for (const operation of ['renew', 'revoke'] as const)
+        this.credentials.set(
+          `${operation} ${role}`,
+          parseCredential(await callOrThrow(this.node, 'GET', `database/creds/${role}`)),
+        );
+      if (gate !== undefined) for (const operation of operations) external.hold({ pid, operation, role }, gate);
+    }
+    for (const [role, , gate] of steps) if (gate !== undefined) this.#send(role);
+    await external.allArrived();
+    await this.#holdResponses();
+    this.#send('begun');
+    // After this response, the node has read all earlier requests.
+    await cluster.call(this.node, 'GET', 'sys/health');
+    // Without a quorum, the node cannot commit anything.
+    for (const { process } of this.others) process.pause();
+    external.release((call) => call.endsWith(' cut'));
+    await external.allCompleted((call) => call.endsWith(' cut'));
+    await cluster.call(this.node, 'GET', 'sys/health');
+  }
+
+  async #holdResponses(): Promise<void> {
+    writeFileSync(this.flag, '');
+    external.release((call) => call.endsWith(' create recorded'));
+    await until('a response is held', () => existsSync(join(dirname(this.flag), 'HELD')));
+    external.release((call) => call.endsWith(' recorded'));
+    await until(
+      'the lease is revoked',
+      async () => !(await isLeased(this.witness, this.getCredential('revoke', 'recorded'))),
+    );
+    const renewed = { lease_id: this.getCredential('renew', 'recorded').leaseId };
+    await until('the lease is renewed', async () => {
+      const { body } = await cluster.call(this.witness, 'POST', 'sys/leases/lookup', renewed);
+      return (body['data'] as { last_renewal: unknown }).last_renewal !== null;
+    });
+  }
+
+  #send(role: string): void {
+    const send = (method: string, path: string, body?: Body) => callWithLongTimeout(this.node, method, path, body);
+    const getLeaseId = (operation: Operation): string => this.getCredential(operation, role).leaseId;
+    this.responses.set(`create ${role}`, send('GET', `database/creds/${role}`));
+    this.responses.set(`renew ${role}`, send('POST', 'sys/leases/renew', { lease_id: getLeaseId('renew') }));
+    this.responses.set(
+      `revoke ${role}`,
+      send('POST', 'sys/leases/revoke', { lease_id: getLeaseId('revoke'), sync: true }),
+    );
+  }
+}
+
+async function revokeAll(node: DevNode): Promise<void> {
+  await until('every lease is being revoked', async () => {
+    const response = await cluster.call(node, 'POST', 'sys/leases/revoke-prefix/database/creds', { sync: false });
+    return response.status === 204;
+  });
+  await until('no lease is left', async () => {
+    const listed = await cluster.call(node, 'GET', 'sys/leases/lookup/database/creds?list=true');
+    return listed.status === 404;
+  });
+}
+
+describe('a node killed with requests in flight', () => {
+  let round: Round;
+  beforeAll(async () => {
+    round = new Round(await cluster.waitForLeader());
+    await round.begin();
+    await round.node.process.kill();
+    for (const { process } of round.others) process.resume();
+    // The external system completes the calls although their caller is gone.
+    external.release(() => true);
+    await cluster.waitForLeader();
+    await Promise.all(round.responses.values());
+  }, timeoutMs);
+
+  test.each(rows)(
+    '%s: %s',
+    async (operation, _, role) => {
+      expect(await round.responses.get(`${operation} ${role}`)).toBeUndefined();
+      const { witness } = round;
+      if (operation === 'renew') expect(await isActive(witness, round.getCredential(operation, role))).toBe(true);
+      if (operation === 'revoke') {
+        const revoked = round.getCredential(operation, role);
+        // The revocation was never recorded, so the credential stays valid.
+        if (role === 'begun') expect(await isActive(witness, revoked)).toBe(true);
+        else await until('the account is revoked', () => !external.accounts.has(revoked.username));
+      }
+    },
+    timeoutMs,
+  );
+
+  test(
+    'leaves no external accounts after the leases end',
+    async () => {
+      await revokeAll(round.witness);
+      await until('no external account is left', () => external.accounts.size === 0);
+      round.node.process.start({ nodeArguments: cluster.nodeArguments });
+      rmSync(round.flag);
+      await cluster.waitUntilReady(round.node);
+    },
+    timeoutMs,
+  );
+});
+
+describe('a node paused with requests in flight until its leases end', () => {
+  let round: Round;
+  beforeAll(async () => {
+    round = new Round(await cluster.waitForLeader());
+    await round.begin();
+    round.node.process.pause();
+    for (const { process } of round.others) process.resume();
+    await until('another node leads', async () => {
+      const { body } = await cluster.call(round.witness, 'GET', 'sys/leader');
+      return body['leader_address'] !== '' && body['leader_address'] !== round.node.http;
+    });
+    await revokeAll(round.witness);
+    // The paused node's external calls take effect only now.
+    external.release(() => true);
+    await until('an account is created late', () => external.accounts.size > 0);
+    rmSync(round.flag);
+    round.node.process.resume();
+    await Promise.all(round.responses.values());
+  }, timeoutMs);
+
+  test.each(rows)(
+    '%s: %s',
+    async (operation, _, role) => {
+      const response = await round.responses.get(`${operation} ${role}`);
+      if (operation === 'create' && response?.status === 200)
+        expect(await isActive(round.witness, parseCredential(response.body))).toBe(true);
+      if (operation === 'renew') expect(response?.status).not.toBe(200);
+      if (operation !== 'create')
+        expect(await isLeased(round.witness, round.getCredential(operation, role))).toBe(false);
+    },
+    timeoutMs,
+  );
+
+  test(
+    'keeps only the accounts that were returned to clients',
+    async () => {
+      const responses = await Promise.all(steps.flatMap(([role]) => round.responses.get(`create ${role}`) ?? []));
+      const issued = responses.flatMap((response) =>
+        response?.status === 200 ? [parseCredential(response.body).username] : [],
+      );
+      await until('the other accounts are revoked', () =>
+        [...external.accounts].every((username) => issued.includes(username)),
+      );
+      await revokeAll(round.witness);
+      await until('no external account is left', () => external.accounts.size === 0);
+    },
+    timeoutMs,
+  );
+});
+
+test(
+  'does not return a token that was revoked before the response',
+  async () => {
+    const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
+    await callOrThrow(witness, 'POST', 'sys/auth/userpass', { type: 'userpass' });
+    await callOrThrow(witness, 'POST', 'auth/userpass/users/late', { password: 'late' });
+    const [flag, heldMarker] = ['HOLD', 'HELD'].map((name) => join(dirname(node.configFile), name)) as [string, string];
+    rmSync(heldMarker, { force: true });
+    writeFileSync(flag, '');
+    const startMs = performance.now();
+    const response = callWithLongTimeout(node, 'POST', 'auth/userpass/login/late', { password: 'late' });
+    await until('the response is held', () => existsSync(heldMarker));
+    await callOrThrow(witness, 'DELETE', 'sys/auth/userpass');
+    await until('the revalidation threshold has passed', () => performance.now() - startMs > revalidateAfterMs);
+    rmSync(flag);
+    expect((await response)?.status).toBeGreaterThanOrEqual(400);
+  },
+  timeoutMs,
+);
+
+test(
+  'a lease is not renewable once its revocation has started',
+  async () => {
+    const leader = await cluster.waitForLeader();
+    const role = { db_name: 'outside', creation_statements: 'any', default_ttl: '1s' };
+    await callOrThrow(leader, 'POST', 'database/roles/short', role);
+    external.hold({ pid: leader.process.pid ?? expect.unreachable(), operation: 'revoke', role: 'short' }, 'asked');
+    const { leaseId, username } = parseCredential(await callOrThrow(leader, 'GET', 'database/creds/short'));
+    await external.allArrived();
+    const { data } = await callOrThrow(leader, 'POST', 'sys/leases/lookup', { lease_id: leaseId });
+    expect(data).toMatchObject({ renewable: false });
+    external.release(() => true);
+    await until('the account is revoked', () => !external.accounts.has(username));
+  },
+  timeoutMs,
+);
+
+test(
+  'revokes an account that is created after its mount was disabled',
+  async () => {
+    const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
+    external.hold({ pid: node.process.pid ?? expect.unreachable(), operation: 'create', role: 'late' }, 'asked');
+    await callOrThrow(witness, 'POST', 'database/roles/late', { db_name: 'outside', creation_statements: 'any' });
+    const response = callWithLongTimeout(node, 'GET', 'database/creds/late');
+    await external.allArrived();
+    await callOrThrow(witness, 'DELETE', 'sys/mounts/database');
+    await until('no lease is left', async () => {
+      const listed = await cluster.call(witness, 'GET', 'sys/leases/lookup/database/creds?list=true');
+      return listed.status === 404;
+    });
+    external.release(() => true);
+    await external.allCompleted((call) => call.endsWith(' create late'));
+    expect((await response)?.status).toBeGreaterThanOrEqual(400);
+    await until('no external account is left', () => external.accounts.size === 0);
+  },
+  timeoutMs,
+);

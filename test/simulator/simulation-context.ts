@@ -1,0 +1,43 @@
+import type { NodeId } from '@lockstep/contract/ids';
+import type { BootstrapMember } from '@lockstep/core/members/bootstrap';
+import type { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
+import type { CommittedEntry } from '@lockstep/core/port';
+import type { RaftOptions } from '@lockstep/core/raft/core';
+import type { Raft } from '@lockstep/core/raft/raft';
+import type { EventScheduler } from './event-scheduler.ts';
+import type { InvariantChecker } from './check/checker.ts';
+import type { AppliedTransaction } from './key-value.ts';
+import type { SeededRandom } from './random.ts';
+import type { SimulatedNode } from './simulated-node.ts';
+import type { SwarmConfig } from './swarm.ts';
+import type { SimulationTrace } from './trace.ts';
+import type { FrameKind } from './network-links.ts';
+
+/** Kinds of events that are queued while a process is paused. */
+export type ProcessEventKind = 'turn' | 'timer' | 'network' | 'disk';
+
+export interface SimulationContext {
+  readonly scheduler: EventScheduler;
+  readonly random: SeededRandom;
+  readonly trace: SimulationTrace;
+  readonly checker: InvariantChecker;
+  readonly network: MemoryNetwork;
+  readonly swarm: () => SwarmConfig;
+  /** Custom Raft core factory, or undefined for the production default. */
+  readonly newRaft: ((options: RaftOptions) => Raft) | undefined;
+  /** Runs one turn of a node's event loop and reports its core's output to the checker. */
+  readonly runTurn: (id: NodeId, turn: () => void) => void;
+  readonly withFrameKind: (kind: FrameKind, send: () => void) => void;
+  readonly onApply: (node: SimulatedNode, entry: CommittedEntry, applied: readonly AppliedTransaction[]) => void;
+  readonly onInstall: (node: SimulatedNode, index: number) => void;
+  readonly onCrash: (node: SimulatedNode) => void;
+}
+
+export interface SimulatedNodeOptions {
+  readonly context: SimulationContext;
+  /** Returns the node's contacts at each start. They are used until the node has a membership. */
+  readonly members: () => readonly BootstrapMember[];
+  readonly isJoining: boolean;
+  /** Incarnation ID of the node's disk. */
+  readonly incarnation: number;
+}
