@@ -43,7 +43,7 @@ export interface Api {
   readonly listen: (
     path: string,
     query: JsonObject,
-    options: { readonly take: (event: string) => void; readonly signal: AbortSignal },
+    options: { readonly onEvent: (event: string) => void; readonly signal: AbortSignal },
   ) => Promise<Exclude<SubscriptionResult, { kind: 'answered' }>>;
   /** Returns a client for another node, with the same settings. */
   readonly at: (address: string) => Api;

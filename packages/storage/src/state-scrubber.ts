@@ -58,7 +58,7 @@ export class StateScrubber {
   async #scrubIfDue(): Promise<void> {
     const { integrity, isUnsealed: isOpen, nowMs, onFault } = this.#options;
     const isUrgent = this.#isUrgent || !integrity.isDigestKnown;
-    if (isOpen() && integrity.damage === undefined && (isUrgent || nowMs() >= this.#dueMs)) {
+    if (isOpen() && integrity.corruption === undefined && (isUrgent || nowMs() >= this.#dueMs)) {
       try {
         if (await integrity.scan((bytes) => this.#throttle(bytes, isUrgent))) {
           this.passes++;

@@ -50,7 +50,7 @@ async function main(): Promise<number> {
 async function checkAll(chosen: readonly ClientSuite[]): Promise<readonly ClientResult[]> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-clients-'));
   const stops: (() => Promise<void>)[] = [];
-  const context = { directory, basePort: Number(options['base-port']), stops };
+  const context = { directory, basePort: Number(options['base-port']), cleanups: stops };
   try {
     const server = options.openbao
       ? await startOpenBao(context)

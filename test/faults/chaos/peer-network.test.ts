@@ -15,8 +15,8 @@ beforeEach(async () => {
   const address = server.address();
   const port = typeof address === 'object' && address !== null ? address.port : 0;
   const endpoints = [
-    { name: 'a', source: '127.0.0.11', listens: { host: '127.0.0.11', port: 1 } },
-    { name: 'b', source: '127.0.0.12', listens: { host: '127.0.0.12', port } },
+    { name: 'a', source: '127.0.0.11', listenAddress: { host: '127.0.0.11', port: 1 } },
+    { name: 'b', source: '127.0.0.12', listenAddress: { host: '127.0.0.12', port } },
   ];
   network = await PeerNetwork.open(endpoints, () => 0.5);
 });

@@ -74,7 +74,7 @@ function mountFirstNodeDisk({ nodes }: ClusterFiles): ProxiedCluster['smallDisk'
 export function listPeerEndpoints(files: ClusterFiles): readonly PeerEndpoint[] {
   return files.nodes.map(({ name, peer }, at) => {
     const host = `127.0.0.${firstAddress + at}`;
-    return { name, source: host, listens: { host, port: Number(peer.slice(peer.lastIndexOf(':') + 1)) } };
+    return { name, source: host, listenAddress: { host, port: Number(peer.slice(peer.lastIndexOf(':') + 1)) } };
   });
 }
 

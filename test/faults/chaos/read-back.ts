@@ -31,7 +31,7 @@ async function findLostOnNode(
   certificates: ReadonlyMap<string, string>,
 ): Promise<readonly string[]> {
   const clients = transports.map((transport) => ({
-    door: transport,
+    transport,
     client: openNodeClient(cluster, node, transport, { deadlineMs }),
   }));
   try {

@@ -132,7 +132,7 @@ export class LoginLoad {
       service,
       token: requireStringField(auth, 'client_token'),
       accessor: requireStringField(auth, 'accessor'),
-      life,
+      lifetime: life,
     };
     this.ledger.tokens.push(held);
     if (parent === undefined) this.ledger.counts.logins++;
@@ -147,7 +147,7 @@ export class LoginLoad {
     this.#judgeUse(holder, [outcome, issued]);
     if (outcome.kind !== 'applied' || outcome.lease === undefined) return [];
     const { id, durationSeconds } = outcome.lease;
-    const lease = { id, path, given: issued, life: new ExpectedLifetime(issued, durationSeconds, holder.lifetime) };
+    const lease = { id, path, issued, lifetime: new ExpectedLifetime(issued, durationSeconds, holder.lifetime) };
     this.ledger.leases.push(lease);
     return [lease];
   }

@@ -21,8 +21,8 @@ export function openProbeClients(cluster: DevCluster): readonly ProbeClient[] {
       const client = openNodeClient(cluster, node, transport, { attemptsMax: 1 });
       return {
         node,
-        door: transport,
-        ask: (probe, deadlineMs = responseTimeoutMs) => sendProbe(client, probe, deadlineMs),
+        transport,
+        send: (probe, deadlineMs = responseTimeoutMs) => sendProbe(client, probe, deadlineMs),
         close: () => client.close(),
       };
     }),

@@ -36,7 +36,7 @@ test('stays linearizable and makes progress through ten minutes of random pauses
     pauseMs: 1_000,
     clients: 4,
     thinkMs: 200,
-    patience: 0.9,
+    waitProbability: 0.9,
     readProbability: 0.5,
     retryProbability: 0.5,
     keys: 3,

@@ -76,7 +76,7 @@ export class TestCertificate {
     const { certIds: questions, nonce } = readOcspRequest(request);
     const content = {
       responder: this.parsed,
-      answers: questions.map((asked) => ({ asked, status })),
+      responses: questions.map((asked) => ({ certId: asked, status })),
       nowMs: this.#nowMs,
       untilMs: hasNextUpdate ? this.#nowMs + dayMs : undefined,
       nonce,

@@ -53,7 +53,7 @@ async function subscribe(
       ...(path === undefined ? {} : { path }),
       ...(position === '' ? {} : { after: position }),
     };
-    const listening = api.listen(`sys/events/subscribe/${types}`, query, { take, signal: controller.signal });
+    const listening = api.listen(`sys/events/subscribe/${types}`, query, { onEvent: take, signal: controller.signal });
     const ended = await listening.catch((error: unknown) => handleReconnectError(error, { isLater: tries > 0 }));
     if (remaining === 0) return;
     if (ended.kind === 'ended') {

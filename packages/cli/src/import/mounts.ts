@@ -57,7 +57,7 @@ export function parseMounts(listed: JsonObject | undefined, prefix: string): rea
   return Object.entries(listed ?? {}).flatMap(([path, info]) => {
     if (!path.endsWith('/') || typeof info !== 'object' || info === null) return [];
     const type = getString(info as JsonObject, 'type');
-    return [{ path: `${prefix}${path}`, type: type === 'generic' ? 'kv' : type, about: info as JsonObject }];
+    return [{ path: `${prefix}${path}`, type: type === 'generic' ? 'kv' : type, info: info as JsonObject }];
   });
 }
 

@@ -100,7 +100,7 @@ export class Autopilot {
     if (core.role === 'leader') this.#evaluate(nowMs);
     return this.#watch?.members.map(({ node, unhealthyReason, healthyMs, lastContactAtMs }) => ({
       node,
-      ailment: unhealthyReason ?? '',
+      unhealthyReason: unhealthyReason ?? '',
       term: this.#options.getReport(node)?.term ?? 0,
       stableMs: healthyMs === undefined ? undefined : Math.round(nowMs - healthyMs),
       sinceContactMs: Math.round(nowMs - lastContactAtMs),

@@ -51,7 +51,7 @@ export class HeartbeatFilter {
     const known = this.#activity.get(node);
     if (known?.term === term) return known;
     // Starting `echoed` at -1 ensures that the first heartbeat is sent.
-    const activity = { term, isSent: false, isAcknowledged: false, acknowledged: 0, echoed: -1, withheld: 0 };
+    const activity = { term, isSent: false, isAcknowledged: false, acknowledged: 0, echoed: -1, suppressed: 0 };
     this.#activity.set(node, activity);
     return activity;
   }

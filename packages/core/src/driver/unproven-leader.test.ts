@@ -21,7 +21,7 @@ function validateChange(steps: readonly MembershipStep[], updated: readonly Memb
   const entry = { index: LogIndex(8), term: Term(5), type: 'membership', data } as const;
   const position = { prevIndex: LogIndex(7), prevTerm: Term(5), commit: LogIndex(7) };
   const message = { type: 'append', from: leader, to: self, term: Term(5), ...position, entries: [entry] } as const;
-  const core = { holds: () => false, lastIndex: LogIndex(7) };
+  const core = { hasEntry: () => false, lastIndex: LogIndex(7) };
   const members = [member(self, 11), member(leader, 22), member(joiningNode, 0)];
   return checkUnprovenLeaderMessage({ from: leader, message }, core, {
     isBootstrapEntry: () => false,

@@ -216,7 +216,7 @@ function readAutopilotReport(reader: FrameReader): AutopilotReport {
   const heldBy = reader.text('pause reason', refusalTextBytesMax);
   const members = Array.from({ length: reader.shortCount('members', frameMembersMax) }, () => ({
     node: reader.node('member'),
-    ailment: reader.text('unhealthy reason', refusalTextBytesMax),
+    unhealthyReason: reader.text('unhealthy reason', refusalTextBytesMax),
     term: reader.u53('term'),
     stableMs: reader.flag('is stable') ? reader.u53('stable') : undefined,
     sinceContactMs: reader.u53('silence'),

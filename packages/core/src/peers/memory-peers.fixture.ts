@@ -93,11 +93,11 @@ export class MemoryNetwork {
   /** Connects a node to the network. Frames sent before its restart are not delivered. */
   join(node: NodeId, events: PeerEvents, snapshots: SnapshotSource, incarnation?: number): MemoryEndpoint {
     assert(!this.#members.has(node), `node ${node} is already on the network`);
-    const initialState = { pulls: new Set<Pull>(), peers: new Map(), buried: noRemovedNodes };
+    const initialState = { pulls: new Set<Pull>(), peers: new Map(), removedNodes: noRemovedNodes };
     const contactState = {
       greeted: new WeakSet<Member>(),
       seen: new WeakSet<Member>(),
-      heard: new Map<NodeId, number>(),
+      latestRuns: new Map<NodeId, number>(),
     };
     const member: Member = {
       node,

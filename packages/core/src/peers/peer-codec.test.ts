@@ -182,7 +182,7 @@ const condition: fc.Arbitrary<AutopilotReport> = fc.record({
   members: fc.array(
     fc.record({
       node: nodeId,
-      ailment: someText,
+      unhealthyReason: someText,
       term: u53,
       stableMs: fc.option(u53, { nil: undefined }),
       sinceContactMs: u53,

@@ -69,7 +69,7 @@ async function respondToOcsp(call: Call, der: Uint8Array | undefined): Promise<D
     {
       responder: responder.certificate,
       responses: request.certIds.map((certId) => ({
-        asked: certId,
+        certId,
         status: getCertificateStatus(call.state, responder, certId),
       })),
       nowMs,

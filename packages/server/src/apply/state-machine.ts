@@ -24,7 +24,7 @@ export interface RestoreTracker {
   readonly pending: PendingRestore | undefined;
   readonly begin: (pending: PendingRestore) => void;
   /** Drops the pending restore if a Raft snapshot at `index` already includes it. */
-  readonly overtaken: (index: LogIndex) => void;
+  readonly onSnapshotInstalled: (index: LogIndex) => void;
 }
 
 const timeKey = 'log-time';
@@ -333,7 +333,7 @@ export class NodeStateMachine implements StateMachine {
       if (installed) {
         const control = this.#state.controlRecord;
         if (control !== undefined) this.#sealController.adopt(decodeActiveSeal(control));
-        this.#restores.overtaken(toLogIndex(meta.index));
+        this.#restores.onSnapshotInstalled(toLogIndex(meta.index));
         this.#applyDeferredControl();
         this.#onSealConfiguration();
         if (!this.#sealController.isSealed) this.restoreTime();

@@ -5,7 +5,8 @@ import type { StateDb } from '@lockstep/storage/state-db';
 import { Subscriptions } from '../features/events/subscriptions.ts';
 import { WebhookSender } from '../features/events/webhooks/webhook-sender.ts';
 
-interface EventDependencies extends Pick<NodeContext, 'config' | 'consensus' | 'keeper' | 'log' | 'pendingWrites'> {
+interface EventDependencies
+  extends Pick<NodeContext, 'config' | 'consensus' | 'sealController' | 'log' | 'pendingWrites'> {
   readonly state: StateDb;
   readonly opened: AsyncDisposableStack;
 }

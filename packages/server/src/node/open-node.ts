@@ -126,10 +126,10 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
     opened,
   );
   const autopilot = createAutopilot(components, log);
-  const desk = new CeremonyRequestHandler((error) => log.error('ceremony-fault', toErrorLogFields(error)));
+  const ceremonyHandler = new CeremonyRequestHandler((error) => log.error('ceremony-fault', toErrorLogFields(error)));
   const { consensus, pull } = await openConsensus({
     ...dependencies,
-    onHostAsked: desk.onHostAsked,
+    onHostAsked: ceremonyHandler.onHostAsked,
     autopilot,
     machine,
     restores: snapshots.restores,
@@ -156,7 +156,7 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const scrubber = createScrubber(components, log);
   opened.defer(() => scrubber.close());
   wake.differs = () => scrubber.requestUrgentScrub();
-  return await startServices({ ...dependencies, ...components, desk, pull, consensus, scrubber, autopilot });
+  return await startServices({ ...dependencies, ...components, ceremonyHandler, pull, consensus, scrubber, autopilot });
 }
 
 function createAutopilot({ state, sealController, snapshots }: StateComponents, log: Logger): AuditedAutopilotHost {
@@ -273,7 +273,7 @@ interface ServiceDependencies {
   readonly pendingWrites: PendingWrites;
   readonly sealController: SealController;
   readonly unsealer: AutoUnsealer;
-  readonly desk: CeremonyRequestHandler;
+  readonly ceremonyHandler: CeremonyRequestHandler;
   readonly consensus: ConsensusNode;
   readonly scrubber: StateScrubber;
   readonly autopilot: AuditedAutopilotHost;
@@ -403,7 +403,10 @@ function startLeaderJobs(
 }
 
 interface MeasuredComponents
-  extends Pick<ServiceDependencies, 'state' | 'consensus' | 'keeper' | 'pendingWrites' | 'scrubber' | 'autopilot'> {
+  extends Pick<
+    ServiceDependencies,
+    'state' | 'consensus' | 'sealController' | 'pendingWrites' | 'scrubber' | 'autopilot'
+  > {
   readonly audit: RequestAuditor;
   readonly offload: WorkerPool;
   readonly sweeper: ExpirySweeper;

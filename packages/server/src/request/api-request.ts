@@ -93,7 +93,7 @@ export type UnaryResponse = Exclude<ApiResponse, { readonly kind: 'stream' | 'ev
 export type RequestHandler = (request: ApiRequest) => Promise<ApiResponse>;
 
 /** The parsable parts of a request that a listener rejected before it reached the handler. */
-export interface RejectedRequest extends Pick<ApiRequest, 'requestId' | 'door' | 'remoteAddress' | 'token'> {
+export interface RejectedRequest extends Pick<ApiRequest, 'requestId' | 'transport' | 'remoteAddress' | 'token'> {
   /** Undefined if the method is not supported. */
   readonly operation: Operation | undefined;
   /** Request path without the query. An invalid path is kept as sent, but truncated. */

@@ -57,7 +57,7 @@ export async function forwardRequest(
   const { principal, token } =
     destination.as === 'cluster'
       ? authorizeForwarded(host, request, { to: destination, now })
-      : { ...destination, asker: undefined };
+      : { ...destination, principal: undefined };
   const caller = principal?.token ?? oldCaller;
   await audited.request({
     caller,

@@ -4,7 +4,7 @@ import { traceStepsMax } from './limits.ts';
 import type { TraceParent } from './trace-parent.ts';
 
 /** The fields of a request that tracing reads. */
-export interface TraceableRequest extends Pick<TracedRequest, 'requestId' | 'operation' | 'door'> {
+export interface TraceableRequest extends Pick<TracedRequest, 'requestId' | 'operation' | 'transport'> {
   readonly headerValues?: (name: string) => readonly string[];
 }
 
