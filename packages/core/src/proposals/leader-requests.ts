@@ -24,7 +24,7 @@ import type { Entry, Membership } from '../raft/types.ts';
 
 export interface LeaderRequestServiceOptions
   extends Omit<LeaderClientOptions, 'handle'>,
-    Omit<MembershipChangesOptions, 'heardMs'> {
+    Omit<MembershipChangesOptions, 'lastContactAtMs'> {
   readonly proposals: ProposalQueue;
   /** Incarnation (disk id) of this node, if it has one. */
   readonly incarnation?: number;
