@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { testFilesOf } from './scripts/test-suites.ts';
 
 /** Tests that start no nodes and change no shared state, so modules can be loaded once per worker. */
 const nonIsolatedTests = [
@@ -12,6 +13,20 @@ const nonIsolatedTests = [
   'policy',
   'x509',
 ].map((name) => `packages/${name}/src/**/*.test.ts`);
+
+/** These integration tests share workers, so that the server is loaded once. They must not change process-wide state. */
+const sharedFolders = [
+  'test/integration/config',
+  'test/integration/events',
+  'test/integration/leases',
+  'test/integration/openapi',
+  'test/integration/request',
+  'test/integration/snapshots',
+  'test/integration/wrapping',
+];
+const sharedServer = testFilesOf(['integration']).filter((file) =>
+  sharedFolders.some((folder) => file.startsWith(`${folder}/`)),
+);
 
 /**
  * Node imports these modules itself, from its compile cache, which costs less than a transform by Vite for each test file.
@@ -41,12 +56,13 @@ export default defineConfig({
         test: { name: 'install', include: ['test/install/**/*.test.ts'], testTimeout: 400_000, hookTimeout: 400_000 },
       },
       { extends: true, test: { name: 'together', include: nonIsolatedTests, isolate: false } },
+      { extends: true, test: { name: 'shared-server', include: sharedServer, isolate: false } },
       {
         extends: true,
         test: {
           name: 'apart',
           include: ['{packages,benchmarks,scripts,protos,test,examples}/**/*.test.ts'],
-          exclude: [...nonIsolatedTests, 'test/install/**', '**/node_modules/**'],
+          exclude: [...nonIsolatedTests, ...sharedServer, 'test/install/**', '**/node_modules/**'],
         },
       },
     ],
