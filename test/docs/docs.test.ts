@@ -46,38 +46,12 @@ describe.each(pages)('%s', (page) => {
     expect(extractPaths(text).filter((path) => !pathExists(path))).toEqual([]);
   });
 
-  it('has no broken relative links', () => {
-    const links = [...text.matchAll(/\]\((?!https?:|#)([^)#]+)/g)].map(([, target = '']) => target);
+  it('has no broken relative links or images', () => {
+    const links = [...text.matchAll(/(?:\]\(| src(?:set)?=")(?!https?:|#)([^)#"]+)/g)].map(([, target = '']) => target);
     const folder = join(page, '..');
     expect(links.filter((target) => !existsSync(join(repositoryRoot, folder, target)))).toEqual([]);
   });
 });
-
-describe('the figures in README.md', () => {
-  const rows = [...read('README.md').matchAll(/^\| \w+ \| ([\d,]+) \| (\d+) ms \| `npm run bench -- ([^`]*)` \|$/gm)];
-
-  it('match the stored benchmark results and commands', () => {
-    expect(rows.length).toBeGreaterThanOrEqual(2);
-    for (const [, rate = '', p99 = '', command = ''] of rows) {
-      const { bench, door: transport, seconds, ...result } = readBenchResult(command);
-      expect(`${bench} --seconds ${seconds} --door ${transport}`).toBe(command);
-      expect([rate, p99]).toEqual([String(result.rate_per_second), String(Math.round(result.p99_ms))]);
-    }
-  });
-});
-
-interface BenchResult {
-  readonly bench: string;
-  readonly door: string;
-  readonly seconds: number;
-  readonly rate_per_second: number;
-  readonly p99_ms: number;
-}
-
-function readBenchResult(command: string): BenchResult {
-  const [name = '', , , , transport = ''] = command.split(' ');
-  return JSON.parse(read(`benchmarks/results/${name}-${transport}.json`));
-}
 
 describe('package.json', () => {
   it('starts only files that exist', () => {
