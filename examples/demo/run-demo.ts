@@ -34,7 +34,6 @@ const sabotageUrl = new URL('../../test/faults/chaos/ack-before-quorum.mjs', imp
 /** Starts three nodes, kills the leader while issuing certificates, and verifies every acknowledged certificate. */
 export async function runDemo(options: DemoOptions, report: (line: string) => void): Promise<DemoResult> {
   const folder = createTemporaryFolder('lockstep-demo-');
-  const random = createSeededRandom(options.seed);
   const nodeArguments = options.sabotage ? ['--import', sabotageUrl] : [];
   // Start PostgreSQL concurrently with the nodes, which take longer.
   const postgresql = startDevPostgresql(28_400);
@@ -51,17 +50,7 @@ export async function runDemo(options: DemoOptions, report: (line: string) => vo
     const latencies = new Histogram();
     const started = performance.now();
     const load = new IssuanceLoad(cluster, { ledger, latencies });
-    let steadyRate: number | undefined;
-    const rounds: KillRound[] = [];
-    const afterKill: number[] = [];
-    for (let round = 1; round <= options.rounds; round++) {
-      if (options.rounds > 1) report(`round ${round} of ${options.rounds}`);
-      await pause(killAfterMs.least + random() * killAfterMs.span);
-      steadyRate ??= ledger.certificates.size / ((performance.now() - started) / 1_000);
-      rounds.push(await killLeader(cluster, ledger, report));
-      await pause(settleMs);
-      afterKill.push(ledger.sinceKill);
-    }
+    const { rounds, afterKill, steadyRate } = await runKillRounds(options, { cluster, ledger, started }, report);
     await users.stop();
     while (ledger.certificates.size < acknowledgedMin && ledger.msSinceAcknowledged < failoverTimeoutMs)
       await pause(100);
@@ -84,7 +73,7 @@ export async function runDemo(options: DemoOptions, report: (line: string) => vo
         ledger,
         latencies,
         rounds,
-        steadyRate: steadyRate ?? 0,
+        steadyRate,
         lost: lost.length,
         verifiedBy: verified.verifier,
         nodes: cluster.nodes.length,
@@ -97,6 +86,38 @@ export async function runDemo(options: DemoOptions, report: (line: string) => vo
     if ('port' in started) await started.stop();
     folder.remove();
   }
+}
+
+interface KillResults {
+  readonly rounds: readonly KillRound[];
+  /** Certificates acknowledged after each kill. */
+  readonly afterKill: readonly number[];
+  /** Certificates per second before the first kill. */
+  readonly steadyRate: number;
+}
+
+async function runKillRounds(
+  options: DemoOptions,
+  {
+    cluster,
+    ledger,
+    started,
+  }: { readonly cluster: DevCluster; readonly ledger: CertificateLedger; readonly started: number },
+  report: (line: string) => void,
+): Promise<KillResults> {
+  const random = createSeededRandom(options.seed);
+  let steadyRate: number | undefined;
+  const rounds: KillRound[] = [];
+  const afterKill: number[] = [];
+  for (let round = 1; round <= options.rounds; round++) {
+    if (options.rounds > 1) report(`round ${round} of ${options.rounds}`);
+    await pause(killAfterMs.least + random() * killAfterMs.span);
+    steadyRate ??= ledger.certificates.size / ((performance.now() - started) / 1_000);
+    rounds.push(await killLeader(cluster, ledger, report));
+    await pause(settleMs);
+    afterKill.push(ledger.sinceKill);
+  }
+  return { rounds, afterKill, steadyRate: steadyRate ?? 0 };
 }
 
 function listFailoverFailures(

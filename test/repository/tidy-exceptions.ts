@@ -7,9 +7,14 @@ export interface TidyException {
 
 export const tidyExceptions: readonly TidyException[] = [
   {
-    rule: 'file-length',
-    path: 'packages/core/src/node.ts',
-    because: 'the driver loop is easier to follow in one file',
+    rule: 'file-name',
+    path: 'packages/client/src/wrap-info.ts',
+    because: "named after Vault's wrap_info field",
+  },
+  {
+    rule: 'file-name',
+    path: 'packages/engine-pki/src/acme/renewal-info.ts',
+    because: 'named after the renewalInfo resource of RFC 9773',
   },
   {
     rule: 'environment',

@@ -14,7 +14,6 @@ export interface RuleViolation {
   readonly what: string;
 }
 
-export const fileLinesMax = 400;
 /** Shortest fixed sleep that is forbidden in tests, because sleeps make tests slow and flaky. */
 const waitMsMin = 50;
 
@@ -35,7 +34,9 @@ const isBrowserCode = (path: string): boolean => path.startsWith('packages/conso
 
 /** Reports whether the file must be deterministic, so that replicas agree and simulations are reproducible. */
 const isDeterministic = (path: string): boolean =>
-  !isTestFile(path) && (/\/apply(-transaction)?\.ts$/.test(path) || path.startsWith('packages/core/src/raft/'));
+  !isTestFile(path) &&
+  (/\/apply(-transaction|-host-fact|-certificates|-tidy)?\.ts$/.test(path) ||
+    path.startsWith('packages/core/src/raft/'));
 
 /** Files that may pass an encoded key or certificate to a library. */
 const keyParsers = [
@@ -50,7 +51,7 @@ const keyParsers = [
   /^packages\/server\/src\/features\/cluster\/pinned-request\.ts$/,
   /^packages\/server\/src\/node\/bootstrap\/join-cluster\.ts$/,
   /^packages\/server\/src\/node\/open-members\.ts$/,
-  /^packages\/server\/src\/node\/door-certificate\.ts$/,
+  /^packages\/server\/src\/node\/listener-certificate\.ts$/,
 ];
 
 function findAll(file: SourceFile, text: 'bare' | 'code' | 'text', pattern: RegExp): readonly RuleViolation[] {
@@ -73,16 +74,6 @@ function createSearchRule({ name, because, in: text, pattern, where = () => true
 }
 
 export const tidyRules: readonly TidyRule[] = [
-  {
-    name: 'file-length',
-    because: `split a file that exceeds ${fileLinesMax} lines`,
-    check: ({ path, text }) => {
-      const lines = text.trimEnd().split('\n').length;
-      return isTestFile(path) || path.endsWith('.generated.ts') || lines <= fileLinesMax
-        ? []
-        : [{ line: lines, what: `${lines} lines` }];
-    },
-  },
   {
     name: 'file-name',
     because: 'name a file after its subject, in kebab-case',

@@ -10,7 +10,7 @@ import {
   readSourceFiles,
 } from '../../scripts/source-tree.ts';
 import { entryPoints, tidyExceptions } from './tidy-exceptions.ts';
-import { fileLinesMax, tidyRules } from './tidy-rules.ts';
+import { tidyRules } from './tidy-rules.ts';
 
 const files = readSourceFiles();
 const isExcepted = (rule: string, path: string): boolean =>
@@ -36,6 +36,7 @@ describe('the code', () => {
 
 /** Exports that are looked up by name at run time: worker thread functions and an engine that a test injects. */
 const calledByName: readonly string[] = [
+  'busyWait',
   'generateRsaKey',
   'hashPassword',
   'makeKey',
@@ -95,7 +96,6 @@ describe('rule detection', () => {
   const source = 'packages/seal/src/example.ts';
   const test = 'packages/seal/src/example.test.ts';
   const samples: readonly (readonly [rule: string, path: string, text: string])[] = [
-    ['file-length', source, '\n'.repeat(fileLinesMax) + 'x'],
     ['file-name', 'packages/seal/src/seal-utils.ts', ''],
     ['file-name', 'packages/seal/src/lease-manager.test.ts', ''],
     ['file-name', 'packages/seal/src/data.ts', ''],

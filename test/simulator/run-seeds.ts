@@ -1,6 +1,6 @@
 import { progressIntervalMs } from './limits.ts';
 import { ResumableRun } from './long-run.ts';
-import { getHostInfo } from './host-info.ts';
+import { getHostInfo } from './describe-host.ts';
 import { type SimulatorCliOptions, buildReproCommand } from './options.ts';
 import { simulateSeeds } from './seeds.ts';
 import { emptyTotals, type SimulationTotals, addToTotals } from './totals.ts';

@@ -36,11 +36,6 @@ export function buildLink(
   return `#/${[section, ...parts].map(encodeURIComponent).join('/')}${search.size > 0 ? `?${search}` : ''}`;
 }
 
-/** Splits a path such as `team/app/` into segments for `buildLink`. */
-export function splitPath(path: string): readonly string[] {
-  return path.split('/');
-}
-
 export function useHashRoute(): HashRoute {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {

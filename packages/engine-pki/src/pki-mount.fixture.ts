@@ -1,20 +1,10 @@
 // Test fixtures: a PKI mount with a root CA and a role.
-import { createHash, randomBytes, X509Certificate } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import type { Caller, Reply } from '@lockstep/contract/engine';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { pki } from './engine.ts';
 
 export type RawFields = { readonly [name: string]: unknown };
-
-/** Returns a deterministic generator of pseudo-random bytes. */
-export function seededRandom(seed: string): (size: number) => Buffer {
-  let counter = 0;
-  return (size) => {
-    const parts: Buffer[] = [];
-    for (let at = 0; at < size; at += 32) parts.push(createHash('sha256').update(`${seed}/${counter++}`).digest());
-    return Buffer.concat(parts).subarray(0, size);
-  };
-}
 
 export interface TestPkiMount extends EngineHarness {
   readonly root: RawFields;

@@ -25,17 +25,17 @@ const createKeyring = (): Keyring =>
 /** Script that applies and syncs entries until the disk is full, then prints the last index reported as durable. */
 const writer = `
   const at = (path) => import(new URL(path, process.argv[2]).href);
-  const [{ openState }, { Keyring }, { RecordSealer }, { pooledRandom }, { Secret }] = await Promise.all([
+  const [{ openState }, { Keyring }, { RecordSealer }, { createPooledRandom }, { Secret }] = await Promise.all([
     at('./state-db.ts'), import('@lockstep/seal/keyring'), import('@lockstep/seal/record-sealer'), import('@lockstep/seal/random'), import('@lockstep/contract/secret'),
   ]);
   const keyring = new Keyring('${clusterId}', [{ version: 1, key: new Secret(Buffer.alloc(32, ${keyBytes})), createdMs: 1 }]);
-  const sealer = new RecordSealer({ keyring, use: 'state', random: pooledRandom() });
+  const sealer = new RecordSealer({ keyring, use: 'state', random: createPooledRandom() });
   let synced = 0;
   const state = await openState({
     directory: process.argv[1],
     clusterId: '${clusterId}',
     values: () => sealer,
-    hashKey: () => keyring.lastingKey('state-hash'),
+    hashKey: () => keyring.getStableKey('state-hash'),
     onFatal: () => { console.log(synced); process.exit(74); },
   });
   for (let n = 1; n < 1000; n++) {

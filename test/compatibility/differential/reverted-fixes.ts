@@ -34,7 +34,9 @@ export const revertedFixes: readonly RevertedFix[] = [
   {
     name: 'alias-case',
     scenario: 'entities',
-    patches: [patch('auth/src/identity/read-identity.ts', 'aliasLookupKeys(by)', 'aliasLookupKeys(by).slice(0, 1)')],
+    patches: [
+      patch('auth/src/identity/read-identity.ts', 'aliasLookupKeys(criteria)', 'aliasLookupKeys(criteria).slice(0, 1)'),
+    ],
   },
   {
     name: 'short-wrap-ttl',
@@ -67,10 +69,14 @@ export const revertedFixes: readonly RevertedFix[] = [
     patches: [
       patch(
         'auth/src/identity/read-identity.ts',
-        'if (!of.isExternal) return true;',
-        "if (!of.isExternal || of.aliasId === '') return true;",
+        'if (!parent.isExternal) return true;',
+        "if (!parent.isExternal || parent.aliasId === '') return true;",
       ),
-      patch('auth/src/identity/read-identity.ts', 'if (isFromLogin && ', "if (isFromLogin && one.aliasId !== '' && "),
+      patch(
+        'auth/src/identity/read-identity.ts',
+        'if (isFromLogin && ',
+        "if (isFromLogin && parent.aliasId !== '' && ",
+      ),
     ],
   },
   {
@@ -89,7 +95,7 @@ export const revertedFixes: readonly RevertedFix[] = [
   {
     name: 'login-cidr',
     scenario: 'userpass',
-    patches: [patch('auth/src/token/issue-login.ts', '!isWithin(terms.boundCidrs, of.address)', 'false')],
+    patches: [patch('auth/src/token/issue-login.ts', '!isAddressInCidrs(terms.boundCidrs, address)', 'false')],
   },
   {
     name: 'free-failures',
@@ -100,7 +106,7 @@ export const revertedFixes: readonly RevertedFix[] = [
     name: 'retry-revoked-login',
     scenario: 'approle',
     patches: [
-      patch('server/src/request/request.ts', 'requireReplaceable(host, repeats?.results ?? [], call.now)', '[]'),
+      patch('server/src/request/request.ts', 'requireReplaceable(host, previous?.results ?? [], call.now)', '[]'),
     ],
   },
   {

@@ -25,7 +25,7 @@ test.each([
 
 test('reports the seed and rule of a detected mutant and fails on an undetected one', async () => {
   const args = ['--seed', '1', '--seeds', '2', '--seconds', '5', '--threads', '1'];
-  const detected = await runProgram('mutants/main.ts', ['ack-before-fsync', 'lease-from-echo', ...args]);
+  const detected = await runProgram('mutants/main.ts', ['ack-before-fsync', 'lease-from-reply', ...args]);
   expect(detected.code).toBe(0);
   expect(detected.stdout).toMatch(/M5 +ack-before-fsync +detected after 1 seed \(1\): 10 /);
   expect(detected.stdout).toMatch(/score: 2 of the 2 that are listed\n2 passed, 0 failed\n$/);

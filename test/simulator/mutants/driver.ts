@@ -8,8 +8,8 @@ export const driverMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/proposals/proposals.ts',
-        from: "      own.done({ kind: 'unknown' });",
-        to: '      this.#push({ ...own, deadlineMs: own.deadlineMs + 10_000 });',
+        from: "      local.done({ kind: 'unknown' });",
+        to: '      this.#push({ ...local, deadlineMs: local.deadlineMs + 10_000 });',
       },
     ],
   },
@@ -19,8 +19,8 @@ export const driverMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/proposals/proposals.ts',
-        from: "      own.done({ kind: 'unknown' });",
-        to: "      own.done(refused('no-leader'));",
+        from: "      local.done({ kind: 'unknown' });",
+        to: "      local.done(refused('no-leader'));",
       },
     ],
   },
@@ -41,7 +41,7 @@ export const driverMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/driver/leadership.ts',
-        from: '    return this.#appliedIndex() >= this.#beginsAt && this.#isTimeKnown();',
+        from: '    return this.#appliedIndex() >= this.#termStartIndex && this.#isTimeKnown();',
         to: '    return this.#appliedIndex() >= 0;',
       },
     ],

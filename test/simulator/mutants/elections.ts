@@ -9,8 +9,8 @@ export const electionMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
-        from: '  const isGranted = isFree && core.log.isUpToDate(request.lastIndex, request.lastTerm);',
-        to: '  const isGranted = isFree;',
+        from: '  const isGranted = canVote && core.log.isUpToDate(request.lastIndex, request.lastTerm);',
+        to: '  const isGranted = canVote;',
       },
     ],
   },
@@ -50,7 +50,7 @@ export const electionMutants: readonly Mutant[] = [
     ],
   },
   {
-    name: 'own-vote-uncounted-disk',
+    name: 'lead-before-vote-durable',
     description: 'becomes leader before persisting its own vote',
     edits: [
       {
@@ -61,9 +61,9 @@ export const electionMutants: readonly Mutant[] = [
     ],
   },
   {
-    name: 'forget-vote-at-restart',
+    name: 'vote-not-restored',
     description: 'loses its vote on restart',
-    edits: [{ file: 'packages/core/src/raft/core.ts', from: '    vote: hardState.vote,', to: '    vote: noNode,' }],
+    edits: [{ file: 'packages/core/src/raft/core.ts', from: '    vote: hardState.vote,', to: '    vote: noNodeId,' }],
   },
   {
     name: 'pre-vote-bumps-term',
@@ -102,7 +102,7 @@ export const electionMutants: readonly Mutant[] = [
       {
         file: 'packages/core/src/driver/driver-loop.ts',
         from: '    this.#options.schedule(() => this.#options.schedule(() => this.#tickDue()));',
-        to: '    const again = (left) => { if (left > 0) this.#options.schedule(() => { this.#tickDue(); again(left - 1); }); }; again(missed);',
+        to: '    const again = (left: number) => { if (left > 0) this.#options.schedule(() => { this.#tickDue(); again(left - 1); }); }; again(missed);',
       },
     ],
   },

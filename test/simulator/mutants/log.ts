@@ -10,7 +10,7 @@ export const logMutants: readonly Mutant[] = [
       {
         file: 'packages/core/src/raft/raft-log.ts',
         from: '    for (const write of this.#writes) if (write.lastIndex > last) write.lastIndex = last;',
-        to: '    // forgotten',
+        to: '',
       },
     ],
   },
@@ -27,12 +27,12 @@ export const logMutants: readonly Mutant[] = [
     ],
   },
   {
-    name: 'promise-before-write',
+    name: 'ack-at-write-start',
     description: 'sends acknowledgements when a write starts instead of when it completes',
     edits: [
       {
         file: 'packages/core/src/proposals/group-commit.ts',
-        from: '    owed.messages.push(...messages);\n    return [];',
+        from: '    pending.messages.push(...messages);\n    return [];',
         to: '    return messages;',
       },
     ],
@@ -115,7 +115,7 @@ export const logMutants: readonly Mutant[] = [
       },
       {
         file: 'packages/core/src/snapshot/snapshot-install.ts',
-        from: '    if (feed.applied >= meta.index) return this.#installed(meta, true);',
+        from: '    if (feed.applied >= meta.index) return this.#handleInstalled(meta, true);',
         to: '',
       },
       {
@@ -131,7 +131,7 @@ export const logMutants: readonly Mutant[] = [
     ],
   },
   {
-    name: 'compact-under-install',
+    name: 'compact-during-install',
     listed: 23,
     description: 'compacts past the snapshot that a follower is installing, which then needs another',
     edits: [
@@ -161,8 +161,8 @@ export const logMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/raft/ready.ts',
-        from: '  core.handedHardState = hardState;',
-        to: '  if (write.entries.length === 0) core.handedHardState = hardState;',
+        from: '  core.prevHardState = hardState;',
+        to: '  if (write.entries.length === 0) core.prevHardState = hardState;',
       },
       {
         file: 'packages/core/src/raft/ready.ts',
@@ -172,7 +172,7 @@ export const logMutants: readonly Mutant[] = [
     ],
   },
   {
-    name: 'go-on-after-failed-write',
+    name: 'ignore-failed-write',
     listed: 29,
     description: 'continues after a failed write (LevelDB acknowledges later writes but loses them)',
     edits: [

@@ -9,8 +9,8 @@ export const membershipMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/raft/replication.ts',
-        from: '  const index = quorumIndex(core.voters, (node) => core.progress.get(node)?.match ?? LogIndex(0));',
-        to: '  const index = quorumIndex({ incoming: [...core.progress.keys()], outgoing: core.voters.outgoing }, (node) => core.progress.get(node)?.match ?? LogIndex(0));',
+        from: '  const index = computeQuorumIndex(core.voters, (node) => core.progress.get(node)?.match ?? LogIndex(0));',
+        to: '  const index = computeQuorumIndex({ incoming: [...core.progress.keys()], outgoing: core.voters.outgoing }, (node) => core.progress.get(node)?.match ?? LogIndex(0));',
       },
     ],
   },
@@ -26,7 +26,7 @@ export const membershipMutants: readonly Mutant[] = [
       },
       {
         file: 'packages/core/src/raft/quorum.ts',
-        from: "  const outgoing = majorityVote(voters.outgoing, vote);\n  if (incoming === 'lost' || outgoing === 'lost') return 'lost';",
+        from: "  const outgoing = tallyMajorityVotes(voters.outgoing, vote);\n  if (incoming === 'lost' || outgoing === 'lost') return 'lost';",
         to: "  const outgoing = incoming;\n  if (incoming === 'lost') return 'lost';",
       },
     ],
@@ -55,13 +55,13 @@ export const membershipMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/raft/reconfiguration.ts',
-        from: '    if (core.stepDownOnRemoval) becomeFollower(core, core.term, noNode);\n    return;',
-        to: '    // goes on',
+        from: '    if (core.stepDownOnRemoval) becomeFollower(core, core.term, noNodeId);\n    return;',
+        to: '',
       },
       {
         file: 'packages/core/src/raft/replication.ts',
-        from: '  const index = quorumIndex(core.voters, (node) => core.progress.get(node)?.match ?? LogIndex(0));',
-        to: '  const incoming = core.voters.incoming.includes(core.id) ? core.voters.incoming : [...core.voters.incoming, core.id]; const index = quorumIndex({ incoming, outgoing: core.voters.outgoing }, (node) => node === core.id ? core.log.stable : (core.progress.get(node)?.match ?? LogIndex(0)));',
+        from: '  const index = computeQuorumIndex(core.voters, (node) => core.progress.get(node)?.match ?? LogIndex(0));',
+        to: '  const incoming = core.voters.incoming.includes(core.id) ? core.voters.incoming : [...core.voters.incoming, core.id]; const index = computeQuorumIndex({ incoming, outgoing: core.voters.outgoing }, (node) => node === core.id ? core.log.stable : (core.progress.get(node)?.match ?? LogIndex(0)));',
       },
     ],
   },
@@ -72,8 +72,8 @@ export const membershipMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/raft/reconfiguration.ts',
-        from: '  return core.pendingMembershipIndex > inEffectTo || !hasCommittedInTerm(core);',
-        to: '  return core.pendingMembershipIndex > inEffectTo && !hasCommittedInTerm(core);',
+        from: '  return core.pendingMembershipIndex > appliedThrough || !hasCommittedInTerm(core);',
+        to: '  return core.pendingMembershipIndex > appliedThrough && !hasCommittedInTerm(core);',
       },
     ],
   },
@@ -83,7 +83,7 @@ export const membershipMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/members/membership-changes.ts',
-        from: '    this.#pending.push({ index: proposed.firstIndex, term: proposed.term, deadlineMs, done, isInForce: false });',
+        from: '    this.#pending.push({ index: proposed.firstIndex, term: proposed.term, deadlineMs, done, isApplied: false });',
         to: "    done({ kind: 'changed', index: proposed.firstIndex });",
       },
     ],

@@ -3,10 +3,10 @@ import type { Mutant } from './mutant.ts';
 /** Mutants of linearizable reads, leases and log time. */
 export const readMutants: readonly Mutant[] = [
   {
-    name: 'echoes-outlive-term',
+    name: 'stale-term-read-acks',
     listed: 17,
     description: 'confirms reads with heartbeat replies from an earlier term',
-    edits: [{ file: 'packages/core/src/raft/reads.ts', from: '    this.#echoed.clear();', to: '    // kept' }],
+    edits: [{ file: 'packages/core/src/raft/reads.ts', from: '    this.#acks.clear();', to: '' }],
   },
   {
     name: 'read-without-quorum',
@@ -20,18 +20,18 @@ export const readMutants: readonly Mutant[] = [
     ],
   },
   {
-    name: 'join-read-under-way',
+    name: 'join-inflight-read',
     description: 'adds a read to a ReadIndex round that is already in flight',
     edits: [
       {
         file: 'packages/core/src/proposals/reads.ts',
         from: '    this.#waiting.push({ done, deadlineMs: this.#options.clock.nowMs() + this.#options.timings.readDeadlineMs });',
-        to: '    const read = { done, deadlineMs: this.#options.clock.nowMs() + this.#options.timings.readDeadlineMs }; const under = [...this.#rounds.values()][0]; if (under === undefined) this.#waiting.push(read); else { (under.reads as Read[]).push(read); this.#readsUnderWay++; }',
+        to: '    const read = { done, deadlineMs: this.#options.clock.nowMs() + this.#options.timings.readDeadlineMs }; const under = [...this.#rounds.values()][0]; if (under === undefined) this.#waiting.push(read); else { (under.reads as Read[]).push(read); this.#readsInFlight++; }',
       },
     ],
   },
   {
-    name: 'time-goes-back',
+    name: 'non-monotonic-log-time',
     description: "stamps entries by the leader's clock alone",
     edits: [
       {
@@ -53,7 +53,7 @@ export const readMutants: readonly Mutant[] = [
       },
       {
         file: 'packages/core/src/driver/leadership.ts',
-        from: '    return this.#appliedIndex() >= this.#beginsAt && this.#isTimeKnown();',
+        from: '    return this.#appliedIndex() >= this.#termStartIndex && this.#isTimeKnown();',
         to: '    return this.#isTimeKnown();',
       },
     ],
@@ -63,18 +63,18 @@ export const readMutants: readonly Mutant[] = [
     listed: 18,
     description: 'keeps its lease after starting a leadership transfer',
     scenario: 'a delayed leadership transfer invalidates the lease',
-    edits: [{ file: 'packages/core/src/raft/replication.ts', from: '  core.lease?.giveUp();', to: '  // kept' }],
+    edits: [{ file: 'packages/core/src/raft/replication.ts', from: '  core.lease?.relinquish();', to: '' }],
   },
   {
-    name: 'lease-from-echo',
+    name: 'lease-from-reply',
     listed: 19,
     description: 'measures its lease from the heartbeat reply instead of the send time',
     scenario: 'a delayed heartbeat reply does not extend the lease',
     edits: [
       {
         file: 'packages/core/src/raft/lease.ts',
-        from: '    this.#untilMs = Math.max(this.#untilMs, sent.sentMs + this.#options.lengthMs);',
-        to: '    this.#untilMs = Math.max(this.#untilMs, this.#options.nowMs() + this.#options.lengthMs);',
+        from: '    this.#expiresMs = Math.max(this.#expiresMs, sent.sentMs + this.#options.lengthMs);',
+        to: '    this.#expiresMs = Math.max(this.#expiresMs, this.#options.nowMs() + this.#options.lengthMs);',
       },
     ],
   },

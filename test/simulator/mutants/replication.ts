@@ -69,8 +69,8 @@ export const replicationMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
-        from: "  appendOwn(core, [new Uint8Array(0)], 'noop');",
-        to: '  // nothing',
+        from: "  appendAsLeader(core, [new Uint8Array(0)], 'noop');",
+        to: '',
       },
     ],
   },
@@ -86,7 +86,7 @@ export const replicationMutants: readonly Mutant[] = [
     ],
   },
   {
-    name: 'commit-what-is-told',
+    name: 'commit-beyond-match',
     listed: 8,
     description: 'a follower commits beyond the last entry known to match the leader (Raft figure 2)',
     edits: [
@@ -98,9 +98,9 @@ export const replicationMutants: readonly Mutant[] = [
     ],
   },
   {
-    name: 'inflights-kept',
+    name: 'inflights-not-cleared',
     listed: 25,
     description: 'does not clear in-flight messages after a peer rejects an append',
-    edits: [{ file: 'packages/core/src/raft/progress.ts', from: '    this.inflights.clear();', to: '    // kept' }],
+    edits: [{ file: 'packages/core/src/raft/progress.ts', from: '    this.inflights.clear();', to: '' }],
   },
 ];

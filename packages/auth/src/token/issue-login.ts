@@ -44,12 +44,7 @@ export function issueLoginToken(of: {
 }): LoginToken {
   const { login, mount, now, random } = of;
   const { terms } = login;
-  if (
-    terms.boundCidrs.length > 0 &&
-    login.allowsAnyLoginAddress !== true &&
-    !isAddressInCidrs(terms.boundCidrs, of.address)
-  )
-    throw new LockstepError('denied', 'permission denied');
+  requireAllowedAddress(login, of.address);
   const makesBatch = resolveTokenType(mount, terms.kind) === 'batch';
   const token = generateToken(random);
   const ttl = calculateTtl(mount, { ...getTtlBounds(login), ageSeconds: 0 });
@@ -94,6 +89,11 @@ export function issueLoginToken(of: {
     auth: buildAuthReply(issued, { token: clientToken.revealText(), ttlSeconds: ttl.seconds, isOrphan: true }),
     warnings: ttl.warnings,
   };
+}
+
+function requireAllowedAddress({ terms, allowsAnyLoginAddress }: LoginGrant, address: string): void {
+  if (terms.boundCidrs.length > 0 && allowsAnyLoginAddress !== true && !isAddressInCidrs(terms.boundCidrs, address))
+    throw new LockstepError('denied', 'permission denied');
 }
 
 /**

@@ -110,19 +110,23 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
       ) : (
         <ExpiryHistogram expiryTimes={all.map(({ untilMs }) => untilMs)} days={days} chosen={span} onChoose={setSpan} />
       )}
-      {found.kind === 'read' && all.length === 0 ? (
-        <EmptyState title="No certificates expire in this period">
-          <p>
-            {filter.name === ''
-              ? 'Select a longer period, or issue a certificate.'
-              : 'No certificate matches this name. Start with a dot to match subdomains.'}
-          </p>
-        </EmptyState>
-      ) : null}
+      {found.kind === 'read' && all.length === 0 ? <EmptyInventory name={filter.name} /> : null}
       <TruncationNotice read={all.length} shown={shown.length} />
       {shown.length > 0 ? <Table mount={mount} certificates={shown} onChange={refresh} /> : null}
       {isIssuing ? <IssueCertificateDialog mount={mount} onClose={() => (setIssuing(false), refresh())} /> : null}
     </>
+  );
+}
+
+function EmptyInventory({ name }: { readonly name: string }): JSX.Element {
+  return (
+    <EmptyState title="No certificates expire in this period">
+      <p>
+        {name === ''
+          ? 'Select a longer period, or issue a certificate.'
+          : 'No certificate matches this name. Start with a dot to match subdomains.'}
+      </p>
+    </EmptyState>
   );
 }
 

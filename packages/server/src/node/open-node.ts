@@ -6,7 +6,6 @@ import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
 import { Barrier } from '@lockstep/seal/barrier';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { openAudit } from './open-audit.ts';
-import type { RequestAuditor } from '../request/request-auditor.ts';
 import type { NodeConfig } from './config.ts';
 import { decodeActiveSeal, type PendingRestore } from '../apply/control-entry.ts';
 import { DataDirectory } from '../disk/data-directory.ts';
@@ -18,7 +17,7 @@ import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
 import { NodeStateMachine } from '../apply/state-machine.ts';
 import { AuditedAutopilotHost, createSystemStateGetter } from '../features/cluster/audited-autopilot-host.ts';
 import { createBootstrapCaReader } from './open-members.ts';
-import type { MetricsSource } from '../telemetry/metrics/metric-rows.ts';
+import { createMetricsSource } from './metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
 import { registerMountGauges } from '../features/usage/mount-gauges.ts';
 import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
@@ -194,37 +193,27 @@ interface StateComponents {
   readonly machine: NodeStateMachine;
 }
 
+interface StateStorage {
+  readonly directory: DataDirectory;
+  readonly canResetState: boolean;
+}
+
+interface StateCallbacks {
+  readonly unsealed: () => void;
+  readonly resumeApply: () => void;
+  readonly corrupt: () => void;
+  readonly differs: () => void;
+}
+
 /** Opens the state database and the components that apply committed entries. */
 async function openMachine(
   dependencies: NodeDependencies,
-  { directory, canResetState }: { readonly directory: DataDirectory; readonly canResetState: boolean },
-  wake: {
-    readonly unsealed: () => void;
-    readonly resumeApply: () => void;
-    readonly corrupt: () => void;
-    readonly differs: () => void;
-  },
+  storage: StateStorage,
+  wake: StateCallbacks,
 ): Promise<StateComponents> {
   const { config, log, onFatal, freeBytes, metrics, opened, wallMs } = dependencies;
   const barrier = new Barrier({ clusterId: config.clusterId, random: createPooledRandom() });
-  if (directory.isStateMissing) await markStateMissing(directory.stateDirectory);
-  const state = await openState({
-    directory: directory.stateDirectory,
-    clusterId: config.clusterId,
-    values: () => barrier.values(),
-    hashKey: () => barrier.stateHashKey(),
-    onFatal,
-    onCaughtUp: () => wake.resumeApply(),
-    // A node with peers can discard a corrupt state and fetch a new one. A single node must keep it for repair.
-    resetIfCorrupt: canResetState,
-    onCorruption: (reason) => {
-      log.error('state-damaged', { reason });
-      wake.corrupt();
-    },
-    onSnapshotFailure: (error) => log.error('snapshot-failed', toErrorLogFields(error)),
-  });
-  opened.defer(() => state.close());
-  if (state.integrity.corruption !== undefined) log.error('state-damaged', { reason: state.integrity.corruption });
+  const state = await openStateDatabase(dependencies, storage, barrier, wake);
   const pendingWrites = new PendingWrites(state.appliedIndex);
   const sealController = new SealController({
     barrier,
@@ -238,7 +227,7 @@ async function openMachine(
     wake.resumeApply();
   };
   const snapshots = await openRestoreServices({
-    directory: directory.restoresDirectory,
+    directory: storage.directory.restoresDirectory,
     state,
     sealController,
     log,
@@ -262,6 +251,33 @@ async function openMachine(
     onDivergence: onDiffers,
   });
   return { state, pendingWrites, sealController, unsealer, snapshots, machine };
+}
+
+async function openStateDatabase(
+  { config, log, onFatal, opened }: NodeDependencies,
+  { directory, canResetState }: StateStorage,
+  barrier: Barrier,
+  wake: StateCallbacks,
+): Promise<StateDb> {
+  if (directory.isStateMissing) await markStateMissing(directory.stateDirectory);
+  const state = await openState({
+    directory: directory.stateDirectory,
+    clusterId: config.clusterId,
+    values: () => barrier.values(),
+    hashKey: () => barrier.stateHashKey(),
+    onFatal,
+    onCaughtUp: () => wake.resumeApply(),
+    // A node with peers can discard a corrupt state and fetch a new one. A single node must keep it for repair.
+    resetIfCorrupt: canResetState,
+    onCorruption: (reason) => {
+      log.error('state-damaged', { reason });
+      wake.corrupt();
+    },
+    onSnapshotFailure: (error) => log.error('snapshot-failed', toErrorLogFields(error)),
+  });
+  opened.defer(() => state.close());
+  if (state.integrity.corruption !== undefined) log.error('state-damaged', { reason: state.integrity.corruption });
+  return state;
 }
 
 interface ServiceDependencies {
@@ -325,10 +341,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     stateCorruption: () => state.integrity.corruption,
     subscriptions: startEventDelivery(host, dependencies),
     ...createSnapshotServices({ ...dependencies, ...dependencies.snapshots, host, setTimer }),
-    compact: async () => {
-      consensus.stateSynced(await state.sync());
-      return consensus.compactNow();
-    },
+    compact: () => compactLog(dependencies),
   };
   startKeyManagement(node, { ...dependencies, setTimer });
   const { http, grpc } = await startListeners(node, opened, () => Date.now());
@@ -343,6 +356,12 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     stepDown: () => stepDown(consensus, log),
     close: () => opened.disposeAsync(),
   };
+}
+
+/** Syncs the state first, because the log is compacted only up to the state's durable index. */
+async function compactLog({ state, consensus }: ServiceDependencies): ReturnType<NodeContext['compact']> {
+  consensus.stateSynced(await state.sync());
+  return consensus.compactNow();
 }
 
 function registerStateGauges(
@@ -400,36 +419,4 @@ function startLeaderJobs(
   });
   opened.defer(() => due.close());
   return { sweeper, due };
-}
-
-interface MeasuredComponents
-  extends Pick<
-    ServiceDependencies,
-    'state' | 'consensus' | 'sealController' | 'pendingWrites' | 'scrubber' | 'autopilot'
-  > {
-  readonly audit: RequestAuditor;
-  readonly offload: WorkerPool;
-  readonly sweeper: ExpirySweeper;
-  readonly due: ScheduledJobWorker;
-}
-
-function createMetricsSource(options: MeasuredComponents): MetricsSource {
-  const { state, consensus, sealController, pendingWrites, audit, offload, sweeper, due, scrubber, autopilot } =
-    options;
-  return {
-    status: () => consensus.status(),
-    isSealed: () => sealController.isSealed,
-    isQuarantined: () => Number(consensus.quarantine() !== undefined),
-    waitingWrites: () => pendingWrites.waitingCount,
-    statePendingBytes: () => state.pendingBytes,
-    auditQueue: () => audit.waitingCount,
-    auditSinkFailures: () => audit.sinkFailures,
-    offloadQueue: () => offload.waitingCount,
-    keysSwept: () => sweeper.keysSwept,
-    dueWork: () => due.counts,
-    isStateCorrupt: () => Number(state.integrity.corruption !== undefined),
-    scrubPasses: () => scrubber.passes,
-    scrubbedBytes: () => scrubber.bytes,
-    autopilotSteps: () => autopilot.counts,
-  };
 }

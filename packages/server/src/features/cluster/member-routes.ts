@@ -192,20 +192,24 @@ function vaultRoutes(options: MemberRouteDependencies): readonly Route<SystemFac
     changeRoute('remove-peer', 'remove', 'Remove a member (alias of cluster/remove)'),
     changeRoute('promote', 'add-voter', 'Promote a learner (alias of cluster/promote)'),
     changeRoute('demote', 'add-learner', 'Demote a voter (alias of cluster/demote)'),
-    ...(['bootstrap', 'bootstrap/challenge', 'bootstrap/answer'] as const).map((path) =>
-      route({
-        operation: 'write',
-        path: `storage/raft/${path}`,
-        summary: 'Not supported: nodes join by invitation',
-        fields: {},
-        needsSudo: true,
-        handle: () => {
-          throw new LockstepError(
-            'failed-precondition',
-            'only Lockstep nodes can join, and they need an invitation: lockstep cluster invite',
-          );
-        },
-      }),
-    ),
+    ...unsupportedBootstrapRoutes(),
   ];
+}
+
+function unsupportedBootstrapRoutes(): readonly Route<SystemFact>[] {
+  return (['bootstrap', 'bootstrap/challenge', 'bootstrap/answer'] as const).map((path) =>
+    route({
+      operation: 'write',
+      path: `storage/raft/${path}`,
+      summary: 'Not supported: nodes join by invitation',
+      fields: {},
+      needsSudo: true,
+      handle: () => {
+        throw new LockstepError(
+          'failed-precondition',
+          'only Lockstep nodes can join, and they need an invitation: lockstep cluster invite',
+        );
+      },
+    }),
+  );
 }

@@ -71,48 +71,7 @@ function vaultRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): readonly Rout
         return { reply: vault === undefined ? {} : { data: formatConfig(vault, readForwardedMounts(state)) } };
       },
     }),
-    route({
-      operation: 'write',
-      path: 'forwarding',
-      summary: 'Configure and verify the Vault to migrate from',
-      needsSudo: true,
-      fields: {
-        address: textField({
-          description: 'Address of the old Vault, such as https://vault.example.com:8200',
-          required: true,
-        }),
-        ca_cert: textField({
-          description: 'PEM CA certificates for verifying the old Vault',
-          default: '',
-          max: caLengthMax,
-        }),
-        token: textField({
-          description: 'Token used at the old Vault for locally authenticated clients; unchanged if omitted',
-          max: tokenLengthMax,
-        }),
-        timeout: durationField({
-          description: 'Timeout for requests to the old Vault',
-          default: forwardTimeoutSeconds,
-        }),
-        honour_tokens: booleanField({ description: 'Accept tokens issued by the old Vault', default: true }),
-      },
-      handle: async (call, fields) => {
-        if (!host.areExternalCallsAllowed()) throw externalCallsPausedError();
-        const vault = {
-          address: parseAddress(fields.address),
-          ca: checkTlsCertificates(fields.ca_cert, 'ca_cert'),
-          token: fields.token ?? readStoredToken(call.state, parseAddress(fields.address)),
-          timeoutSeconds: validateTimeout(fields.timeout),
-          isTrusted: fields.honour_tokens,
-        };
-        await requireVault(vault, call.signal);
-        return {
-          facts: [{ type: 'oldVaultConfigured', ...vault }],
-          expects: [expectUnchanged(call.state, oldVaultKey)],
-          reply: {},
-        };
-      },
-    }),
+    configureRoute(host),
     route({
       operation: 'delete',
       path: 'forwarding',
@@ -122,6 +81,51 @@ function vaultRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): readonly Rout
       handle: () => ({ facts: [{ type: 'oldVaultRemoved' }], reply: {} }),
     }),
   ];
+}
+
+function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<ForwardingFact> {
+  return route({
+    operation: 'write',
+    path: 'forwarding',
+    summary: 'Configure and verify the Vault to migrate from',
+    needsSudo: true,
+    fields: {
+      address: textField({
+        description: 'Address of the old Vault, such as https://vault.example.com:8200',
+        required: true,
+      }),
+      ca_cert: textField({
+        description: 'PEM CA certificates for verifying the old Vault',
+        default: '',
+        max: caLengthMax,
+      }),
+      token: textField({
+        description: 'Token used at the old Vault for locally authenticated clients; unchanged if omitted',
+        max: tokenLengthMax,
+      }),
+      timeout: durationField({
+        description: 'Timeout for requests to the old Vault',
+        default: forwardTimeoutSeconds,
+      }),
+      honour_tokens: booleanField({ description: 'Accept tokens issued by the old Vault', default: true }),
+    },
+    handle: async (call, fields) => {
+      if (!host.areExternalCallsAllowed()) throw externalCallsPausedError();
+      const vault = {
+        address: parseAddress(fields.address),
+        ca: checkTlsCertificates(fields.ca_cert, 'ca_cert'),
+        token: fields.token ?? readStoredToken(call.state, parseAddress(fields.address)),
+        timeoutSeconds: validateTimeout(fields.timeout),
+        isTrusted: fields.honour_tokens,
+      };
+      await requireVault(vault, call.signal);
+      return {
+        facts: [{ type: 'oldVaultConfigured', ...vault }],
+        expects: [expectUnchanged(call.state, oldVaultKey)],
+        reply: {},
+      };
+    },
+  });
 }
 
 function mountRoutes(): readonly Route<ForwardingFact>[] {

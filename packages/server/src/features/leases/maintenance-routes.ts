@@ -52,29 +52,32 @@ export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] 
         },
       }),
     }),
-    route({
-      operation: 'write',
-      path: 'leases/resume',
-      summary:
-        'Resume changes to external systems after a restore or recovery, or preview the revocations with dry_run',
-      needsSudo: true,
-      fields: { dry_run: booleanField({ description: 'Only show what would happen', default: false }) },
-      handle: async (call, fields) => {
-        const due = await listDueJobs(host.state(hostMount), { nowMs: call.now, from: '', limit: leaseBatchMax });
-        const leases = due
-          .filter(({ mount }) => mount === host.mounts.lease)
-          .map(({ key }) => key.slice(leasePrefix.length));
-        const isWaiting = !host.areExternalCallsAllowed();
-        if (isWaiting && !fields.dry_run) {
-          const { rollback, clusterId, factVersion } = host;
-          const fact = hostFacts.encode({ type: 'externalCallsAllowed', restoredIndex: rollback.index, clusterId });
-          const facts = [{ mount: hostMount, factVersion, fact }];
-          await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
-        }
-        return { reply: { data: { was_waiting: isWaiting, leases_due: leases, work_due: due.length } } };
-      },
-    }),
+    resumeRoute(host),
   ];
+}
+
+function resumeRoute(host: Host): Route<LeaseFact> {
+  return route({
+    operation: 'write',
+    path: 'leases/resume',
+    summary: 'Resume changes to external systems after a restore or recovery, or preview the revocations with dry_run',
+    needsSudo: true,
+    fields: { dry_run: booleanField({ description: 'Only show what would happen', default: false }) },
+    handle: async (call, fields) => {
+      const due = await listDueJobs(host.state(hostMount), { nowMs: call.now, from: '', limit: leaseBatchMax });
+      const leases = due
+        .filter(({ mount }) => mount === host.mounts.lease)
+        .map(({ key }) => key.slice(leasePrefix.length));
+      const isWaiting = !host.areExternalCallsAllowed();
+      if (isWaiting && !fields.dry_run) {
+        const { rollback, clusterId, factVersion } = host;
+        const fact = hostFacts.encode({ type: 'externalCallsAllowed', restoredIndex: rollback.index, clusterId });
+        const facts = [{ mount: hostMount, factVersion, fact }];
+        await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+      }
+      return { reply: { data: { was_waiting: isWaiting, leases_due: leases, work_due: due.length } } };
+    },
+  });
 }
 
 async function listIrrevocableLeases(host: Host): Promise<JsonObject & { readonly lease_count: number }> {

@@ -182,10 +182,7 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
   const requestId = listener.newRequestId();
   let known: RequestHead['known'] | undefined;
   let apiResponse: ApiResponse;
-  const abortController = new AbortController();
-  response.once('close', () => {
-    if (!response.writableFinished) abortController.abort();
-  });
+  const signal = createDisconnectSignal(response);
   try {
     // Charge a fixed cost per request, because a pipelining client can have many in flight.
     reservation.grow(requestOverheadBytes);
@@ -193,7 +190,7 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
     ({ known } = head);
     if (isUpload(request)) {
       using body = listener.uploads.open(request, response);
-      apiResponse = await listener.handle({ ...head.known, data: {}, body, requestId, signal: abortController.signal });
+      apiResponse = await listener.handle({ ...head.known, data: {}, body, requestId, signal });
     } else {
       const body = head.takesBody
         ? await readBody(request, response, {
@@ -205,14 +202,7 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
       const raw = head.isRaw ? { rawBody: body } : {};
       const data = parseRequestFields(head, body);
       const takesEvents = listener.sockets.isUpgradePending(response);
-      apiResponse = await listener.handle({
-        ...head.known,
-        data,
-        ...raw,
-        requestId,
-        signal: abortController.signal,
-        takesEvents,
-      });
+      apiResponse = await listener.handle({ ...head.known, data, ...raw, requestId, signal, takesEvents });
     }
     connections.authenticate(remote, known.token);
   } catch (error) {
@@ -233,17 +223,34 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
     listener.sockets.open(response, apiResponse);
     return;
   }
-  if (response.destroyed) return;
+  if (!response.destroyed) send(listener, response, buildReply(listener, request, known, apiResponse));
+}
+
+/** Converts an API response to HTTP, enforcing `X-Vault-Index` on reads and returning it on writes. */
+function buildReply(
+  { stateIndex }: ListenerContext,
+  request: IncomingMessage,
+  known: RequestHead['known'] | undefined,
+  apiResponse: Exclude<ApiResponse, { kind: 'stream' | 'events' }>,
+): HttpReply {
   const operation = known?.operation ?? 'read';
   const isRead = isReadOperation(operation);
-  const { stateIndex } = listener;
   const checkedResponse =
     isRead && stateIndex !== undefined ? enforceStateIndex(apiResponse, stateIndex, request) : apiResponse;
   const reply = toHttpReply(operation, known?.path ?? '', checkedResponse);
   // Only writes return an index, which clients use to read their own writes.
   const isWritten = !isRead && apiResponse.kind === 'reply';
   const index = isWritten && stateIndex !== undefined ? ['X-Vault-Index', formatStateIndex(stateIndex)] : [];
-  send(listener, response, { ...reply, headers: [...reply.headers, ...index] });
+  return { ...reply, headers: [...reply.headers, ...index] };
+}
+
+/** Returns a signal that aborts if the connection closes before the response is complete. */
+function createDisconnectSignal(response: ServerResponse): AbortSignal {
+  const abortController = new AbortController();
+  response.once('close', () => {
+    if (!response.writableFinished) abortController.abort();
+  });
+  return abortController.signal;
 }
 
 /** Returns the body size limit for a request. Large bodies require a valid token. */

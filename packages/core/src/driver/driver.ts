@@ -1,0 +1,427 @@
+import { LogIndex, type NodeId } from '@lockstep/contract/ids';
+import { EntryApplier } from '../state/apply-feed.ts';
+import { LogCompactor, defaultCompactionPolicy } from '../state/compaction.ts';
+import { createRaftCore } from './create-raft-core.ts';
+import { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
+import type { PeerMessageHandlers } from './dispatch.ts';
+import { CampaignPolicy, type CampaignConditions } from './electability.ts';
+import { type DurableWrite, GroupCommit } from '../proposals/group-commit.ts';
+import { LeaderRequestService } from '../proposals/leader-requests.ts';
+import { LeaderReadiness } from './leadership.ts';
+import { readyRoundsMax } from '../limits.ts';
+import { LogTime } from '../clocks/log-time.ts';
+import { MemberClocks } from '../clocks/member-clocks.ts';
+import { buildBootstrapMembership } from '../members/bootstrap.ts';
+import { RosterAnnouncer } from '../members/roster-announcer.ts';
+import { LocalMembership } from '../members/local-membership.ts';
+import type { PeerEvents, PeerMessage, PeerTransport } from '../peers/peers.ts';
+import { collectDriverCounters } from './node-load.ts';
+import type { DriverStatus, NodeOptions } from '../node-options.ts';
+import { PeerMessenger } from './peer-messenger.ts';
+import { createSnapshotPuller } from '../snapshot/create-snapshot-puller.ts';
+import { generateFirstRequestId, ProposalQueue } from '../proposals/proposals.ts';
+import { decodeMembershipChange } from '../raft/membership-codec.ts';
+import type { Raft } from '../raft/raft.ts';
+import type { Entry, Message, Ready, SnapshotMeta } from '../raft/types.ts';
+import { ReadIndexQueue } from '../proposals/reads.ts';
+import { recoverStartupState } from './recover-start.ts';
+import { RoleTracker } from './role-tracker.ts';
+import { SnapshotInstaller } from '../snapshot/snapshot-install.ts';
+import { SnapshotOffers } from '../snapshot/snapshot-offers.ts';
+import { defaultTimings, type Timings } from '../clocks/timings.ts';
+import { StateHealthMonitor } from '../state/state-health-monitor.ts';
+import { DriverLoop } from './driver-loop.ts';
+
+/** Connects the pure Raft core to the log, the peers and the state machine. Created by `startNode`. */
+export class Driver {
+  readonly loop: DriverLoop;
+  readonly core: Raft;
+  readonly feed: EntryApplier;
+  readonly proposals: ProposalQueue;
+  readonly reads: ReadIndexQueue;
+  readonly compaction: LogCompactor;
+  readonly leaderRequests: LeaderRequestService;
+  readonly state: StateHealthMonitor;
+  readonly #options: NodeOptions;
+  readonly #timings: Timings;
+  readonly #commits: GroupCommit;
+  readonly membership: LocalMembership;
+  readonly #campaignPolicy: CampaignPolicy;
+  readonly #clocks: MemberClocks;
+  readonly #offers: SnapshotOffers;
+  readonly #install: SnapshotInstaller;
+  readonly #peers: PeerTransport;
+  readonly #disk: DiskHealthMonitor;
+  readonly #messenger: PeerMessenger;
+  readonly #roles: RoleTracker;
+  readonly #receivers: PeerMessageHandlers;
+  /** A restored snapshot's batch that is not durable yet. */
+  #restoring: { readonly sequence: number; readonly index: LogIndex } | undefined;
+  #committedEntries = 0;
+  #messagesDropped = 0;
+
+  constructor(options: NodeOptions) {
+    const { id, clock, store, machine } = options;
+    this.#options = options;
+    this.#timings = { ...defaultTimings, ...options.timings };
+    const start = recoverStartupState(options.stored, machine, buildBootstrapMembership(options));
+    const { stored, stateApplied: applied, applied: known } = start;
+    this.loop = this.#newLoop();
+    const enter = (run: () => void): void => this.loop.enter(run);
+    this.#roles = new RoleTracker(options.log);
+    this.#campaignPolicy = new CampaignPolicy(() => this.#getCampaignConditions());
+    this.core = createRaftCore(options, this.#timings, start, () => this.#campaignPolicy.isElectable());
+    this.membership = new LocalMembership({ ...options, stored, core: this.core });
+    this.#commits = new GroupCommit(store, (durable) => enter(() => this.#handleDurable(durable)));
+    if (start.firstWrite !== undefined) this.#commits.add(start.firstWrite, []);
+    const onApplied = (entries: readonly Entry[]): void => this.compaction.applied(entries);
+    this.feed = new EntryApplier({ store, machine, stored, applied, known, enter, onApplied });
+    this.#messenger = this.#newPeerMessenger();
+    this.#clocks = this.#newClocks();
+    this.#disk = this.#newDiskMonitor();
+    const parts = {
+      id,
+      store,
+      machine,
+      clock,
+      enter,
+      core: this.core,
+      feed: this.feed,
+      memberships: this.membership.history,
+      membership: () => this.membership.current,
+      timings: this.#timings,
+      leadership: new LeaderReadiness(this.core, {
+        appliedIndex: () => this.feed.applied,
+        isTimeKnown: () => this.#clocks.isKnown(),
+      }),
+      time: new LogTime(
+        () => this.#clocks.nowMs(),
+        () => machine.lastTimeMs(),
+      ),
+      send: (to: NodeId, message: PeerMessage) => this.#messenger.outbox.add(to, message),
+      wake: () => this.loop.wake(),
+      log: options.log,
+      disk: this.#disk,
+      onStateReplaced: (index: LogIndex) => this.compaction.stateReplaced(index),
+    };
+    this.proposals = new ProposalQueue(parts, generateFirstRequestId(options.random));
+    this.reads = new ReadIndexQueue(parts, generateFirstRequestId(options.random));
+    this.leaderRequests = new LeaderRequestService({ ...options, ...parts, proposals: this.proposals });
+    this.#offers = new SnapshotOffers(parts);
+    this.#install = new SnapshotInstaller({ ...parts, pull: createSnapshotPuller(options, this.loop) });
+    this.compaction = new LogCompactor({
+      ...parts,
+      policy: options.compaction ?? defaultCompactionPolicy,
+      floor: stored.snapshot.index,
+      heldAt: () => this.state.heldAt() ?? this.#offers.heldAt(),
+      onCompacted: (snapshot) => this.#compacted(snapshot),
+    });
+    this.state = new StateHealthMonitor({ ...parts, install: this.#install, floor: () => this.compaction.floor });
+    this.#receivers = this.#newReceivers();
+    this.#peers = options.peers(this.#peerEvents());
+  }
+
+  begin(): void {
+    if (this.quarantine !== undefined) return this.#stopParticipating();
+    this.membership.connect(this.#peers, (index) => this.leaderRequests.calls.removed(index));
+    this.feed.advance();
+    this.loop.start();
+  }
+
+  async close(): Promise<void> {
+    if (!this.loop.isStopped) {
+      this.#stop();
+      this.#messenger.flush('all');
+    }
+    await this.#peers.close();
+    await this.#options.store.close();
+  }
+
+  transferLeader(to: NodeId | undefined): void {
+    const target = to ?? this.#disk.successor();
+    if (this.core.role === 'leader' && target !== undefined) this.core.transferLeader(target);
+  }
+
+  get quarantine(): string | undefined {
+    return this.#disk.quarantine.reason;
+  }
+
+  /** Whether the node is barred from voting and acknowledging, by its membership status or a disk rollback. */
+  get #isFenced(): boolean {
+    return this.membership.isFenced || this.#disk.quarantine.isFenced;
+  }
+
+  status(): DriverStatus {
+    const { id, store } = this.#options;
+    return {
+      raft: this.core.status(),
+      id,
+      members: this.membership.current.roster?.members ?? [],
+      membershipStatus: this.membership.membershipStatus,
+      membership: this.membership.current,
+      log: store.stats(),
+      electionsStarted: this.#roles.electionsStarted,
+      committedEntries: this.#committedEntries,
+      messagesDropped: this.#messagesDropped + this.#messenger.inbox.dropped,
+      forgeries: this.#messenger.forgeries.count,
+      snapshotsTaken: this.#offers.takenCount,
+      snapshotsInstalled: this.#install.installedCount,
+      ...this.#disk.status(),
+      ...collectDriverCounters(this),
+      clockOffMs: this.#clocks.offMs,
+      clusterHealth: this.leaderRequests.clusterHealth,
+    };
+  }
+
+  #newLoop(): DriverLoop {
+    return new DriverLoop({
+      clock: this.#options.clock,
+      tickMs: this.#timings.tickMs,
+      schedule: this.#options.schedule ?? ((turn) => void setImmediate(turn)),
+      turn: (isTick) => this.#turn(isTick),
+      onError: (error) => {
+        this.#stop();
+        this.#options.onFatal(error);
+      },
+    });
+  }
+
+  #peerEvents(): PeerEvents {
+    return {
+      onMessages: (from, messages) => {
+        this.leaderRequests.recordContact(from);
+        this.#messenger.receive(from, messages);
+      },
+      onDisconnected: (from) => this.loop.enter(() => this.#disconnected(from)),
+      onIncarnation: (node, incarnation) =>
+        this.loop.enter(() => this.leaderRequests.observeIncarnation(node, incarnation)),
+      onRefused: (by, refusal, proof) => this.loop.enter(() => this.membership.fencing.receive(by, refusal, proof)),
+      proveRefusal: (to, refusal) => this.membership.fencing.prove(to, refusal),
+      greeting: (to) =>
+        this.quarantine === undefined ? [...this.#disk.greeting(), ...this.#messenger.greeting(to)] : [],
+    };
+  }
+
+  #newPeerMessenger(): PeerMessenger {
+    return new PeerMessenger({
+      ...this.#options,
+      core: () => this.core,
+      members: () => this.membership.current.roster?.members ?? [],
+      peers: () => this.#peers,
+      receivers: () => this.#receivers,
+      reports: () => this.#disk,
+      enter: (run) => this.loop.enter(run),
+    });
+  }
+
+  #newReceivers(): PeerMessageHandlers {
+    const { proposals, reads, state, leaderRequests, membership } = this;
+    const raft = (from: NodeId, message: Message): void => this.#receiveRaft(from, message);
+    const onPeerRequest = (from: NodeId): void => this.#transferIfSealed(from);
+    const introductions = new RosterAnnouncer({
+      id: this.#options.id,
+      membership: () => membership.current,
+      send: (to, message) => this.#messenger.outbox.add(to, message),
+    });
+    const parts = { proposals, reads, state, leaderRequests, membership, introductions };
+    const hasProvenKeys = (from: NodeId): boolean => this.#messenger.hasProvenKeys(from);
+    return { raft, onPeerRequest, hasProvenKeys, ...parts, clocks: this.#clocks, disk: this.#disk };
+  }
+
+  #newClocks(): MemberClocks {
+    const { id, clock, log } = this.#options;
+    return new MemberClocks({
+      id,
+      core: this.core,
+      clock,
+      membership: () => this.membership.current,
+      send: (to, message) => this.#messenger.outbox.add(to, message),
+      transferLeader: (to) => this.transferLeader(to),
+      log,
+    });
+  }
+
+  #newDiskMonitor(): DiskHealthMonitor {
+    return new DiskHealthMonitor({
+      node: this.#options,
+      core: this.core,
+      timings: this.#timings,
+      memberships: this.membership.history,
+      send: (to, message) => this.#messenger.outbox.add(to, message),
+      verifyClaim: (claimant) => this.#messenger.verifyClaim(claimant),
+      stopParticipating: () => this.#stopParticipating(),
+    });
+  }
+
+  /**
+   * Runs one loop iteration: drains requests, ticks, processes `Ready` output, starts the next write and sends
+   * messages.
+   */
+  #turn(isTick: boolean): void {
+    this.membership.fencing.verifyPending();
+    this.#messenger.inbox.empty();
+    this.#install.deliver();
+    this.#clocks.maybePoll();
+    this.reads.drain();
+    this.leaderRequests.calls.drain();
+    if (isTick) this.#tick();
+    this.proposals.drain();
+    let rounds = this.#drainReady();
+    // Applying entries may have triggered new proposals. Send them in the same frames.
+    this.proposals.drain();
+    rounds += this.#drainReady();
+    this.#commits.start(isTick);
+    this.#messenger.flush(isTick ? 'all' : 'news');
+    // Run again only if progress may have unblocked pending work. Otherwise wait for the next input or tick.
+    const isWaiting = this.proposals.waitingCount > 0 || this.reads.hasWaiting || this.leaderRequests.calls.hasWaiting;
+    if (rounds > 0 && (isWaiting || this.core.hasReady())) this.loop.wake();
+  }
+
+  #tick(): void {
+    this.#disk.tick();
+    if (!this.#isFenced) this.core.tick();
+    this.leaderRequests.expire();
+    this.proposals.expire();
+    this.reads.expire();
+    this.#offers.expire();
+    this.state.tick();
+    this.compaction.maybeCompact();
+  }
+
+  #drainReady(): number {
+    let rounds = 0;
+    for (; rounds < readyRoundsMax && this.core.hasReady(); rounds++) this.#handleReady(this.core.ready());
+    return rounds;
+  }
+
+  #handleReady(ready: Ready): void {
+    this.#roles.observe(ready);
+    if (ready.leader !== 0) this.#campaignPolicy.leaderSeen();
+    this.#disk.writing(ready.persist);
+    this.#sendAll(ready.messages);
+    this.#sendAll(this.#commits.add(ready.persist, ready.messagesAfterPersist));
+    if (ready.persist?.snapshot !== undefined) this.#logReset(ready.persist.sequence, ready.persist.snapshot);
+    this.#handleCommitted(ready.committed);
+    for (const read of ready.reads) this.reads.confirmed(read);
+    for (const id of ready.readsDropped) this.reads.dropped(id);
+    for (const { id, ...range } of ready.fetches)
+      this.#options.store.read(range, (entries) => this.loop.enter(() => this.core.entriesFetched(id, entries)));
+    for (const { to, minIndex } of ready.snapshotsWanted) this.#offers.request(to, minIndex);
+  }
+
+  #handleCommitted(entries: readonly Entry[]): void {
+    const last = entries.at(-1);
+    if (last === undefined) return;
+    const unsaved: LogIndex[] = [];
+    for (const entry of entries) {
+      if (entry.type !== 'membership') continue;
+      this.#applyMembership(entry);
+      unsaved.push(entry.index);
+    }
+    this.#committedEntries += entries.length;
+    this.feed.committed(entries, unsaved);
+    this.core.appliedTo(last.index);
+  }
+
+  /** Applies a committed membership change, even while sealed. The state machine waits until the change is durable. */
+  #applyMembership(entry: Entry): void {
+    const { index } = entry;
+    const membership = this.core.applyMembership(decodeMembershipChange(entry.data), index);
+    this.leaderRequests.applied(entry, membership);
+    // Flush first, so that a removed node receives its final messages before it is disconnected.
+    this.#messenger.flush('all');
+    this.membership.changed(index, membership);
+    this.#options.store.saveMembership(membership, index, () =>
+      this.loop.enter(() => this.#handleMembershipSaved(index)),
+    );
+  }
+
+  #handleMembershipSaved(index: LogIndex): void {
+    this.feed.saved(index);
+    this.leaderRequests.saved(index);
+  }
+
+  #logReset(sequence: number, snapshot: SnapshotMeta): void {
+    this.#options.log('snapshot-installed', { index: snapshot.index, term: snapshot.term });
+    this.#restoring = { sequence, index: snapshot.index };
+    this.feed.logReset(snapshot.index, snapshot.term);
+    this.compaction.logReset(snapshot.index);
+    this.membership.reset(snapshot.index, snapshot.membership);
+  }
+
+  #handleDurable({ sequence, messages }: DurableWrite): void {
+    // Sequence 0 is the startup recovery write, which the core did not request.
+    if (sequence > 0) this.core.persisted(sequence);
+    this.#disk.written(sequence);
+    if (this.#restoring !== undefined && sequence >= this.#restoring.sequence) {
+      this.core.appliedTo(this.#restoring.index);
+      this.#restoring = undefined;
+    }
+    this.#sendAll(messages);
+  }
+
+  #compacted(snapshot: SnapshotMeta): void {
+    this.core.compacted(snapshot);
+    this.feed.compacted(snapshot.index);
+    this.membership.history.pruneBefore(snapshot.index);
+  }
+
+  #receiveRaft(from: NodeId, message: Message): void {
+    if (this.#isFenced || !this.#disk.admits(from, message)) {
+      this.#messagesDropped++;
+      return;
+    }
+    this.#messenger.outbox.recordReceived(from, message);
+    if (message.type === 'snapshot') this.#install.handleOffer(message);
+    else this.core.step(message);
+    if (message.type === 'heartbeat-reply') this.#offers.handleHeartbeatReply(from);
+  }
+
+  #stopParticipating(): void {
+    this.#messenger.outbox.clear();
+    this.#stop();
+    void this.#peers.close();
+  }
+
+  /** Transfers leadership from a sealed leader to a peer that forwarded a client request and is therefore unsealed. */
+  #transferIfSealed(to: NodeId): void {
+    if (this.core.role === 'leader' && this.#options.machine.encoder() === undefined) this.core.transferLeader(to);
+  }
+
+  #disconnected(from: NodeId): void {
+    this.#messenger.disconnected(from);
+    this.core.reportUnreachable(from);
+    this.#offers.disconnected(from);
+    this.leaderRequests.calls.disconnected(from);
+    this.proposals.disconnected(from);
+    this.reads.disconnected(from);
+  }
+
+  #sendAll(messages: readonly Message[]): void {
+    for (const message of messages) {
+      // Suppress heartbeats and appends during a disk stall, so that followers elect a new leader.
+      if (this.#disk.isStalled && (message.type === 'heartbeat' || message.type === 'append')) continue;
+      if (message.to === this.#options.id) this.core.step(message);
+      else this.#messenger.outbox.add(message.to, { kind: 'raft', message });
+    }
+  }
+
+  #getCampaignConditions(): CampaignConditions {
+    return {
+      isSealed: this.#options.machine.encoder() === undefined,
+      isLogEmpty: this.core.lastIndex === 0,
+      isDiskStalled: this.#disk.isStalled,
+      isDiskHealthy: this.#disk.isHealthy,
+      isInstalling: this.#install.isInstalling || this.state.isRefetching,
+      isMember: this.membership.membershipStatus === 'member',
+    };
+  }
+
+  #stop(): void {
+    this.loop.stop();
+    this.#install.close();
+    this.leaderRequests.calls.close();
+    this.proposals.close();
+    this.reads.close();
+  }
+}

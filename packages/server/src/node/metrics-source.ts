@@ -1,0 +1,46 @@
+import type { ConsensusNode } from '@lockstep/core/node';
+import type { StateDb } from '@lockstep/storage/state-db';
+import type { StateScrubber } from '@lockstep/storage/state-scrubber';
+import type { PendingWrites } from '../apply/pending-writes.ts';
+import type { SealController } from '../apply/seal-controller.ts';
+import type { ExpirySweeper } from '../features/cleanup/sweeper.ts';
+import type { AuditedAutopilotHost } from '../features/cluster/audited-autopilot-host.ts';
+import type { ScheduledJobWorker } from '../features/scheduler/scheduled-job-worker.ts';
+import type { WorkerPool } from '../request/offload.ts';
+import type { RequestAuditor } from '../request/request-auditor.ts';
+import type { MetricsSource } from '../telemetry/metrics/metric-rows.ts';
+
+interface MeasuredComponents {
+  readonly state: StateDb;
+  readonly consensus: ConsensusNode;
+  readonly sealController: SealController;
+  readonly pendingWrites: PendingWrites;
+  readonly scrubber: StateScrubber;
+  readonly autopilot: AuditedAutopilotHost;
+  readonly audit: RequestAuditor;
+  readonly offload: WorkerPool;
+  readonly sweeper: ExpirySweeper;
+  readonly due: ScheduledJobWorker;
+}
+
+/** Returns the callbacks that read the components' gauges and counters on each scrape. */
+export function createMetricsSource(options: MeasuredComponents): MetricsSource {
+  const { state, consensus, sealController, pendingWrites, audit, offload, sweeper, due, scrubber, autopilot } =
+    options;
+  return {
+    status: () => consensus.status(),
+    isSealed: () => sealController.isSealed,
+    isQuarantined: () => Number(consensus.quarantine() !== undefined),
+    waitingWrites: () => pendingWrites.waitingCount,
+    statePendingBytes: () => state.pendingBytes,
+    auditQueue: () => audit.waitingCount,
+    auditSinkFailures: () => audit.sinkFailures,
+    offloadQueue: () => offload.waitingCount,
+    keysSwept: () => sweeper.keysSwept,
+    dueWork: () => due.counts,
+    isStateCorrupt: () => Number(state.integrity.corruption !== undefined),
+    scrubPasses: () => scrubber.passes,
+    scrubbedBytes: () => scrubber.bytes,
+    autopilotSteps: () => autopilot.counts,
+  };
+}
