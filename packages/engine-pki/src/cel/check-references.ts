@@ -39,7 +39,7 @@ export function checkCelReferences(label: string, expression: Expression | undef
       return checkMessage(label, kind.value, scope);
     case 'comprehensionExpr': {
       const { iterRange, accuInit, loopCondition, loopStep, result, iterVar, accuVar } = kind.value;
-      const inner = { ...scope, words: new Set([...scope.identifiers, iterVar, accuVar]) };
+      const inner: Scope = { ...scope, identifiers: new Set([...scope.identifiers, iterVar, accuVar]) };
       visit(iterRange);
       visit(accuInit);
       for (const part of [loopCondition, loopStep, result]) visit(part, inner);
