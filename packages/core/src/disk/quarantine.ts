@@ -54,7 +54,7 @@ export class Quarantine {
   #begin(reason: string, isKept: boolean): void {
     const { log, onQuarantine, stopParticipating } = this.#options;
     this.reason = reason;
-    log('quarantined', { reason, isKeepAlive: isKept });
+    log('quarantined', { reason, isKept });
     if (isKept) onQuarantine?.(reason);
     stopParticipating();
   }
