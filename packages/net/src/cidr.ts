@@ -5,6 +5,7 @@ import { parseAsIpv6 } from './ip-address.ts';
 
 /**
  * Reports whether `address` is in any of the CIDR blocks. An IPv4-mapped address (`::ffff:10.0.0.1`) counts as IPv4.
+ * As in Go's `net.IPNet.Contains`, an IPv6 block such as `::/0` contains no IPv4 address.
  *
  * @param cidrs - Blocks that passed {@link requireCidr}.
  * @returns False if `address` is not an IP address or `cidrs` is empty.
@@ -18,6 +19,7 @@ export function isAddressInCidrs(cidrs: readonly string[], address: string): boo
     const base = parseAsIpv6(network);
     const prefixBits = getPrefixLength(network, bits) + (isIP(network) === 4 ? 96 : 0);
     assert(base !== undefined && prefixBits >= 0 && prefixBits <= 128, 'CIDR blocks must be validated before matching');
+    if (parsed.isIPv4MappedAddress() && prefixBits < 96) return false;
     return parsed.match(base, prefixBits);
   });
 }
