@@ -88,7 +88,5 @@ function compact(cell: VersionedValue): VersionedValue {
   const { value, version } = cell;
   if (value.buffer.byteLength - value.length <= cacheSlackBytesMax) return cell;
   // Buffer.slice() returns a view, and Buffer.from() allocates from a shared pool.
-  const copy = Buffer.allocUnsafeSlow(value.length);
-  copy.set(value);
-  return { value: copy, version };
+  return { value: new Uint8Array(value), version };
 }

@@ -110,7 +110,9 @@ test('logs the configured headers and always hashes credentials', async () => {
   });
   const before = node.audited.length;
   await node.call('GET', 'auth/token/lookup-self', { headers: { 'X-Ticket': 'OPS-7', 'X-Secret': 'hunter2' } });
-  const [line = ''] = node.audited.slice(before).split('\n');
+  // A response waits for only one device, so this file can lag behind.
+  const findLine = (): string | undefined => /^.*lookup-self.*\n/m.exec(node.audited.slice(before))?.[0];
+  const line = await vi.waitUntil(findLine, { timeout: 10_000 });
   expect(JSON.parse(line).request.headers).toEqual({
     'x-ticket': ['OPS-7'],
     'x-secret': [expect.stringMatching(/^hmac-sha256:/)],

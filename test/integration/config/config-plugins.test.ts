@@ -25,7 +25,7 @@ const ledger = { name: 'ledger', path: '/etc/lockstep/ledger.ts', sha256: 'a'.re
 
 test.each([
   ['a value that is not a list', {}, /database_plugins must be a list/],
-  ['a missing hash', [{ ...ledger, sha256: undefined }], /database_plugins\[0\]\.sha256 must be a string/],
+  ['a missing hash', [{ ...ledger, sha256: undefined }], /database_plugins\[0\]\.sha256 must be a non-empty string/],
   ['a malformed hash', [{ ...ledger, sha256: 'abc' }], /database_plugins\[0\]\.sha256 must be 64 hexadecimal digits/],
   [
     'a name that contains a slash',

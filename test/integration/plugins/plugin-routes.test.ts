@@ -74,7 +74,7 @@ test('lists, starts, reloads and deregisters a registered plugin', async () => {
 
   await node.call('POST', 'sys/mounts/database', { body: { type: 'database' } });
   const configured = await node.call('POST', 'database/config/x', { body: { plugin_name: 'odd' } });
-  expect(JSON.stringify(configured)).toMatch(/error verifying connection: the plugin .*odd.* does not speak/);
+  expect(JSON.stringify(configured)).toMatch(/error verifying connection: the plugin .*odd.* does not implement/);
   expect((await node.call('POST', 'sys/plugins/reload/backend', { body: { plugin: 'odd' } })).status).toBe(204);
   const missing = await node.call('POST', 'sys/plugins/reload/backend', { body: { plugin: 'other' } });
   expect(missing.body).toEqual({ errors: ['plugin not found in the catalog: "other"'] });

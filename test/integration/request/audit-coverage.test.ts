@@ -128,7 +128,7 @@ describe('audits requests that a listener rejects', () => {
       {},
       400,
       { operation: 'update', path: 'secret/data/a' },
-      'invalid-input: query parameters are not taken',
+      'invalid-input: a write does not accept query parameters',
     ],
     [
       'OPTIONS',

@@ -88,7 +88,7 @@ test('reports each corruption by file and line, and exits with 2', async () => {
   const lines = readGzipped(older).split(/(?<=\n)/);
   const corrupt = join(folder, 'damaged.log');
   const cases: readonly [string, readonly string[], number, RegExp][] = [
-    ['removed', lines.toSpliced(1, 1), 2, /1 missing: 2 to 2/],
+    ['removed', lines.toSpliced(1, 1), 2, /gap of 1: lines 2 to 2/],
     ['changed', lines.with(1, (lines[1] ?? '').replace('ann', 'bob')), 3, /line 2 of its run: that line was modified/],
     ['moved', [lines[0] ?? '', lines[2] ?? '', lines[1] ?? '', lines[3] ?? ''], 3, /sequence 2 after 3/],
     ['torn', lines.with(3, (lines[3] ?? '').slice(0, 40)), 4, /truncated/],

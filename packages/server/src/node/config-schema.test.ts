@@ -76,7 +76,7 @@ test('accepts gather as the former name of auto_join, but not both', () => {
 
 test.each<[object, string]>([
   [{ token: 'canary' }, 'the configuration has unknown keys: token'],
-  [{ data_dir: '' }, 'data_dir must be a string, not empty'],
+  [{ data_dir: '' }, 'data_dir must be a non-empty string'],
   [{ dev: 'canary' }, 'dev must be true or false'],
   [{ http: undefined }, 'http must be an object'],
   [{ http: { address: 'canary' } }, 'http.address must be host:port'],
@@ -84,7 +84,7 @@ test.each<[object, string]>([
   [{ metrics_token_sha256: 'canary' }, 'metrics_token_sha256 must be 64 hexadecimal digits'],
   [{ seal: 'canary' }, 'seal must be an object or a list'],
   [{ seal: [{ type: 'canary' }] }, 'seal[0].type must be shamir'],
-  [{ seal: [{ type: 'transit', token: ['canary'] }] }, 'seal[0].token must be a string'],
+  [{ seal: [{ type: 'transit', token: ['canary'] }] }, 'seal[0].token must be a non-empty string'],
   [{ traces: { endpoint: 'http://user:canary@localhost' } }, 'traces.endpoint must be a URL'],
 ])('rejects %j without quoting the value', (overrides, message) => {
   expect(() => readTestConfig(overrides)).toThrow(`node.json: ${message}`);
