@@ -32,15 +32,15 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
               leased PostgreSQL users issued per second by a local three-node cluster
     --seconds 20      how long to measure, after warming up
     --concurrency 32  concurrent requests
-    --door grpc       transport: grpc or http
+    --transport grpc       transport: grpc or http
 `,
-    options: ['seconds', 'concurrency', 'door'],
+    options: ['seconds', 'concurrency', 'transport'],
     run: (args, report) =>
       benchAccounts(
         {
           seconds: args.count('seconds', 20, secondsMax),
           concurrency: args.count('concurrency', 32, 1_024),
-          door: args.oneOf('door', transports),
+          transport: args.oneOf('transport', transports),
         },
         report,
       ),

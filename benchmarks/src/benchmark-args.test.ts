@@ -19,7 +19,7 @@ test.each<readonly [values: { readonly [name: string]: string | boolean }, messa
   [{ rounds: '2' }, '--rounds is for --against-nodes'],
   [{ address: 'https://a:8200', 'kill-leader': true }, '--kill-leader and --address exclude each other'],
   [{ address: 'https://a:8200', 'disk-delay': '5' }, '--address and --disk-delay exclude each other'],
-  [{ address: 'https://a:8200', door: 'grpc' }, '--address supports only HTTP'],
+  [{ address: 'https://a:8200', transport: 'grpc' }, '--address supports only HTTP'],
 ])('rejects pki-issue with %j: %s', async (values, message) => {
   const run = async (): Promise<object | undefined> =>
     await benchmarks['pki-issue']?.run(new BenchmarkArgs({ ...values, name: 'pki-issue' }), () => undefined);
@@ -41,9 +41,9 @@ test('accepts a count at its maximum and rejects a larger one', () => {
 });
 
 test('rejects a value outside the allowed set', () => {
-  expect(new BenchmarkArgs({ door: 'http' }).oneOf('door', ['grpc', 'http'])).toBe('http');
-  expect(new BenchmarkArgs({}).oneOf('door', ['grpc', 'http'])).toBe('grpc');
-  expect(() => new BenchmarkArgs({ door: 'ftp' }).oneOf('door', ['grpc', 'http'])).toThrow(
-    '--door must be grpc or http',
+  expect(new BenchmarkArgs({ transport: 'http' }).oneOf('transport', ['grpc', 'http'])).toBe('http');
+  expect(new BenchmarkArgs({}).oneOf('transport', ['grpc', 'http'])).toBe('grpc');
+  expect(() => new BenchmarkArgs({ transport: 'ftp' }).oneOf('transport', ['grpc', 'http'])).toThrow(
+    '--transport must be grpc or http',
   );
 });

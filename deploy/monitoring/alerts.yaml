@@ -51,20 +51,20 @@ groups:
           summary: 'the disk of {{ $labels.instance }} is almost full'
           description: 'At `lockstep_disk_stop_bytes` it refuses writes: docs/operations/disk.md.'
       - alert: LockstepStateCorrupt
-        expr: lockstep_state_damaged == 1 or lockstep_quarantined == 1
+        expr: lockstep_state_corrupt == 1 or lockstep_quarantined == 1
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.instance }} has corrupt data and is out of service'
           description: 'It repairs itself from other nodes if it can: docs/operations/disk.md.'
       - alert: LockstepRevocationFailing
-        expr: increase(lockstep_due_failed_total[30m]) > 10
+        expr: increase(lockstep_scheduled_jobs_failed_total[30m]) > 10
         for: 30m
         labels: { severity: ticket }
         annotations:
           summary: 'leases cannot be revoked'
           description: '`lockstep lease stuck` lists the leases and their errors.'
       - alert: LockstepClockSkew
-        expr: abs(lockstep_raft_clock_off_seconds) > 10
+        expr: abs(lockstep_raft_clock_offset_seconds) > 10
         for: 10m
         labels: { severity: ticket }
         annotations:

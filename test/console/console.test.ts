@@ -215,7 +215,7 @@ describe('other pages', () => {
     await page.getByLabel('Operation').selectOption('read');
     await page.getByRole('button', { name: 'Search' }).click();
     await page
-      .getByRole('row', { name: /root read secret\/data\/monitoring\/pagerduty answered/ })
+      .getByRole('row', { name: /root read secret\/data\/monitoring\/pagerduty succeeded/ })
       .first()
       .waitFor();
     await page.getByLabel('Since').fill('yesterday');

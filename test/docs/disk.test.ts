@@ -80,9 +80,9 @@ test(
       throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
     });
     expect(stdout).toMatch(/"disk":"full","quarantined":false/);
-    expect(stdout).toContain('"state":"sound"');
+    expect(stdout).toContain('"state":"ok"');
     expect(stdout).toContain('lockstep_disk_level 2');
-    expect(stdout).toContain('lockstep_state_damaged 0');
+    expect(stdout).toContain('lockstep_state_corrupt 0');
     // The write may be rejected until the node detects the freed space.
     if (stderr !== '') expect(stderr).toMatch(/507 \(disk-full\)/);
     const response = await call('GET', 'secret/data/app/db');

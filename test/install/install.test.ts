@@ -47,7 +47,7 @@ describe.each([
     const cluster = resources.adopt(new DynamicTestCluster(), (nodes) => nodes.close());
     const node = await cluster.createNode('node-1');
     node.configure({ dev: false, disk: { ballast_bytes: 0 } });
-    await bash('lockstep cluster found --config node.json', node.folder, env);
+    await bash('lockstep cluster bootstrap --config node.json', node.folder, env);
     const server = spawn('lockstep', ['server', '--config', node.configFile], { env, stdio: 'ignore' });
     resources.defer(() => void server.kill('SIGKILL'));
     const pollOptions = { timeout: 60_000 };

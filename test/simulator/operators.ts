@@ -75,7 +75,7 @@ export class SimulatedOperators {
       'demote',
       'remove',
       'replace',
-      'hand-over',
+      'transfer-leader',
     ] as const);
     trace.record(scheduler.nowMs, kind, target.id);
     switch (kind) {
@@ -89,7 +89,7 @@ export class SimulatedOperators {
         return this.#remove(target, voting);
       case 'replace':
         return this.#replace(target, voting);
-      case 'hand-over':
+      case 'transfer-leader':
         target.handOver(random.chance(0.5) ? random.pick(voting.voters) : undefined);
         return;
       default:

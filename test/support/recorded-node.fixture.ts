@@ -247,7 +247,7 @@ function startSingleVoter(options: {
       throw new Error('a single node has no peer to pull a snapshot from');
     },
     machine,
-    build: { speaks: newestFactVersion, program: version },
+    build: { supportedVersion: newestFactVersion, program: version },
     members: [{ node: recordedNodeId, address: '127.0.0.1:1' }],
     log: () => undefined,
     onFatal: rethrow,

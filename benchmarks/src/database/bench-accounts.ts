@@ -12,7 +12,7 @@ import { enableAccounts } from '@lockstep/test/faults/database/enable-accounts';
 export interface AccountBenchOptions {
   readonly seconds: number;
   readonly concurrency: number;
-  readonly door: Transport;
+  readonly transport: Transport;
 }
 
 const warmUpMs = 5_000;
@@ -73,7 +73,7 @@ function summarize({ counts, elapsedMs, latencies }: LoadResult): object {
 /** Requests accounts for `ms` milliseconds, spreading the load evenly over the nodes. */
 async function requestAccounts(
   cluster: DevCluster,
-  { concurrency, door: transport }: AccountBenchOptions,
+  { concurrency, transport }: AccountBenchOptions,
   ms: number,
 ): Promise<LoadResult> {
   const clients = cluster.nodes.map((node) => openNodeClient(cluster, node, transport));

@@ -7,8 +7,8 @@ export type ProfileCategory = (typeof profileCategories)[number];
 export const profileCategories = [
   'client',
   'sockets and tls',
-  'door http',
-  'door grpc',
+  'http listener',
+  'grpc listener',
   'request',
   'fields and codec',
   'token and policy',
@@ -43,9 +43,9 @@ const rules: readonly Rule[] = [
   { urlFragment: '/packages/client/', category: 'client' },
   { urlFragment: '/benchmarks/', category: 'client' },
   { urlFragment: '/test/support/', category: 'client' },
-  { urlFragment: '/server/src/listeners/http/', category: 'door http' },
-  { urlFragment: '/server/src/listeners/json-body', category: 'door http' },
-  { urlFragment: '/server/src/listeners/grpc/', category: 'door grpc' },
+  { urlFragment: '/server/src/listeners/http/', category: 'http listener' },
+  { urlFragment: '/server/src/listeners/json-body', category: 'http listener' },
+  { urlFragment: '/server/src/listeners/grpc/', category: 'grpc listener' },
   { urlFragment: '/server/src/listeners/', category: 'request' },
   { urlFragment: '/contract/src/fields', category: 'fields and codec' },
   { urlFragment: '/contract/src/wire', category: 'fields and codec' },
@@ -80,10 +80,10 @@ const rules: readonly Rule[] = [
   { urlFragment: '/server/src/apply/machine', category: 'apply' },
   { urlFragment: '/server/src/apply/apply-', category: 'apply' },
   { urlFragment: '/packages/server/', category: 'request' },
-  { urlFragment: '/@grpc/', category: 'door grpc', unlessCalledBy: ['peers', 'client'] },
-  { urlFragment: 'node:internal/http2', category: 'door grpc', unlessCalledBy: ['peers', 'client'] },
-  { urlFragment: 'node:http2', category: 'door grpc', unlessCalledBy: ['peers', 'client'] },
-  { urlFragment: 'node:_http', category: 'door http', unlessCalledBy: ['client'] },
+  { urlFragment: '/@grpc/', category: 'grpc listener', unlessCalledBy: ['peers', 'client'] },
+  { urlFragment: 'node:internal/http2', category: 'grpc listener', unlessCalledBy: ['peers', 'client'] },
+  { urlFragment: 'node:http2', category: 'grpc listener', unlessCalledBy: ['peers', 'client'] },
+  { urlFragment: 'node:_http', category: 'http listener', unlessCalledBy: ['client'] },
 ];
 
 /** Returns the category of a frame's self time, or undefined if neither the frame nor its callers have one. */

@@ -47,7 +47,7 @@ test('attributes a shared library to its caller', () => {
     ]),
   );
   expect(shares.get('peers')).toBeCloseTo(0.3);
-  expect(shares.get('door grpc')).toBeCloseTo(0.7);
+  expect(shares.get('grpc listener')).toBeCloseTo(0.7);
 });
 
 test('returns no shares for an idle profile', () => {

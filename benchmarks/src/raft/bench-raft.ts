@@ -23,7 +23,7 @@ const snapshotBytes = 1024 * 1024;
 
 /**
  * Commits and linearizable reads a second of real nodes, each a process, on this machine; and in the same run the disk by itself.
- * The phases are gone through in rounds, and the median of each figure over the rounds is told:
+ * Runs the phases in rounds and reports the median of each measurement:
  * on a shared machine a single long run says most about the neighbours.
  */
 export async function benchRaft(options: RaftBenchOptions, report: ProgressReporter): Promise<object> {

@@ -48,7 +48,7 @@ export async function benchClusterSize(options: ClusterSizeOptions, report: Repo
       figures: { [`${nodes} nodes`]: summarizeSamples(ofSmall), [`${againstNodes} nodes`]: summarizeSamples(ofWide) },
       targets: [
         compareRatioToTarget(
-          `leader's CPU a request, ${againstNodes} nodes over ${nodes}, ${options.door}`,
+          `leader's CPU a request, ${againstNodes} nodes over ${nodes}, ${options.transport}`,
           computeRoundRatios(ofWide, ofSmall, ({ leaderMicros }) => leaderMicros),
         ),
       ],

@@ -21,7 +21,7 @@ const perSecondMax = 1_000_000;
 const diskDelayMsMax = 1_000;
 const roundsMax = 100;
 /** Options shared by all Vault API benchmarks. */
-const commonOptions = ['seconds', 'connections', 'rate', 'door', 'nodes', 'rounds', 'html'] as const;
+const commonOptions = ['seconds', 'connections', 'rate', 'transport', 'nodes', 'rounds', 'html'] as const;
 
 const usage = `  ${scenarios.join(' | ')}
               throughput and latency: from real processes on this machine with TLS and audit on, or from any
@@ -30,7 +30,7 @@ const usage = `  ${scenarios.join(' | ')}
     --connections 64  concurrent clients, one connection each (gRPC clients share one per node)
     --rate N          an open loop: N requests a second, sent when they are due; a latency counts from then.
                       Without it the loop is closed: each client sends its next request when the last one has ended
-    --door http       transport: http or grpc
+    --transport http       transport: http or grpc
     --nodes 3         how many nodes
     --kill-leader     kill the leader halfway through and report client recovery times
     --disk-delay MS   delay added to each fsync: 1 simulates a fast network disk, 10 a slow one
@@ -58,7 +58,7 @@ export const vaultApiBenchmarks: { readonly [name: string]: Benchmark } = {
     --scenarios LIST  comma-separated scenarios (default: all)
     --seconds 5       how long each is measured in one round
     --rounds 3        number of rounds; medians are reported
-    --connections, --rate, --door, --nodes, --html as above
+    --connections, --rate, --transport, --nodes, --html as above
 `,
     options: [...commonOptions, 'scenarios', 'bao', 'node-options'],
     positionals: ['bao', 'options'],
@@ -66,10 +66,10 @@ export const vaultApiBenchmarks: { readonly [name: string]: Benchmark } = {
   },
 };
 
-function parseLoadShape(args: BenchmarkArgs): Pick<ScenarioOptions, 'connections' | 'door' | 'perSecond'> {
+function parseLoadShape(args: BenchmarkArgs): Pick<ScenarioOptions, 'connections' | 'transport' | 'perSecond'> {
   return {
     connections: args.count('connections', 64, connectionsMax),
-    door: args.oneOf('door', ['http', 'grpc']),
+    transport: args.oneOf('transport', ['http', 'grpc']),
     perSecond: args.has('rate') ? args.count('rate', 1, perSecondMax) : undefined,
   };
 }
@@ -83,7 +83,7 @@ async function runScenario(args: BenchmarkArgs, report: (line: string) => void):
   const scenario = args.oneOf('name', scenarios);
   const options = { scenario, seconds: args.count('seconds', 20, secondsMax), ...parseLoadShape(args) };
   if (args.has('address')) {
-    if (options.door === 'grpc') throw new UsageError('--address supports only HTTP');
+    if (options.transport === 'grpc') throw new UsageError('--address supports only HTTP');
     return writeHtmlIfRequested(args, await benchExternalCluster(parseTarget(args), options, report));
   }
   const nodes = args.count('nodes', 3, nodesMax);
@@ -124,7 +124,7 @@ async function runAgainst(args: BenchmarkArgs, report: (line: string) => void): 
     scenarios: parseScenarios(args),
     other: parseComparisonTarget(args),
   };
-  if ('bao' in options.other && options.door === 'grpc') throw new UsageError('OpenBao supports only HTTP');
+  if ('bao' in options.other && options.transport === 'grpc') throw new UsageError('OpenBao supports only HTTP');
   return writeHtmlIfRequested(args, await runComparison(options, report));
 }
 

@@ -10,7 +10,7 @@ import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 export interface LoadShape {
   /** Number of concurrent clients. HTTP clients have one connection each, and gRPC clients share one per node. */
   readonly connections: number;
-  readonly door: Transport;
+  readonly transport: Transport;
   /** Request rate for an open loop, or undefined for a closed loop. */
   readonly perSecond?: number | undefined;
 }
@@ -29,7 +29,7 @@ export class LoadClients {
   constructor(
     target: BenchmarkTarget | RunningTarget,
     requests: RequestFactory,
-    { connections, door: transport, perSecond }: LoadShape,
+    { connections, transport, perSecond }: LoadShape,
   ) {
     this.#requests = requests;
     this.#perSecond = perSecond;

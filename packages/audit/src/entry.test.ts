@@ -23,7 +23,7 @@ const request: AuditedRequest = {
   path: 'secret/data/a',
   data: { password: 'hunter2', count: 3, nested: { list: ['hunter2', true, null] }, absent: undefined },
   remoteAddress: '127.0.0.1',
-  door: 'http',
+  transport: 'http',
   token: Buffer.from('hvs.token'),
   mount: { type: 'kv', point: 'secret/' },
 };
@@ -50,7 +50,7 @@ describe('audit entry', () => {
         namespace: { id: rootNamespace },
         path: 'secret/data/a',
         remote_address: '127.0.0.1',
-        door: 'http',
+        transport: 'http',
         data: { password: hmac('hunter2'), count: 3, nested: { list: [hmac('hunter2'), true, null] } },
       },
     });
@@ -61,7 +61,7 @@ describe('audit entry', () => {
     const { auth, request: fields } = JSON.parse(`{${formatAuditRequest(fingerprints, bare, undefined)}}`);
     expect([auth, Object.keys(fields), fields.operation]).toEqual([
       {},
-      ['id', 'operation', 'namespace', 'path', 'remote_address', 'door'],
+      ['id', 'operation', 'namespace', 'path', 'remote_address', 'transport'],
       'list',
     ]);
   });
@@ -80,7 +80,7 @@ describe('audit entry', () => {
     };
     const text = formatAuditResponse(
       fingerprints,
-      { kind: 'answered', data: { private_key: 'KEY', serial: 5 }, auth },
+      { kind: 'succeeded', data: { private_key: 'KEY', serial: 5 }, auth },
       authenticated,
     );
     expect(JSON.parse(`{${text}}`)).toEqual({
@@ -99,7 +99,7 @@ describe('audit entry', () => {
       },
     });
     expect(
-      formatAuditResponse(fingerprints, { kind: 'answered', data: undefined, auth: undefined }, authenticated),
+      formatAuditResponse(fingerprints, { kind: 'succeeded', data: undefined, auth: undefined }, authenticated),
     ).toBe('"response":{}');
     expect(formatAuditResponse(fingerprints, { kind: 'refused', error: 'denied: "x"' }, authenticated)).toBe(
       '"error":"denied: \\"x\\""',
@@ -118,7 +118,7 @@ describe('audit entry for an unauthenticated client', () => {
     expect(JSON.parse(formatUnauthenticated({ data })).request.data).toEqual(summary);
     const answer = formatAuditResponse(
       fingerprints,
-      { kind: 'answered', data, auth: undefined },
+      { kind: 'succeeded', data, auth: undefined },
       { isUnauthenticated: true },
     );
     expect(JSON.parse(`{${answer}}`)).toEqual({ response: { data: summary } });

@@ -20,7 +20,7 @@ export interface AuditedRequest {
   readonly path: string;
   readonly data: JsonObject | undefined;
   readonly remoteAddress: string;
-  readonly door: string;
+  readonly transport: string;
   /** The token that the client presented, whether valid or not. */
   readonly token: Uint8Array | undefined;
   /** The mount that matched the path, if any. */
@@ -47,7 +47,7 @@ export type AuditedCaller = Pick<Caller, 'accessor' | 'displayName' | 'policies'
 
 export type AuditedResponse =
   | {
-      readonly kind: 'answered';
+      readonly kind: 'succeeded';
       readonly data: JsonObject | undefined;
       readonly auth: AuthReply | undefined;
       readonly leaseId?: string | undefined;
@@ -91,7 +91,7 @@ export function formatAuditRequest(
     namespace: { id: request.namespace ?? rootNamespace },
     path: sanitizeText(fingerprints, request.path, caller === undefined),
     remote_address: request.remoteAddress,
-    door: request.door,
+    transport: request.transport,
     headers: formatHeaders(fingerprints, request.headers ?? []),
   });
   const toJson = caller === undefined ? fingerprintWholeObject : fingerprintValues;

@@ -34,7 +34,7 @@ async function listRequestIds(query: Partial<AuditPageQuery> = {}): Promise<read
   do {
     const page = await listNewestActions(file, { limit: 33, signal: AbortSignal.timeout(60_000), ...query, after });
     expect(page.actions.length).toBeLessThanOrEqual(query.limit ?? 33);
-    found.push(...page.actions.map(({ requestId, outcome }) => (outcome === 'answered' ? '' : '?') + requestId));
+    found.push(...page.actions.map(({ requestId, outcome }) => (outcome === 'succeeded' ? '' : '?') + requestId));
     after = page.next;
   } while (after !== undefined);
   return found;

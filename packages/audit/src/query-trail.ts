@@ -27,9 +27,9 @@ export interface AuditedAction {
   readonly remoteAddress: string;
   readonly requestId: string;
   /**
-   * Result of the request. `unanswered` means that no response line was found; the request may still have been applied.
+   * Result of the request. `unknown` means that no response line was found; the request may still have been applied.
    */
-  readonly outcome: 'answered' | 'refused' | 'unanswered';
+  readonly outcome: 'succeeded' | 'refused' | 'unknown';
   readonly error: string;
 }
 
@@ -132,7 +132,7 @@ export function parseAuditedAction(
     accessor: asString(auth['accessor']),
     remoteAddress: asString(request['remote_address']),
     requestId: asString(request['id']),
-    outcome: isRequest ? 'unanswered' : error === '' ? 'answered' : 'refused',
+    outcome: isRequest ? 'unknown' : error === '' ? 'succeeded' : 'refused',
     error,
   };
   return { isRequest, action };

@@ -33,7 +33,7 @@ export class QueuedSink implements AuditSink {
   readonly #nowMs: () => number;
   #waiting: PendingLine[] = [];
   #waitingChars = 0;
-  #underWay: Promise<void> | undefined;
+  #inFlight: Promise<void> | undefined;
   #backoffUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: QueuedSinkOptions) {
@@ -57,18 +57,18 @@ export class QueuedSink implements AuditSink {
     this.#waitingChars += line.length;
     return new Promise((resolve, reject) => {
       this.#waiting.push({ text: line, resolve, reject });
-      this.#underWay ??= this.#flush();
+      this.#inFlight ??= this.#flush();
     });
   }
 
   async reopen(): Promise<void> {
-    await this.#underWay;
+    await this.#inFlight;
     await this.#options.drop();
     this.#backoffUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   async close(): Promise<void> {
-    await this.#underWay;
+    await this.#inFlight;
     await this.#options.drop();
   }
 
@@ -89,7 +89,7 @@ export class QueuedSink implements AuditSink {
         resolve();
       }
     }
-    this.#underWay = undefined;
+    this.#inFlight = undefined;
   }
 
   #fail(lines: readonly PendingLine[], cause: unknown): void {

@@ -10,7 +10,7 @@ export type SinkTarget =
   /** A `host:port` address or a Unix socket path. */
   | { readonly kind: 'address'; readonly address: string }
   /** A built-in local destination: standard output or the local syslog. */
-  | { readonly kind: 'machine'; readonly name: string };
+  | { readonly kind: 'local'; readonly name: string };
 
 export interface SinkContext {
   readonly wallMs: () => number;

@@ -26,7 +26,7 @@ beforeEach(() => {
     },
     record: async (members) => {
       if (isBroken) throw new Error('no sink');
-      summaries.push(JSON.parse(`{${members}}`).strangers);
+      summaries.push(JSON.parse(`{${members}}`).unauthenticated);
     },
   });
 });

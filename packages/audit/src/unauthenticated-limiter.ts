@@ -54,7 +54,7 @@ export class UnauthenticatedAuditLimiter {
     const refused = [...counts.values()].reduce((sum, count) => sum + count, 0);
     const summary = { refused, by_remote_address: Object.fromEntries(counts) };
     const error = `${refused} more unauthenticated requests were rejected`;
-    const members = `"auth":{},"request":{"operation":"unknown","path":""},"error":"${error}","strangers":${JSON.stringify(summary)}`;
+    const members = `"auth":{},"request":{"operation":"unknown","path":""},"error":"${error}","unauthenticated":${JSON.stringify(summary)}`;
     try {
       await this.#options.record(members);
     } catch {

@@ -44,7 +44,7 @@ export interface Api {
     path: string,
     query: JsonObject,
     options: { readonly onEvent: (event: string) => void; readonly signal: AbortSignal },
-  ) => Promise<Exclude<SubscriptionResult, { kind: 'answered' }>>;
+  ) => Promise<Exclude<SubscriptionResult, { kind: 'response' }>>;
   /** Returns a client for another node, with the same settings. */
   readonly at: (address: string) => Api;
   /** Returns a client for the same node that uses another token. */
@@ -175,9 +175,9 @@ async function listenTo(
   { node, settings }: NodeConnection,
   target: string,
   options: Parameters<typeof subscribeToEvents>[2],
-): Promise<Exclude<SubscriptionResult, { kind: 'answered' }>> {
+): Promise<Exclude<SubscriptionResult, { kind: 'response' }>> {
   const result = await subscribeToEvents(node, { target, headers: buildHeaders(settings, 'read') }, options);
-  if (result.kind !== 'answered') return result;
+  if (result.kind !== 'response') return result;
   const request = `GET ${formatUrl(settings, target)}`;
   parseResponse({ request, settings }, result);
   throw new CliError(exitRemoteError, `${request} did not return an event stream`);
@@ -187,14 +187,14 @@ function formatUrl(settings: ClientSettings, target: string): string {
   return `${settings.address.replace(/\/$/, '')}${target}`;
 }
 
-type CompletedExchange = Extract<HttpExchange, { kind: 'answered' }>;
+type CompletedExchange = Extract<HttpExchange, { kind: 'response' }>;
 
 /** Returns the response, or throws a `CliError` with a hint if none was received. */
 function requireResponse(
   result: HttpExchange,
   { settings, takesBody }: { settings: ClientSettings; takesBody: boolean },
 ): CompletedExchange {
-  if (result.kind === 'answered') return result;
+  if (result.kind === 'response') return result;
   if (result.kind === 'not-sent')
     throw new CliError(exitRemoteError, result.message, connectionHint(result.message, settings));
   const hint = takesBody ? 'The request may or may not have been applied: read before you try again.' : undefined;

@@ -634,13 +634,13 @@ describe('autopilot', () => {
       last_index: 7,
       healthy: true,
       stable_since: 'noon',
-      ailment: '',
+      unhealthy_reason: '',
     };
     const servers = {
       1: { ...server, id: '1', name: 'a' },
-      2: { ...server, id: '2', name: 'b', healthy: false, ailment: 'its disk is full' },
+      2: { ...server, id: '2', name: 'b', healthy: false, unhealthy_reason: 'its disk is full' },
     };
-    respond = () => reply({ servers, healthy: false, failure_tolerance: 1, held_by: 'a restore is in progress' });
+    respond = () => reply({ servers, healthy: false, failure_tolerance: 1, paused_reason: 'a restore is in progress' });
     const { code, out } = await lockstep('cluster autopilot state');
     expect(code).toBe(0);
     expect(out).toMatch(/1 +a +voter +20ms +7 +since noon/);

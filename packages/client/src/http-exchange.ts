@@ -43,7 +43,7 @@ export interface HttpRequest {
 
 export type HttpExchange =
   | {
-      readonly kind: 'answered';
+      readonly kind: 'response';
       readonly status: number;
       readonly headers: IncomingMessage['headers'];
       readonly body: Buffer;
@@ -96,7 +96,7 @@ export function readResponseBody(response: IncomingMessage, end: (result: HttpEx
   });
   response.once('end', () =>
     end({
-      kind: 'answered',
+      kind: 'response',
       status: response.statusCode ?? 0,
       headers: response.headers,
       body: Buffer.concat(chunks, size),

@@ -27,12 +27,12 @@ export function Console(): JSX.Element {
 
   // Keep the last known status during an outage, so that unsaved edits are not lost.
   const lastStatus = useRef<ApiResponse>(undefined);
-  if (status.kind === 'read') lastStatus.current = status.value;
+  if (status.kind === 'loaded') lastStatus.current = status.value;
   if (lastStatus.current === undefined)
-    return status.kind === 'refused' ? (
+    return status.kind === 'failed' ? (
       <ApiErrorNotice error={status.error} resource="this node" />
     ) : (
-      <p class="opening">Connecting …</p>
+      <p class="connecting">Connecting …</p>
     );
   const { data } = lastStatus.current;
   if (data['initialized'] !== true) return <UnsealPage status={data} />;

@@ -83,10 +83,10 @@ function HeaderLogo(): JSX.Element {
     pollIntervalMs,
   );
   const members =
-    state.kind === 'read' && Array.isArray(state.value['members']) ? state.value['members'].map(asObject) : [];
+    state.kind === 'loaded' && Array.isArray(state.value['members']) ? state.value['members'].map(asObject) : [];
   const indicators: readonly MemberIndicator[] = members.map((member) => ({
     name: asString(member['name']),
-    state: member['is_reachable'] !== true ? 'away' : member['is_leader'] === true ? 'leads' : 'follows',
+    state: member['is_reachable'] !== true ? 'unreachable' : member['is_leader'] === true ? 'leader' : 'follower',
   }));
   return (
     <a class="mark" href={buildLink('cluster')}>
@@ -149,10 +149,10 @@ function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (self: Json
     end();
   };
   return (
-    <div class="oneself">
-      <span class="who">{asString(self['display_name']) || 'token'}</span>
+    <div class="session">
+      <span class="display-name">{asString(self['display_name']) || 'token'}</span>
       {Number.isNaN(until) ? (
-        <span class="words">{'id' in self ? 'never expires' : 'token details unavailable'}</span>
+        <span class="muted">{'id' in self ? 'never expires' : 'token details unavailable'}</span>
       ) : (
         <ExpiryBar fromMs={from} untilMs={until} />
       )}

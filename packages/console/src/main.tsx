@@ -1,9 +1,9 @@
 import '@fontsource-variable/geist-mono/wght.css';
 import '@fontsource-variable/instrument-sans/wght.css';
 import 'uplot/dist/uPlot.min.css';
-import './style/ground.css';
-import './style/pieces.css';
-import './style/rooms.css';
+import './style/base.css';
+import './style/components.css';
+import './style/pages.css';
 import { render } from 'preact';
 import { handleOidcCallback } from './api/oidc.ts';
 import { Console } from './console.tsx';

@@ -19,7 +19,7 @@ export const errorTable = {
   'rate-limited': { grpc: 'RESOURCE_EXHAUSTED', http: 429, exit: 2, refused: true },
   internal: { grpc: 'INTERNAL', http: 500, exit: 2, refused: false },
   /** Data on disk is corrupt. */
-  damaged: { grpc: 'DATA_LOSS', http: 500, exit: 2, refused: true },
+  corrupt: { grpc: 'DATA_LOSS', http: 500, exit: 2, refused: true },
   'not-initialized': { grpc: 'FAILED_PRECONDITION', http: 503, exit: 2, refused: true },
   sealed: { grpc: 'UNAVAILABLE', http: 503, exit: 2, refused: true },
   'no-leader': { grpc: 'UNAVAILABLE', http: 503, exit: 2, refused: true },

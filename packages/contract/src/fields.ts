@@ -142,10 +142,10 @@ export function integerField(options: IntegerOptions & BaseOptions): FieldSpec<n
  */
 export function parseBoolean(name: string, raw: unknown): boolean {
   if (typeof raw === 'boolean') return raw;
-  const spelled = typeof raw === 'number' ? String(raw) : raw;
-  if (typeof spelled === 'string') {
-    if (/^(1|t|T|true|TRUE|True)$/.test(spelled)) return true;
-    if (/^(0|f|F|false|FALSE|False)$/.test(spelled)) return false;
+  const source = typeof raw === 'number' ? String(raw) : raw;
+  if (typeof source === 'string') {
+    if (/^(1|t|T|true|TRUE|True)$/.test(source)) return true;
+    if (/^(0|f|F|false|FALSE|False)$/.test(source)) return false;
   }
   return throwFieldError(name, 'must be true or false');
 }
@@ -237,11 +237,11 @@ export function mapField(options: BaseOptions): FieldSpec<{ readonly [key: strin
             ? [raw]
             : throwFieldError(name, 'must be an object of strings')
         ).map((pair: unknown): readonly [string, unknown] => {
-          const spelled = element(name, pair);
-          const at = spelled.indexOf('=');
+          const source = element(name, pair);
+          const at = source.indexOf('=');
           return at < 1
             ? throwFieldError(name, 'must hold elements of the form key=value')
-            : [spelled.slice(0, at), spelled.slice(at + 1)];
+            : [source.slice(0, at), source.slice(at + 1)];
         });
     if (pairs.length > listLengthMax) return throwFieldError(name, `must have at most ${listLengthMax} keys`);
     return Object.fromEntries(pairs.map(([key, value]) => [element(name, key), element(`${name}.${key}`, value)]));

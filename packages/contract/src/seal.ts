@@ -21,14 +21,14 @@ export interface AutoSeal {
  * The reason for a seal failure: the provider is unreachable, throttles requests, denies access, times out or returns
  * an invalid response.
  */
-export type SealFault = 'down' | 'throttled' | 'forbidden' | 'slow' | 'nonsense';
+export type SealFault = 'unreachable' | 'throttled' | 'forbidden' | 'timeout' | 'invalid-response';
 
 const codes: { readonly [fault in SealFault]: ErrorCode } = {
-  down: 'unavailable',
+  unreachable: 'unavailable',
   throttled: 'rate-limited',
   forbidden: 'denied',
-  slow: 'deadline-exceeded',
-  nonsense: 'unavailable',
+  timeout: 'deadline-exceeded',
+  'invalid-response': 'unavailable',
 };
 
 /** A failed seal operation, which left the cluster unchanged. The message names the seal and contains no secret. */

@@ -109,7 +109,7 @@ export interface DriverStatus extends NodeStatus {
   /** Free disk space, or undefined if it is not monitored. */
   readonly diskSpace: DiskSpace | undefined;
   /** Offset of the leader's clock from the voters' median, positive if ahead. Always 0 on followers. */
-  readonly clockOffMs: number;
+  readonly clockOffsetMs: number;
   /** Cluster health according to autopilot. Undefined on followers. */
   readonly clusterHealth: ClusterHealth | undefined;
 }

@@ -8,7 +8,7 @@ export type { ConsensusNode, DriverStatus, NodeOptions } from './node-options.ts
  * Starts a consensus node: the driver loop around the pure Raft core. Messages, write completions, timers and requests
  * are queued. Each iteration feeds them to the core and then processes its `Ready` output.
  *
- * @throws {LockstepError} `damaged` if the log and the state machine are inconsistent.
+ * @throws {LockstepError} `corrupt` if the log and the state machine are inconsistent.
  */
 export function startNode(options: NodeOptions): ConsensusNode {
   const node = new Driver(options);

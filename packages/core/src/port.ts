@@ -91,7 +91,7 @@ export type ReadOutcome =
  * automatically. Only a caught-up learner can become a voter. A departing leader transfers leadership first.
  */
 export interface MembershipRequest extends RequestedMembershipChange {
-  /** Expected membership index (compare-and-set). A mismatch is refused with `membership-moved`. */
+  /** Expected membership index (compare-and-set). A mismatch is refused with `membership-index-mismatch`. */
   readonly ifMembershipIndex?: LogIndex;
   /** Minimum number of remaining voters. A violation is refused with `voters-min`. Defaults to 1. */
   readonly votersMin?: number;
@@ -103,7 +103,7 @@ export type MembershipOutcome =
   | { readonly kind: 'unknown' };
 
 export type LeaderTransferOutcome =
-  | { readonly kind: 'handed-over'; readonly to: NodeId }
+  | { readonly kind: 'transferred'; readonly to: NodeId }
   | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string }
   | { readonly kind: 'unknown' };
 

@@ -129,5 +129,5 @@ export interface DatabaseKind {
    * @param logStatement - Receives each statement sent to the database.
    * @throws {LockstepError} `invalid-input`, naming the field, if the details are invalid.
    */
-  readonly open: (details: ConnectionDetails, told?: StatementLogger) => Database;
+  readonly open: (details: ConnectionDetails, logStatement?: StatementLogger) => Database;
 }

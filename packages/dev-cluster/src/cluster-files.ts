@@ -104,8 +104,8 @@ async function writeConfigs(cluster: ClusterFiles, ca: DevCa, settings: DevClust
     const listener = await ca.issue({ name: node.name, host });
     write(join(folder, 'peer.pem'), peer.certificatePem);
     write(join(folder, 'peer.key'), peer.privateKeyPem);
-    write(join(folder, 'door.pem'), listener.certificatePem);
-    write(join(folder, 'door.key'), listener.privateKeyPem);
+    write(join(folder, 'listener.pem'), listener.certificatePem);
+    write(join(folder, 'listener.key'), listener.privateKeyPem);
     members.push({
       id: node.id,
       name: node.name,
@@ -116,7 +116,7 @@ async function writeConfigs(cluster: ClusterFiles, ca: DevCa, settings: DevClust
     });
   }
   for (const node of cluster.nodes) {
-    const tls = { tls_cert_file: 'door.pem', tls_key_file: 'door.key' };
+    const tls = { tls_cert_file: 'listener.pem', tls_key_file: 'listener.key' };
     const httpAddress = node.http.replace(/^https?:\/\//, '');
     const config = {
       cluster_id: cluster.clusterId,

@@ -265,8 +265,8 @@ test("testing a role reports each step's statements and leaves no account", asyn
   const engine = await setUpEngine();
   const result = await engine.request('write', 'try/pg/app');
   expect(result.data).toMatchObject({
-    fits: true,
-    steps: [{ step: 'create', error: '' }, {}, {}, {}, { step: 'be refused' }],
+    success: true,
+    steps: [{ step: 'create', error: '' }, {}, {}, {}, { step: 'verify revocation' }],
   });
   const output = JSON.stringify(result.data);
   expect(output).toContain('CREATE ROLE');
@@ -277,7 +277,7 @@ test("testing a role reports each step's statements and leaves no account", asyn
   await engine.request('write', 'config/pg', { username: 'powerless', password: 'x' });
   const { data } = await engine.request('write', 'try/pg/app');
   expect(data).toMatchObject({
-    fits: false,
+    success: false,
     steps: [{ step: 'create', error: expect.stringMatching(/permission denied to create role.*CREATEROLE/) }],
   });
 });

@@ -31,7 +31,7 @@ test('leases, renews and drops accounts through a script plugin', async () => {
     const { data } = await engine.request('read', 'creds/clerk');
     expect(ledger.accounts.get(data?.['username'] as string)?.rights).toEqual(['read:orders']);
     const result = await engine.request('write', 'try/books/clerk');
-    expect(result.data).toMatchObject({ fits: true });
+    expect(result.data).toMatchObject({ success: true });
     expect(JSON.stringify(result.data)).toMatch(/"ADD v-trial-clerk-\w+-\d+ \*{8}"/);
     for (const lease of engine.leases()) {
       if (lease.isRenewable) await engine.renew(lease);
@@ -95,7 +95,7 @@ test('issues RSA key and client certificate credentials through a Vault plugin',
     await engine.request('write', 'rotate-role/fixed');
     expect(await system.canLogInWithKey('fixed', first)).toBe(false);
     expect(await system.canLogInWithKey('fixed', await readKey())).toBe(true);
-    expect((await engine.request('write', 'try/db/signs')).data).toMatchObject({ fits: true });
+    expect((await engine.request('write', 'try/db/signs')).data).toMatchObject({ success: true });
   } finally {
     await engine.close();
     await system.stop();

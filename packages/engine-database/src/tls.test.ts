@@ -130,7 +130,7 @@ describe.each(Object.entries(servers))('%s', (name, start) => {
     const { creationStatements } = server;
     await engine.request('write', 'roles/app', { db_name: 'db', creation_statements: creationStatements });
     const result = await engine.request('write', 'try/db/app');
-    expect(result.data).toMatchObject({ fits: true });
+    expect(result.data).toMatchObject({ success: true });
   });
 
   test('an account can log in only with the certificate issued for it', async (context) => {

@@ -51,17 +51,17 @@ expect "secret/data/web/key" {
       path: 'secret/data/web/config',
       capability: 'read',
       expected: 'can',
-      holds: true,
+      passed: true,
       reason: 'the rule for "secret/data/web/*" (in web) allows it',
     },
     expect.objectContaining({
       capability: 'update',
       expected: 'can',
-      holds: false,
+      passed: false,
       reason: 'the rule for "secret/data/web/*" (in web) grants read, list, but not update',
     }),
-    expect.objectContaining({ capability: 'delete', expected: 'cannot', holds: true }),
-    expect.objectContaining({ line: 3, holds: true, reason: 'the rule for "secret/data/web/key" denies it (in web)' }),
+    expect.objectContaining({ capability: 'delete', expected: 'cannot', passed: true }),
+    expect.objectContaining({ line: 3, passed: true, reason: 'the rule for "secret/data/web/key" denies it (in web)' }),
   ]);
 });
 
@@ -78,5 +78,5 @@ it.each([
   ['expect "home/blue/a" { can = ["update"] identity = { metadata { team = "blue" } } }', true],
   ['{"expect": {"secret/data/web/a": {"can": ["read"]}}}', true],
 ])('%s: %s', (text, passes) => {
-  expect(runTests(text).every((outcome) => outcome.holds)).toBe(passes);
+  expect(runTests(text).every((outcome) => outcome.passed)).toBe(passes);
 });

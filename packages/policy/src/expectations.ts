@@ -43,7 +43,7 @@ export interface PolicyTestResult {
   readonly path: string;
   readonly capability: Capability;
   readonly expected: 'can' | 'cannot';
-  readonly holds: boolean;
+  readonly passed: boolean;
   /** Explanation of why access was allowed or denied. */
   readonly reason: string;
 }
@@ -201,5 +201,5 @@ function runTestCase(
     explanation.isAllowed && effective !== undefined
       ? `the rule for "${effective.path}" (in ${effective.policy}) allows it`
       : explanation.reason;
-  return { line, path, capability, expected, holds: explanation.isAllowed === (expected === 'can'), reason };
+  return { line, path, capability, expected, passed: explanation.isAllowed === (expected === 'can'), reason };
 }

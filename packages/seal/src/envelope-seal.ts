@@ -60,12 +60,14 @@ export function createEnvelopeSeal(service: KeyService, random: Random): AutoSea
       const key = await mapUnexpectedErrors(name, service.decrypt({ keyId, ciphertext: encryptedKey }, signal));
       try {
         if (key.reveal().length !== keyBytes)
-          throw new SealError('nonsense', `seal "${name}" decrypted to a key of the wrong length`);
+          throw new SealError('invalid-response', `seal "${name}" decrypted to a key of the wrong length`);
         const useKey = toKeyObject(key);
         return new Secret(new RecordOpener({ context, getKey: () => useKey }).open(place, sealedRootKey));
       } catch (cause) {
         if (cause instanceof SealError) throw cause;
-        throw new SealError('nonsense', `the key that seal "${name}" returned does not open the root key`, { cause });
+        throw new SealError('invalid-response', `the key that seal "${name}" returned does not open the root key`, {
+          cause,
+        });
       } finally {
         key.wipe();
       }
@@ -78,7 +80,7 @@ async function mapUnexpectedErrors<T>(name: string, call: Promise<T>): Promise<T
   try {
     return await call;
   } catch (error) {
-    throw error instanceof SealError ? error : createKmsError('nonsense', { name, error });
+    throw error instanceof SealError ? error : createKmsError('invalid-response', { name, error });
   }
 }
 
@@ -87,6 +89,6 @@ function decode(wrapped: Uint8Array, name: string): EnvelopedRootKey {
     return envelopedRootKeyCodec.decode(Buffer.from(wrapped));
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;
-    throw new SealError('nonsense', `the root key of seal "${name}" is not a valid message`, { cause });
+    throw new SealError('invalid-response', `the root key of seal "${name}" is not a valid message`, { cause });
   }
 }

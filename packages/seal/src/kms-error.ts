@@ -3,8 +3,8 @@ import { SealError, type SealFault } from '@lockstep/contract/seal';
 /** Maps an HTTP status to a seal failure category, for responses without a more specific error code. */
 export function classifyHttpStatus(status: number): SealFault {
   if (status === 429) return 'throttled';
-  if (status === 408 || status === 504) return 'slow';
-  if (status >= 500) return 'down';
+  if (status === 408 || status === 504) return 'timeout';
+  if (status >= 500) return 'unreachable';
   return 'forbidden';
 }
 
@@ -14,7 +14,7 @@ export function classifyHttpStatus(status: number): SealFault {
  */
 export function createKmsError(kind: SealFault, of: { readonly name: string; readonly error: unknown }): SealError {
   const { name, error } = of;
-  if (kind === 'nonsense') return new SealError(kind, `seal "${name}" ${descriptions.nonsense}`);
+  if (kind === 'invalid-response') return new SealError(kind, `seal "${name}" ${descriptions[kind]}`);
   const serviceMessage = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
   const detail = serviceMessage.replaceAll(/\s+/g, ' ').slice(0, detailCharsMax);
   return new SealError(kind, `seal "${name}" ${descriptions[kind]} (${detail})`);
@@ -24,9 +24,9 @@ export function createKmsError(kind: SealFault, of: { readonly name: string; rea
 const detailCharsMax = 300;
 
 const descriptions: { readonly [cause in SealFault]: string } = {
-  down: 'is unavailable',
+  unreachable: 'is unavailable',
   throttled: 'is rate-limiting requests',
   forbidden: 'denied access',
-  slow: 'did not answer in time',
-  nonsense: 'returned an invalid response',
+  timeout: 'did not answer in time',
+  'invalid-response': 'returned an invalid response',
 };

@@ -24,7 +24,7 @@ export interface KmsRequest {
 export async function requestJson(options: KmsRequest): Promise<{ readonly [name: string]: unknown }> {
   const { name } = options;
   const { status, text } = await send(options).catch((error: unknown) => {
-    throw createKmsError('down', { name, error });
+    throw createKmsError('unreachable', { name, error });
   });
   if (status < 200 || status > 299)
     throw createKmsError(classifyHttpStatus(status), {
@@ -32,7 +32,7 @@ export async function requestJson(options: KmsRequest): Promise<{ readonly [name
       error: `status ${status}: ${redact(text, collectSecrets(options))}`,
     });
   const answer = parseJsonObject(text);
-  if (answer === undefined) throw new SealError('nonsense', `seal "${name}" did not return a JSON object`);
+  if (answer === undefined) throw new SealError('invalid-response', `seal "${name}" did not return a JSON object`);
   return answer;
 }
 
@@ -48,7 +48,7 @@ function collectSecrets({ headers, body = {} }: KmsRequest): readonly unknown[] 
 export function requireStringField(answer: { readonly [name: string]: unknown }, field: string, name: string): string {
   const value = answer[field];
   if (typeof value === 'string' && value !== '') return value;
-  throw new SealError('nonsense', `seal "${name}" returned a response without ${field}`);
+  throw new SealError('invalid-response', `seal "${name}" returned a response without ${field}`);
 }
 
 function parseJsonObject(text: string): { readonly [name: string]: unknown } | undefined {

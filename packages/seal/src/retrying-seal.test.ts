@@ -33,22 +33,22 @@ function createFailingSeal(...faults: SealFault[]): { seal: AutoSeal; calls: Sea
 
 describe('a retrying seal', () => {
   test('retries transient failures with exponential backoff and reports each attempt', async () => {
-    const { seal, calls, pauses } = createFailingSeal('down', 'throttled', 'slow');
+    const { seal, calls, pauses } = createFailingSeal('unreachable', 'throttled', 'timeout');
     expect(await seal.unwrap(Buffer.alloc(1), context, new AbortController().signal)).toBe(key);
     expect(pauses).toEqual([0.75, 1.5, 3].map((part) => part * sealBackoffMs));
-    expect(calls.map(({ outcome }) => outcome)).toEqual(['down', 'throttled', 'slow', 'ok']);
-    expect(calls[0]).toEqual({ seal: 'kms', operation: 'unwrap', outcome: 'down', seconds: 0 });
+    expect(calls.map(({ outcome }) => outcome)).toEqual(['unreachable', 'throttled', 'timeout', 'ok']);
+    expect(calls[0]).toEqual({ seal: 'kms', operation: 'unwrap', outcome: 'unreachable', seconds: 0 });
   });
 
-  test.each(['forbidden', 'nonsense'] as const)('does not retry a %s failure', async (kind) => {
+  test.each(['forbidden', 'invalid-response'] as const)('does not retry a %s failure', async (kind) => {
     const { seal, calls } = createFailingSeal(kind);
     await expect(seal.wrap(key, context, new AbortController().signal)).rejects.toMatchObject({ fault: kind });
     expect(calls).toHaveLength(1);
   });
 
   test(`stops after ${sealAttemptsMax} attempts`, async () => {
-    const { seal, calls } = createFailingSeal(...Array.from({ length: sealAttemptsMax }, () => 'down' as const));
-    await expect(seal.wrap(key, context, new AbortController().signal)).rejects.toMatchObject({ fault: 'down' });
+    const { seal, calls } = createFailingSeal(...Array.from({ length: sealAttemptsMax }, () => 'unreachable' as const));
+    await expect(seal.wrap(key, context, new AbortController().signal)).rejects.toMatchObject({ fault: 'unreachable' });
     expect(calls).toHaveLength(sealAttemptsMax);
   });
 
@@ -64,7 +64,7 @@ describe('a retrying seal', () => {
     });
     const pending = seal.wrap(key, context, caller.signal);
     caller.abort();
-    await expect(pending).rejects.toMatchObject({ fault: 'slow', code: 'deadline-exceeded' });
-    expect(calls).toMatchObject([{ outcome: 'slow' }]);
+    await expect(pending).rejects.toMatchObject({ fault: 'timeout', code: 'deadline-exceeded' });
+    expect(calls).toMatchObject([{ outcome: 'timeout' }]);
   });
 });

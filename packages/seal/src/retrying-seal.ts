@@ -21,7 +21,7 @@ export interface SealRetryOptions {
 }
 
 /** Failures that a retry may resolve. */
-const transientFaults: ReadonlySet<SealFault> = new Set(['down', 'throttled', 'slow']);
+const transientFaults: ReadonlySet<SealFault> = new Set(['unreachable', 'throttled', 'timeout']);
 
 /** Adds per-attempt timeouts and retries with exponential backoff to a seal. Reports each attempt to `onCall`. */
 export function createRetryingSeal(seal: AutoSeal, options: SealRetryOptions): AutoSeal {
@@ -63,7 +63,7 @@ async function withTimeout<T>(
   of: { readonly name: string; readonly signal: AbortSignal },
 ): Promise<T> {
   const attemptSignal = AbortSignal.any([of.signal, AbortSignal.timeout(sealAttemptTimeoutMs)]);
-  const timeoutError = new SealError('slow', `seal "${of.name}" did not answer in time`);
+  const timeoutError = new SealError('timeout', `seal "${of.name}" did not answer in time`);
   if (attemptSignal.aborted) throw timeoutError;
   return await untilAborted(attempt(attemptSignal), attemptSignal).catch((error: unknown) => {
     throw attemptSignal.aborted ? timeoutError : error;

@@ -49,7 +49,7 @@ export async function wrapRootKey(options: {
   const opened = await unwrapWithSeal({ clusterId, guarded }, by.seal, signal);
   const isSame = opened.equals(rootKey);
   opened.wipe();
-  if (!isSame) throw new SealError('nonsense', `seal "${name}" does not unwrap what it wrapped`);
+  if (!isSame) throw new SealError('invalid-response', `seal "${name}" does not unwrap what it wrapped`);
   return { guarded, shares: [] };
 }
 
@@ -121,7 +121,7 @@ export async function unwrapWithSeal(
   const { setId, wrappedRootKey } = guarded;
   const rootKey = await seal.unwrap(wrappedRootKey, buildWrapContext({ clusterId, setId }), signal);
   if (rootKey.reveal().length !== keyBytes)
-    throw new SealError('nonsense', `seal "${seal.name}" returned a root key of the wrong length`);
+    throw new SealError('invalid-response', `seal "${seal.name}" returned a root key of the wrong length`);
   return rootKey;
 }
 

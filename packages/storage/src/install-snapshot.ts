@@ -64,7 +64,7 @@ export async function buildDatabase(options: {
     try {
       const actualDigest = await copyRecords(reader, database, keys);
       if (actualDigest !== undefined && metadata.digest !== undefined && !actualDigest.equals(metadata.digest))
-        throw new LockstepError('damaged', 'the snapshot does not match its digest');
+        throw new LockstepError('corrupt', 'the snapshot does not match its digest');
       await writeStateMetadata(database, clusterId, { ...metadata, digest: actualDigest ?? metadata.digest });
       await readStateMetadata(database, clusterId);
     } finally {

@@ -36,7 +36,7 @@ function decryptRecord(sealer: RecordSealer, fullKey: string, value: Uint8Array)
   try {
     return openStateValue(sealer, fullKey, value);
   } catch (cause) {
-    throw new LockstepError('damaged', 'a stored value failed its integrity check', { cause });
+    throw new LockstepError('corrupt', 'a stored value failed its integrity check', { cause });
   }
 }
 
@@ -48,7 +48,7 @@ export async function scanState(options: {
   readonly database: StateDatabase;
   readonly view: ReturnType<StateDatabase['snapshot']>;
   readonly keys: ScanKeyProvider;
-  readonly throttle: (bytes: number) => Promise<'go on' | 'stop'>;
+  readonly throttle: (bytes: number) => Promise<'continue' | 'stop'>;
 }): Promise<Buffer | undefined> {
   const { database, view, keys, throttle } = options;
   const scan = new StateScan(keys);

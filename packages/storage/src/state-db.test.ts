@@ -408,7 +408,7 @@ describe('on disk', () => {
     const content = readFileSync(path);
     content[2000] = content[2000]! ^ 1;
     writeFileSync(path, content);
-    await expect(open(directory)).rejects.toMatchObject({ code: 'damaged' });
+    await expect(open(directory)).rejects.toMatchObject({ code: 'corrupt' });
   });
 
   it('rejects a flipped bit in a table file after an unclean shutdown', async () => {
@@ -424,7 +424,7 @@ describe('on disk', () => {
     content[2000] = content[2000]! ^ 1;
     writeFileSync(path, content);
     rmSync(join(directory, 'closed'));
-    await expect(open(directory)).rejects.toMatchObject({ code: 'damaged', message: expect.stringContaining(path) });
+    await expect(open(directory)).rejects.toMatchObject({ code: 'corrupt', message: expect.stringContaining(path) });
   });
 
   it('removes the clean shutdown marker while the database is open', async () => {

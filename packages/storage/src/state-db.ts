@@ -45,7 +45,7 @@ export async function openState(options: StateOptions): Promise<StateDb> {
   try {
     return new StateDb(options, await openCurrentDatabase(directory, clusterId));
   } catch (error) {
-    if (!resetIfCorrupt || !(error instanceof LockstepError) || error.code !== 'damaged') throw error;
+    if (!resetIfCorrupt || !(error instanceof LockstepError) || error.code !== 'corrupt') throw error;
     // Write the marker first. After a crash, an unmarked empty state would be mistaken for that of a new node.
     new CorruptionMarker(directory).mark(error.message);
     return new StateDb(options, await resetStateDatabase(directory, clusterId));

@@ -93,14 +93,14 @@ export async function openCurrentDatabase(directory: string, clusterId: string):
  */
 export async function inspectCurrentDatabase(directory: string, clusterId: string): Promise<StateMetadata> {
   const number = await readPointer(directory);
-  if (number === undefined) throw new LockstepError('damaged', `state: no database found in ${directory}`);
+  if (number === undefined) throw new LockstepError('corrupt', `state: no database found in ${directory}`);
   const path = databaseDirectory(directory, number);
   await scanLevelDb(path, { gapBetweenLogs: 'accept', tables: 'check' });
   await quarantineLogsAfterGap(path);
   const database = await openDatabase(path);
   try {
     const metadata = await readStateMetadata(database, clusterId);
-    if (metadata === undefined) throw new LockstepError('damaged', `state: the database in ${path} is empty`);
+    if (metadata === undefined) throw new LockstepError('corrupt', `state: the database in ${path} is empty`);
     return metadata;
   } finally {
     await database.close();
@@ -135,7 +135,7 @@ export async function openDatabase(path: string): Promise<StateDatabase> {
   try {
     await database.open();
   } catch (cause) {
-    const code = isLevelDbCorruption(cause) ? 'damaged' : 'failed-precondition';
+    const code = isLevelDbCorruption(cause) ? 'corrupt' : 'failed-precondition';
     const reason = getRootCauseMessage(cause);
     throw new LockstepError(code, `state: the database in ${path} can't be opened: ${reason}`, { cause });
   }
@@ -158,7 +158,7 @@ export async function readStateMetadata(
   if (identity === undefined || applied === undefined) {
     const [anyKey] = await database.keys({ limit: 1 }).all();
     if (anyKey === undefined) return undefined;
-    throw new LockstepError('damaged', 'state: its identity or its applied index is missing');
+    throw new LockstepError('corrupt', 'state: its identity or its applied index is missing');
   }
   const stored = identityRecordCodec.decode(identity);
   if (stored.format !== stateFormat)
@@ -298,7 +298,7 @@ async function initializeDatabase(
 ): Promise<StateMetadata> {
   // Only the first database may be empty. Later ones are fully built before they are activated.
   if (location.number !== 1)
-    throw new LockstepError('damaged', `state: the database in ${location.path} is empty, though it was installed`);
+    throw new LockstepError('corrupt', `state: the database in ${location.path} is empty, though it was installed`);
   const metadata = emptyMetadata();
   await writeStateMetadata(database, location.clusterId, metadata);
   await syncLogFiles(location.path);
@@ -336,7 +336,7 @@ async function readPointer(directory: string): Promise<number | undefined> {
   }
   const number = Number(/^state-([1-9]\d{0,14})\n$/.exec(content)?.[1]);
   if (!Number.isSafeInteger(number))
-    throw new LockstepError('damaged', `state: ${join(directory, pointerName)} names no database`);
+    throw new LockstepError('corrupt', `state: ${join(directory, pointerName)} names no database`);
   return number;
 }
 
@@ -344,7 +344,7 @@ async function createFirstPointer(directory: string): Promise<number> {
   const found = await listDatabaseNumbers(directory);
   // The pointer is written before the first database is made.
   if (found.length > 0)
-    throw new LockstepError('damaged', `state: ${directory} holds a database but no file ${pointerName}`);
+    throw new LockstepError('corrupt', `state: ${directory} holds a database but no file ${pointerName}`);
   await setCurrentDatabase(directory, 1);
   await syncPath(dirname(directory));
   return 1;

@@ -52,7 +52,7 @@ const apply = (state: StateDb, fold: (writer: EntryWriter) => void): void =>
   state.applyEntry(LogIndex(state.appliedIndex + 1), fold);
 const put = (state: StateDb, key: string, value: string): void =>
   apply(state, (writer) => writer.mount(kv).put(key, Buffer.from(value)));
-const noThrottle = (): Promise<'go on'> => Promise.resolve('go on');
+const noThrottle = (): Promise<'continue'> => Promise.resolve('continue');
 
 /** Modifies the LevelDB database of a closed state directly. */
 async function withRawDatabase(
@@ -203,9 +203,9 @@ describe('the incremental digest', () => {
     expect(state.integrity.isDigestKnown).toBe(false);
     expect(state.integrity.checkpoint()).toBeUndefined();
     let applied = 0;
-    const throttle = async (): Promise<'go on'> => {
+    const throttle = async (): Promise<'continue'> => {
       put(state, `k${applied % 9}`, `during ${applied++}`);
-      return 'go on';
+      return 'continue';
     };
     expect(await state.integrity.scan(throttle)).toBe(true);
     expect(applied).toBeGreaterThan(0);
@@ -422,7 +422,7 @@ describe('a corrupt state', () => {
     const content = readFileSync(path);
     content[2000] = (content[2000] ?? 0) ^ 1;
     writeFileSync(path, content);
-    await expect(open(directory)).rejects.toMatchObject({ code: 'damaged' });
+    await expect(open(directory)).rejects.toMatchObject({ code: 'corrupt' });
     const reset = await open(directory, { resetIfCorrupt: true });
     expect([reset.appliedIndex, reset.integrity.corruption]).toEqual([
       0,

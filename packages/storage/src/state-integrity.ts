@@ -12,7 +12,7 @@ import { appliedRecordCodec } from './state-records.ts';
 import type { VersionedValue } from './stored-value.ts';
 
 /** Rate limiter that a state scan awaits after each chunk. The result determines whether the scan continues. */
-export type ScanThrottle = (bytes: number) => Promise<'go on' | 'stop'>;
+export type ScanThrottle = (bytes: number) => Promise<'continue' | 'stop'>;
 
 export interface StateIntegrityOptions {
   readonly directory: string;
@@ -58,7 +58,7 @@ export class StateIntegrity {
 
   /** Marks the state as corrupt and returns true if a read error indicates corruption. */
   markIfCorruptionError(error: unknown): boolean {
-    if (!isLevelDbCorruption(error) && !(error instanceof LockstepError && error.code === 'damaged')) return false;
+    if (!isLevelDbCorruption(error) && !(error instanceof LockstepError && error.code === 'corrupt')) return false;
     this.markCorrupt(getRootCauseMessage(error));
     return true;
   }

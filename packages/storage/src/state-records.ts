@@ -98,7 +98,7 @@ export const digestRecordCodec: RecordCodec<{ readonly digest: Uint8Array; reado
 
 function withChecksum<T>(name: string, codec: RecordCodec<T>): RecordCodec<T> {
   const corruptRecordError = (cause?: unknown): LockstepError =>
-    new LockstepError('damaged', `state: the ${name} record is corrupt`, { cause });
+    new LockstepError('corrupt', `state: the ${name} record is corrupt`, { cause });
   return {
     encode: (value) => {
       const body = codec.encode(value);

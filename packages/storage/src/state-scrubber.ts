@@ -72,11 +72,11 @@ export class StateScrubber {
     this.#schedule();
   }
 
-  #throttle(bytes: number, isUrgent: boolean): Promise<'go on' | 'stop'> {
+  #throttle(bytes: number, isUrgent: boolean): Promise<'continue' | 'stop'> {
     this.bytes += bytes;
     const perSecond = isUrgent || this.#isUrgent ? urgentScrubBytesPerSecond : scrubBytesPerSecond;
     return new Promise((resolve) => {
-      this.#options.setTimer((bytes / perSecond) * 1_000, () => resolve(this.#isClosed ? 'stop' : 'go on'));
+      this.#options.setTimer((bytes / perSecond) * 1_000, () => resolve(this.#isClosed ? 'stop' : 'continue'));
     });
   }
 }

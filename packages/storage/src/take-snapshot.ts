@@ -60,7 +60,7 @@ export async function takeSnapshot(options: {
         await records.close();
       }
       if (isScanned && header.digest !== undefined && !scan.digest.equals(header.digest))
-        throw new LockstepError('damaged', `at entry ${index} the data on disk differs from what was written`);
+        throw new LockstepError('corrupt', `at entry ${index} the data on disk differs from what was written`);
     });
     return { id, index };
   } finally {

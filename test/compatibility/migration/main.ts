@@ -96,7 +96,10 @@ async function switchUnderLoad(source: OldVault, cluster: DevCluster): Promise<v
   const working = Promise.all(['a', 'b', 'c'].map((name) => client.run(name, credentials, stop.signal)));
   try {
     for (const mount of ['secret', 'plain'])
-      await timed(`switched ${mount}`, runCli(source, cluster, `import vault --mount ${mount} --switch --by-times`));
+      await timed(
+        `switched ${mount}`,
+        runCli(source, cluster, `import vault --mount ${mount} --switch --trust-timestamps`),
+      );
   } finally {
     stop.abort();
     await working;

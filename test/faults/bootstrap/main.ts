@@ -21,7 +21,7 @@ import { ServerProcesses } from './server-processes.ts';
 
 const { values } = parseArgs({ options: { kills: { type: 'boolean', default: false } } });
 const killSteps = [
-  '"founding"',
+  '"bootstrapping"',
   '"cluster-initialized"',
   '"sys/mounts/pki"',
   '"path":"pki-root"',

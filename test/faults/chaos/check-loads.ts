@@ -67,7 +67,7 @@ export function formatWorkloadRows(
     ['', `${checked.stored} stored, ${retried} of them superseded by a repeat`],
     [
       'access revocations',
-      `${grants.counts.taken}, then ${grants.counts.denied} requests denied, ${grants.counts.unserved} unanswered`,
+      `${grants.counts.taken}, then ${grants.counts.denied} requests denied, ${grants.counts.inconclusive} unanswered`,
     ],
   ];
 }

@@ -28,14 +28,17 @@ function createClockJumpFault(name: string, byMs: number): Fault {
   return { name, isMild: true, inject: (harness) => skewClock(harness, { kind: 'off', byMs }) };
 }
 
-async function skewClock(harness: ChaosHarness, clock: Exclude<ClockFault, { kind: 'right' }>): Promise<InjectedFault> {
+async function skewClock(
+  harness: ChaosHarness,
+  clock: Exclude<ClockFault, { kind: 'accurate' }>,
+): Promise<InjectedFault> {
   const node = pickRandom(harness.nodes, harness.random);
   harness.setFaults(node, { clock });
-  let offMs: number | undefined;
+  let offsetMs: number | undefined;
   const wanted = clock.byMs;
   const isSeen = await pollUntil(observeTimeoutMs, async () => {
-    offMs = await readClockOffsetMs(harness, node);
-    return offMs !== undefined && Math.abs(offMs - wanted) < 4 * second;
+    offsetMs = await readClockOffsetMs(harness, node);
+    return offsetMs !== undefined && Math.abs(offsetMs - wanted) < 4 * second;
   });
   return {
     target: node.name,
@@ -45,7 +48,7 @@ async function skewClock(harness: ChaosHarness, clock: Exclude<ClockFault, { kin
         observeTimeoutMs,
         async () => Math.abs((await readClockOffsetMs(harness, node)) ?? hour) < 4 * second,
       );
-      return isSeen && isRestored ? `off by ${Math.round((offMs ?? 0) / second)} s` : undefined;
+      return isSeen && isRestored ? `off by ${Math.round((offsetMs ?? 0) / second)} s` : undefined;
     },
   };
 }

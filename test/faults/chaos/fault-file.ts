@@ -6,13 +6,13 @@ export const faultFileName = 'faults.json';
 export const faultFilePollMs = 20;
 
 export type ClockFault =
-  | { readonly kind: 'right' }
+  | { readonly kind: 'accurate' }
   | { readonly kind: 'off'; readonly byMs: number }
   /** The clock alternates between ahead and behind every `everyMs`. */
   | { readonly kind: 'strobe'; readonly byMs: number; readonly everyMs: number };
 
 export type DiskFault =
-  | { readonly kind: 'sound' }
+  | { readonly kind: 'healthy' }
   /** Writes remain readable, but every fsync fails as with EIO. */
   | { readonly kind: 'failing-sync' }
   /** Every fsync is delayed by `ms`. */
@@ -28,7 +28,7 @@ export interface FaultFile {
 }
 
 export function createHealthyFaultFile(source: string): FaultFile {
-  return { source, clock: { kind: 'right' }, disk: { kind: 'sound' } };
+  return { source, clock: { kind: 'accurate' }, disk: { kind: 'healthy' } };
 }
 
 /** Replaces the fault file atomically, because the node may read it at any time. */

@@ -14,7 +14,7 @@ const probeCount = 4;
  * or accept it after the revocation is acknowledged.
  */
 export class GrantLoad {
-  readonly counts = { made: 0, taken: 0, denied: 0, unserved: 0 };
+  readonly counts = { made: 0, taken: 0, denied: 0, inconclusive: 0 };
   readonly violations: string[] = [];
   readonly #random: () => number;
 

@@ -3,7 +3,7 @@ import { queuedBytesMax } from './limits.ts';
 
 /** Simulated condition of a one-way link. Over TCP, packet loss appears as a stall or eventually a reset. */
 export type LinkCondition =
-  | { readonly kind: 'fair' }
+  | { readonly kind: 'healthy' }
   /** Data is silently buffered. It is delivered when the link heals, unless the connection was reset. */
   | { readonly kind: 'cut' }
   | { readonly kind: 'delay'; readonly ms: number; readonly spreadMs: number }
@@ -86,7 +86,7 @@ export class HalfPipe {
   #waitMs(): number {
     const condition = this.#condition();
     switch (condition.kind) {
-      case 'fair':
+      case 'healthy':
         return 0;
       case 'cut':
         this.#counts.held++;

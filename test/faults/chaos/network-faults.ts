@@ -75,7 +75,7 @@ function flapLink(harness: ChaosHarness, one: DevNode): InjectedFault {
   let isDone = false;
   const flap = async (): Promise<void> => {
     for (let isCut = true; !isDone; isCut = !isCut) {
-      const condition: LinkCondition = isCut ? cut : { kind: 'fair' };
+      const condition: LinkCondition = isCut ? cut : { kind: 'healthy' };
       harness.network.set(one.name, other.name, condition);
       harness.network.set(other.name, one.name, condition);
       await pause(100 + harness.random() * 300);

@@ -49,7 +49,7 @@ function patchClock(faults: () => FaultFile): void {
     const { clock } = faults();
     const realMs = now();
     switch (clock.kind) {
-      case 'right':
+      case 'accurate':
         return realMs;
       case 'off':
         return realMs + clock.byMs;
@@ -66,7 +66,7 @@ async function patchDisk(faults: () => FaultFile): Promise<void> {
   const sync: SyncInterceptor = async (realSync, unsynced) => {
     const { disk } = faults();
     switch (disk.kind) {
-      case 'sound':
+      case 'healthy':
         return await realSync();
       case 'failing-sync':
         await unsynced();

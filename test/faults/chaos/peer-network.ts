@@ -24,7 +24,7 @@ interface Connection {
   readonly pipes: HalfPipe[];
 }
 
-const healthy: LinkCondition = { kind: 'fair' };
+const healthy: LinkCondition = { kind: 'healthy' };
 
 /**
  * Simulated cluster network, with a TCP proxy in front of each node's peer port. Link conditions apply per direction

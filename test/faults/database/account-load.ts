@@ -16,8 +16,8 @@ export interface Account {
   readonly username: string;
   readonly password: string;
   readonly leaseId: string;
-  /** Lease state. `brief`: never renewed. `unsure`: a renewal or revocation was not acknowledged. */
-  state: 'brief' | 'renewed' | 'revoked' | 'unsure';
+  /** Lease state. `unrenewed`: never renewed. `unknown`: a renewal or revocation was not acknowledged. */
+  state: 'unrenewed' | 'renewed' | 'revoked' | 'unknown';
 }
 
 export interface AccountLoadOptions {
@@ -43,7 +43,7 @@ const renewedShare = 0.5;
 export class AccountLoad {
   readonly accounts: Account[] = [];
   readonly violations: string[] = [];
-  readonly counts = { issued: 0, renewed: 0, revoked: 0, unserved: 0 };
+  readonly counts = { issued: 0, renewed: 0, revoked: 0, inconclusive: 0 };
   readonly #options: AccountLoadOptions;
   readonly #clients: readonly Client[];
   readonly #workers: readonly Promise<void>[];
@@ -81,7 +81,7 @@ export class AccountLoad {
     const outcome = await service.request('read', database.path);
     const account = parseAccount(outcome, database.name);
     if (account === undefined) {
-      this.counts.unserved++;
+      this.counts.inconclusive++;
       return;
     }
     this.counts.issued++;
@@ -97,7 +97,7 @@ export class AccountLoad {
 
   async #renew(service: AuthenticatedClient, account: Account): Promise<void> {
     const outcome = await service.request('write', 'sys/leases/renew', { lease_id: account.leaseId, increment: 3_600 });
-    account.state = outcome.kind === 'applied' ? 'renewed' : 'unsure';
+    account.state = outcome.kind === 'applied' ? 'renewed' : 'unknown';
     if (outcome.kind !== 'applied') return;
     this.counts.renewed++;
     this.#retained.push(account);
@@ -107,7 +107,7 @@ export class AccountLoad {
     if (this.#retained.length === 0) return;
     const account = pickRandom(this.#retained, this.#options.random);
     this.#retained.splice(this.#retained.indexOf(account), 1);
-    account.state = 'unsure';
+    account.state = 'unknown';
     const sync = this.#options.random() < 0.5;
     const outcome = await service.request('write', 'sys/leases/revoke', { lease_id: account.leaseId, sync });
     if (outcome.kind !== 'applied') return;
@@ -124,6 +124,6 @@ function parseAccount(outcome: Outcome, database: string): Account | undefined {
     username: username as string,
     password: password as string,
     leaseId: outcome.lease.id,
-    state: 'brief',
+    state: 'unrenewed',
   };
 }

@@ -12,9 +12,9 @@ const account = (state: Account['state']): Account => ({
 
 test.each<[string, Account['state'], readonly string[], readonly string[], readonly string[]]>([
   ['accepts a renewed account that still exists', 'renewed', ['a'], ['v-a'], []],
-  ['accepts an account that was dropped when its lease expired', 'brief', [], [], []],
-  ['accepts a missing account after a renewal with unknown outcome', 'unsure', [], [], []],
-  ['reports an account that outlives its lease', 'brief', [], ['v-a'], ['v-a is in the database without a lease']],
+  ['accepts an account that was dropped when its lease expired', 'unrenewed', [], [], []],
+  ['accepts a missing account after a renewal with unknown outcome', 'unknown', [], [], []],
+  ['reports an account that outlives its lease', 'unrenewed', [], ['v-a'], ['v-a is in the database without a lease']],
   ['reports an unknown account', 'revoked', [], ['v-b'], ['v-b is in the database without a lease']],
   [
     'reports an account that was dropped too early',
@@ -26,7 +26,7 @@ test.each<[string, Account['state'], readonly string[], readonly string[], reado
   ['reports a lost lease', 'renewed', [], [], ['v-a was renewed for an hour, and its lease is gone']],
   [
     'reports a lease that outlives its TTL',
-    'brief',
+    'unrenewed',
     ['a'],
     ['v-a'],
     ['v-a was never renewed, and its lease is still there'],

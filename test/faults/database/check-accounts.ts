@@ -101,7 +101,7 @@ export function findAccountMismatches(
     ...accounts.flatMap(({ username, leaseId, state }) => {
       if (state === 'renewed' && !leases.has(leaseId))
         return [`${username} was renewed for an hour, and its lease is gone`];
-      if (state === 'brief' && leases.has(leaseId))
+      if (state === 'unrenewed' && leases.has(leaseId))
         return [`${username} was never renewed, and its lease is still there`];
       if (state === 'revoked' && leases.has(leaseId)) return [`${username} was revoked, and its lease is still there`];
       return [];

@@ -54,13 +54,13 @@ export async function runAccountChaos(
       await load.stop();
       report('faults finished; comparing database accounts with leases');
       const checked = await checkAccounts({ cluster, databases }, load.accounts);
-      const { issued, renewed, revoked, unserved } = load.counts;
+      const { issued, renewed, revoked, inconclusive } = load.counts;
       return {
         violations: [...load.violations, ...checked.violations],
         rows: [
           ['kills and pauses', `${options.kills} on nodes (${leaders} on the leader); ${databaseFaults} on databases`],
           ['databases', databases.map(({ name }) => name).join(', ')],
-          ['accounts issued', `${issued}; ${renewed} renewed, ${revoked} revoked; ${unserved} requests failed`],
+          ['accounts issued', `${issued}; ${renewed} renewed, ${revoked} revoked; ${inconclusive} requests failed`],
           ['live leases', `${checked.alive}`],
           ['ended leases', `${checked.ended}`],
         ],

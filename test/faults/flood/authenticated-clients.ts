@@ -16,8 +16,8 @@ export interface ClientStats {
  * Whether a client reuses its connection or reconnects for each request. Reconnecting is the harder case during a
  * flood.
  */
-export type ConnectionMode = 'keeps its connection' | 'comes anew each time';
-const connectionModes: readonly ConnectionMode[] = ['keeps its connection', 'comes anew each time'];
+export type ConnectionMode = 'keeps its connection' | 'reconnects for each request';
+const connectionModes: readonly ConnectionMode[] = ['keeps its connection', 'reconnects for each request'];
 
 const requestIntervalMs = 100;
 /** Source address of authenticated clients, distinct from the attackers' address. */

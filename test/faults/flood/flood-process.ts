@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { readCpuSeconds } from '../../support/cpu-time.ts';
-import type { FloodProcessOptions, FloodStats } from './crowd.ts';
+import type { FloodProcessOptions, FloodStats } from './flood-worker.ts';
 
 /** Time allowed to open thousands of connections on a busy machine. */
 const connectTimeoutMs = 120_000;
@@ -16,7 +16,7 @@ export class FloodProcess {
   constructor({ attackers, nodes }: FloodProcessOptions) {
     const addresses = nodes.map(({ http, grpc, peer }) => ({ http, grpc, peer }));
     const options: FloodProcessOptions = { attackers, nodes: addresses };
-    this.#process = fork(fileURLToPath(new URL('crowd.ts', import.meta.url)), [JSON.stringify(options)]);
+    this.#process = fork(fileURLToPath(new URL('flood-worker.ts', import.meta.url)), [JSON.stringify(options)]);
     this.#process.on('message', (tally: FloodStats) => {
       this.#tally = tally;
       this.#cpuSeconds = readCpuSeconds(this.#process.pid ?? 0) ?? 0;

@@ -1,13 +1,13 @@
-// npm run test:system -- flood: a crowd without a token does all that strangers can do, and costs nobody else their place.
+// npm run test:system -- flood: checks that unauthenticated clients cannot starve peers or authenticated clients.
 import { parseArgs } from 'node:util';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { runFlood } from './run-flood.ts';
 
-const usage = `usage: npm run test:system -- flood [--strangers 1000] [--seconds 60]
+const usage = `usage: npm run test:system -- flood [--attackers 1000] [--seconds 60]
 
-  --strangers 1000   each has seven connections: unfinished messages and bodies, silence, idle TLS, requests without a token
-  --seconds 60       how long they stay
+  --attackers 1000   each has seven connections: unfinished messages and bodies, silence, idle TLS, requests without a token
+  --seconds 60       duration of the flood
 `;
 
 const startedMs = performance.now();
@@ -16,14 +16,14 @@ const report = (line: string): void =>
 
 try {
   const { values } = parseArgs({
-    options: { strangers: { type: 'string' }, seconds: { type: 'string' }, help: { type: 'boolean', short: 'h' } },
+    options: { attackers: { type: 'string' }, seconds: { type: 'string' }, help: { type: 'boolean', short: 'h' } },
   });
   if (values.help === true) {
     process.stdout.write(usage);
     process.exit(0);
   }
   const args = new BenchmarkArgs(values);
-  const attackers = args.count('strangers', 1_000, 10_000);
+  const attackers = args.count('attackers', 1_000, 10_000);
   const seconds = args.count('seconds', 60, 86_400);
   const failures = await runFlood({ attackers, seconds, basePort: nextBasePort() }, report);
   for (const failure of failures) console.log(`FAILED: ${failure}`);
@@ -31,6 +31,6 @@ try {
   process.exit(failures.length === 0 ? 0 : 1);
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;
-  process.stderr.write(`strangers: ${error.message}\n\n${usage}`);
+  process.stderr.write(`flood: ${error.message}\n\n${usage}`);
   process.exit(2);
 }

@@ -4,10 +4,10 @@ export type FuzzPort = 'http' | 'grpc' | 'peer';
 export interface FuzzExchange {
   readonly port: FuzzPort;
   /**
-   * `none` sends plaintext to a TLS port, `nameless` uses TLS without a client certificate, and `member` simulates a
+   * `none` sends plaintext to a TLS port, `anonymous` uses TLS without a client certificate, and `member` simulates a
    * stolen node key.
    */
-  readonly tls: 'none' | 'nameless' | 'member';
+  readonly tls: 'none' | 'anonymous' | 'member';
   readonly packets: readonly Buffer[];
   readonly ending: 'finish' | 'reset' | 'reset after an answer';
 }

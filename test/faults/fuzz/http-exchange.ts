@@ -60,7 +60,7 @@ export function generateHttpExchange(generator: FuzzGenerator, token: string): F
   const bytes = Buffer.concat(requests);
   return {
     port: 'http',
-    tls: generator.chance(0.03) ? 'none' : 'nameless',
+    tls: generator.chance(0.03) ? 'none' : 'anonymous',
     packets: generator.splitIntoPackets(generator.chance(0.3) ? generator.mutate(bytes) : bytes),
     ending: generator.pick(['finish', 'reset', 'reset after an answer', 'reset after an answer']),
   };

@@ -67,10 +67,10 @@ export function generateHttp2Exchange(generator: FuzzGenerator, port: FuzzPort, 
     port,
     tls:
       port === 'peer'
-        ? generator.pick(['none', 'nameless', 'member', 'member'])
+        ? generator.pick(['none', 'anonymous', 'member', 'member'])
         : generator.chance(0.03)
           ? 'none'
-          : 'nameless',
+          : 'anonymous',
     packets: generator.splitIntoPackets(generator.chance(0.2) ? generator.mutate(bytes) : bytes),
     ending: generator.pick(['finish', 'reset', 'reset after an answer', 'reset after an answer']),
   };

@@ -26,7 +26,7 @@ export interface FuzzOutcome {
 /** Concurrent connections: enough to keep a node busy, but few enough to identify the one that crashed it. */
 const concurrency = 16;
 /** Log events that indicate a bug, even if the client only sees "internal error". */
-const faultEvents = new Set(['fatal', 'door-fault', 'request-fault']);
+const faultEvents = new Set(['fatal', 'listener-fault', 'request-fault']);
 
 /** Sends malformed traffic to every port of a cluster. Reports a failure if a node exits or logs an internal error. */
 export async function runFuzz(options: FuzzOptions, report: (line: string) => void): Promise<FuzzOutcome> {

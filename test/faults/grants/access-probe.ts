@@ -11,8 +11,8 @@ export interface AccessProbe {
   readonly denialCodes: readonly string[];
 }
 
-/** Result of an access probe. `unserved` is inconclusive. */
-export type ProbeResult = 'served' | 'denied' | 'unserved';
+/** Result of an access probe. `inconclusive` is inconclusive. */
+export type ProbeResult = 'served' | 'denied' | 'inconclusive';
 
 export async function sendProbe(client: Client, probe: AccessProbe, deadlineMs: number): Promise<ProbeResult> {
   const { operation, path, data, token, denialCodes: refusals } = probe;
@@ -22,7 +22,7 @@ export async function sendProbe(client: Client, probe: AccessProbe, deadlineMs: 
   });
   if (outcome.kind === 'applied') return 'served';
   // Other failures (no leader, broken connection, timeout) are inconclusive.
-  return outcome.kind === 'refused' && refusals.includes(outcome.code) ? 'denied' : 'unserved';
+  return outcome.kind === 'refused' && refusals.includes(outcome.code) ? 'denied' : 'inconclusive';
 }
 
 /** Granted access, with a probe that tests it and a function that revokes it. */

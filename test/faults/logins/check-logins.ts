@@ -72,7 +72,7 @@ async function checkTokens(client: Client, { tokens }: LoginLedger): Promise<rea
     if (!isAlive && !(outcome.kind === 'refused' && outcome.code === 'denied'))
       return `${accessor} can't be looked up: ${outcome.message}`;
     const verdict = life.judge({ requestedMs, respondedMs: Date.now() }, isAlive);
-    if (verdict !== 'right') return `${accessor} of ${service} ${verdict}`;
+    if (verdict !== 'ok') return `${accessor} of ${service} ${verdict}`;
     const expireTime = isAlive ? requireStringField(outcome.data, 'expire_time') : undefined;
     return expireTime === undefined || life.mayExpireAt(Date.parse(expireTime))
       ? undefined
@@ -97,7 +97,7 @@ async function checkLeases(client: Client, { leases }: LoginLedger): Promise<rea
 }
 
 function formatViolation(name: string, verdict: ReturnType<ExpectedLifetime['judge']>): string | undefined {
-  return verdict === 'right' ? undefined : `${name} ${verdict}`;
+  return verdict === 'ok' ? undefined : `${name} ${verdict}`;
 }
 
 /**

@@ -8,9 +8,9 @@ const issued = (ttlSeconds = 10, parent?: ExpectedLifetime): ExpectedLifetime =>
 type Case = readonly [string, (life: ExpectedLifetime) => void, atMs: number, isAlive: boolean, LifetimeVerdict];
 
 test.each<Case>([
-  ['accepts a live token before expiry', () => undefined, 8_000, true, 'right'],
+  ['accepts a live token before expiry', () => undefined, 8_000, true, 'ok'],
   ['reports a missing token before expiry', () => undefined, 8_000, false, 'died early'],
-  ['tolerates clock skew near expiry', () => undefined, 9_500, false, 'right'],
+  ['tolerates clock skew near expiry', () => undefined, 9_500, false, 'ok'],
   ['reports a live token after expiry', () => undefined, 12_000, true, 'lives too long'],
   ['extends the lifetime on renewal', (life) => life.renewed(span(5_000), 10), 13_000, false, 'died early'],
   [
@@ -25,14 +25,14 @@ test.each<Case>([
     (life) => life.maybeRenewed(span(5_000), 10),
     13_000,
     false,
-    'right',
+    'ok',
   ],
   [
     'accepts a live token after an unconfirmed renewal',
     (life) => life.maybeRenewed(span(5_000), 10),
     13_000,
     true,
-    'right',
+    'ok',
   ],
   [
     'does not shorten the lifetime on an unconfirmed renewal',
@@ -49,7 +49,7 @@ test.each<Case>([
     },
     lateApplyMsMax + 12_000,
     true,
-    'right',
+    'ok',
   ],
   [
     'reports a live token immediately after revocation',
@@ -64,15 +64,9 @@ test.each<Case>([
     (life) => life.maybeRevoked(span(5_000)),
     6_000,
     false,
-    'right',
+    'ok',
   ],
-  [
-    'accepts a live token after an unconfirmed revocation',
-    (life) => life.maybeRevoked(span(5_000)),
-    6_000,
-    true,
-    'right',
-  ],
+  ['accepts a live token after an unconfirmed revocation', (life) => life.maybeRevoked(span(5_000)), 6_000, true, 'ok'],
 ])('%s', (_, change, atMs, isAlive, expected) => {
   const life = issued();
   change(life);
@@ -86,9 +80,9 @@ test('ends a child with its parent unless the child was orphaned', () => {
   unsure.maybeOrphaned();
   parent.revoked(span(5_000));
   const judge = (life: ExpectedLifetime, isAlive: boolean): LifetimeVerdict => life.judge(span(6_000), isAlive);
-  expect([judge(child, true), judge(child, false)]).toEqual(['lives too long', 'right']);
-  expect([judge(released, true), judge(released, false)]).toEqual(['right', 'died early']);
-  expect([judge(unsure, true), judge(unsure, false)]).toEqual(['right', 'right']);
+  expect([judge(child, true), judge(child, false)]).toEqual(['lives too long', 'ok']);
+  expect([judge(released, true), judge(released, false)]).toEqual(['ok', 'died early']);
+  expect([judge(unsure, true), judge(unsure, false)]).toEqual(['ok', 'ok']);
 });
 
 test('accepts only a reported expiry that matches the granted TTL', () => {

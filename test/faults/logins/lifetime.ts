@@ -4,7 +4,7 @@ export interface RequestSpan {
   readonly respondedMs: number;
 }
 
-export type LifetimeVerdict = 'right' | 'died early' | 'lives too long';
+export type LifetimeVerdict = 'ok' | 'died early' | 'lives too long';
 
 /**
  * Tolerance for log time. All nodes share this machine's clock, but the leader estimates their median from past
@@ -84,10 +84,10 @@ export class ExpectedLifetime {
 
   /** Compares an observed state with the expected lifetime. */
   judge({ requestedMs, respondedMs: answeredMs }: RequestSpan, isAlive: boolean): LifetimeVerdict {
-    if (!isAlive) return answeredMs < this.earliestEndMs - clockToleranceMs ? 'died early' : 'right';
+    if (!isAlive) return answeredMs < this.earliestEndMs - clockToleranceMs ? 'died early' : 'ok';
     // Revocation is immediate, so no clock tolerance applies.
     const slack = this.#isRevokedAt(requestedMs) ? 0 : clockToleranceMs;
-    return requestedMs > this.latestEndMs + slack ? 'lives too long' : 'right';
+    return requestedMs > this.latestEndMs + slack ? 'lives too long' : 'ok';
   }
 
   #isRevokedAt(atMs: number): boolean {

@@ -30,11 +30,11 @@ export class LoginLedger {
   readonly lostLeases: LostRequest[] = [];
   readonly prefixRevocations: PrefixRevocation[] = [];
   readonly violations: string[] = [];
-  readonly counts = { logins: 0, renewals: 0, revocations: 0, lost: 0, unserved: 0 };
+  readonly counts = { logins: 0, renewals: 0, revocations: 0, lost: 0, inconclusive: 0 };
 
   /** Records a violation if a token's state, observed during the run, contradicts its expected lifetime. */
   judge(held: HeldToken, span: RequestSpan, isAlive: boolean): void {
     const verdict = held.lifetime.judge(span, isAlive);
-    if (verdict !== 'right') this.violations.push(`${held.accessor} of ${held.service} ${verdict} during the run`);
+    if (verdict !== 'ok') this.violations.push(`${held.accessor} of ${held.service} ${verdict} during the run`);
   }
 }

@@ -212,7 +212,7 @@ export class LoginLoad {
     const client = pickRandom(this.#clients, this.#random);
     const outcome = await client.request('write', path, data, token === undefined ? {} : { token });
     if (outcome.kind === 'unknown') this.ledger.counts.lost++;
-    if (outcome.kind === 'refused' && outcome.code !== 'denied') this.ledger.counts.unserved++;
+    if (outcome.kind === 'refused' && outcome.code !== 'denied') this.ledger.counts.inconclusive++;
     return [outcome, { requestedMs, respondedMs: Date.now() }];
   }
 

@@ -48,7 +48,7 @@ export async function runLoginChaos(
         load.run(),
       ]).finally(() => load.close());
       const checked = await checkLogins(cluster, ledger, report);
-      const { logins, renewals, revocations, lost, unserved } = ledger.counts;
+      const { logins, renewals, revocations, lost, inconclusive } = ledger.counts;
       return {
         violations: [...ledger.violations, ...checked.violations],
         leadersKilled: leaders,
@@ -58,7 +58,7 @@ export async function runLoginChaos(
           ['tokens', `${ledger.tokens.length}; ${renewals} renewals; ${checked.tokensAlive} live`],
           ['leases', `${ledger.leases.length}; ${checked.leasesAlive} live`],
           ['revoked', `${revocations} individually, ${ledger.prefixRevocations.length} prefixes`],
-          ['answers', `${lost} lost, ${unserved} refused (no leader, or rejected)`],
+          ['answers', `${lost} lost, ${inconclusive} refused (no leader, or rejected)`],
         ],
       };
     } finally {

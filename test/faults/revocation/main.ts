@@ -54,7 +54,7 @@ const {
   violations: gotThrough,
   failedTrials,
 } = await runRevocationTrials({ trials, seed, basePort: 19_200, sabotage: sabotage !== undefined }, report);
-const columns = ['trials', 'asked', 'denied', 'unserved', 'served'] as const;
+const columns = ['trials', 'asked', 'denied', 'inconclusive', 'served'] as const;
 const row = (name: string, cells: readonly (string | number)[]): string =>
   `  ${name.padEnd(16)}${cells.map((cell) => String(cell).padStart(10)).join('')}`;
 console.log(`\n${row('fault', columns)}`);

@@ -22,7 +22,7 @@ export interface TrialCounts {
   asked: number;
   denied: number;
   /** Number of inconclusive probes (no leader, or timeout). */
-  unserved: number;
+  inconclusive: number;
   served: number;
 }
 
@@ -149,5 +149,5 @@ function pick<T>(from: readonly T[], random: () => number): T {
 }
 
 function emptyTally(): TrialCounts {
-  return { trials: 0, asked: 0, denied: 0, unserved: 0, served: 0 };
+  return { trials: 0, asked: 0, denied: 0, inconclusive: 0, served: 0 };
 }

@@ -90,7 +90,8 @@ function requireHealthy({ nodes }: DevCluster): void {
   for (const { name, process, logFile } of nodes) {
     const log = readFileSync(logFile, 'utf8');
     assert(process.isRunning, `${name} has stopped: ${log.slice(-1_000)}`);
-    assert.equal(/^.*(state-differs|state-damaged).*$/m.exec(log)?.[0], undefined);
+    // Earlier builds log `state-corrupt` as `state-damaged`.
+    assert.equal(/^.*(state-differs|state-corrupt|state-damaged).*$/m.exec(log)?.[0], undefined);
   }
 }
 

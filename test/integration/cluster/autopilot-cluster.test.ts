@@ -24,7 +24,7 @@ interface Server {
   readonly id: string;
   readonly name: string;
   readonly healthy: boolean;
-  readonly ailment: string;
+  readonly unhealthy_reason: string;
   readonly stable_since: string;
   readonly status: string;
   readonly [name: string]: unknown;
@@ -113,7 +113,7 @@ describe('autopilot state', { timeout: timeoutMs }, () => {
     const all = { voters: 2, non_voters: 1 };
     for (const node of [first, second, third]) {
       const { servers, voters, non_voters, leader, ...summary } = await node.data('GET', state);
-      expect(summary).toEqual({ healthy: true, failure_tolerance: 0, held_by: '' });
+      expect(summary).toEqual({ healthy: true, failure_tolerance: 0, paused_reason: '' });
       expect([voters, non_voters].map((ids) => (Array.isArray(ids) ? ids.length : 0))).toEqual(Object.values(all));
       const [one] = Object.entries(servers as { [id: string]: Server }).filter(([id]) => id === leader);
       expect(one?.[1]).toMatchObject({
@@ -125,7 +125,7 @@ describe('autopilot state', { timeout: timeoutMs }, () => {
         status: 'leader',
         last_contact: '0s',
         healthy: true,
-        ailment: '',
+        unhealthy_reason: '',
       });
     }
     expect(await third.grpc('AutopilotState', {})).toMatchObject({ healthy: true, failure_tolerance: 0 });
@@ -139,7 +139,7 @@ describe('autopilot state', { timeout: timeoutMs }, () => {
     );
     const found = (await listServers(second)).find(({ name }) => name === 'node-3');
     expect(found).toMatchObject({ healthy: false, stable_since: '0001-01-01T00:00:00Z', status: 'non-voter' });
-    expect(found?.ailment).toMatch(/^last contact was \d+ ms ago; the limit is 1000 ms$/);
+    expect(found?.unhealthy_reason).toMatch(/^last contact was \d+ ms ago; the limit is 1000 ms$/);
     expect(await first.data('GET', state)).toMatchObject({ healthy: false, failure_tolerance: 0 });
     await first.until(
       'the metric is updated',

@@ -191,7 +191,7 @@ test(
   async () => {
     const isIntendedVoter = async (): Promise<unknown> => {
       const members: unknown = (await first.data('GET', 'sys/cluster/members'))['members'];
-      return Array.isArray(members) ? members.find(({ name }) => name === 'node-2')?.is_meant_to_vote : undefined;
+      return Array.isArray(members) ? members.find(({ name }) => name === 'node-2')?.is_intended_voter : undefined;
     };
     await second.waitUntilVoter(first);
     expect(await isIntendedVoter()).toBe(true);

@@ -52,7 +52,7 @@ export class NodeImpersonator {
   /** Sends a message to all other nodes, preceded by the status report that they require. */
   broadcast(message: PeerMessage): void {
     this.#sequence++;
-    const build = { speaks: newestFactVersion, program: '' };
+    const build = { supportedVersion: newestFactVersion, program: '' };
     const disk = { disk: 'ok', freeBytes: 2 ** 40, stopBytes: 0, checkpoint: undefined, build } as const;
     const report = { run: this.#run, sequence: this.#sequence, term: 0, lastIndex: 0, floor: 0, ...disk };
     for (const to of this.others) this.#peers.peers.send(to, [{ kind: 'report', from: this.id, report }, message]);

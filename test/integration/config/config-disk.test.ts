@@ -62,8 +62,8 @@ test('applies defaults, with no ballast in dev mode', () => {
   const seal = { type: 'shamir' };
   const [http, grpc] = ['http', 'grpc'].map((transport) => ({
     address: `127.0.0.1:${transport === 'http' ? 1 : 2}`,
-    tls_cert_file: 'door.pem',
-    tls_key_file: 'door.key',
+    tls_cert_file: 'listener.pem',
+    tls_key_file: 'listener.key',
   }));
   expect(read({ dev: false, seal, http, grpc }).ballastBytes).toBe(ballastBytes);
 });

@@ -131,8 +131,8 @@ describe('peer port', () => {
   test('rejects a certificate from the cluster CA whose key belongs to no member', async () => {
     const folder = dirname(anyNode().configFile);
     const listenerCredentials = {
-      cert: readFileSync(join(folder, 'door.pem')),
-      key: readFileSync(join(folder, 'door.key')),
+      cert: readFileSync(join(folder, 'listener.pem')),
+      key: readFileSync(join(folder, 'listener.key')),
     };
     const before = logLength();
     await sendAndReadUntilClose(connectTls(peerTlsOptions(listenerCredentials)), garbage);
@@ -296,7 +296,7 @@ test('node-vault writes through one node and reads through the others, over TLS'
   await expect(first.read('secret/data/node-vault/1')).rejects.toThrow('Status 404');
   const unauthenticated = vault({
     endpoint: anyNode().http,
-    token: 'hvs.stranger',
+    token: 'hvs.unknown',
     requestOptions: { ca: readFileSync(cluster.files.caFile) },
   });
   await expect(unauthenticated.read('secret/data/node-vault/0')).rejects.toThrow('permission denied');

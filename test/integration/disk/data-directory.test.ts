@@ -26,7 +26,7 @@ afterAll(() => node.close());
 
 const folder = (...names: readonly string[]): string => join(node.config.dataDirectory, ...names);
 const expectedError = (reason: string): object => ({
-  code: 'damaged',
+  code: 'corrupt',
   message: expect.stringMatching(
     new RegExp(`incomplete: ${reason}.*remove this node from the cluster.*let a new node join`),
   ),

@@ -132,7 +132,7 @@ test(
     });
     const lines = await restartWithDiskChange(node, flip);
     await watching;
-    expect(lines).toMatch(/"event":"state-damaged","reason":"a stored value failed its integrity check"/);
+    expect(lines).toMatch(/"event":"state-corrupt","reason":"a stored value failed its integrity check"/);
     expect(lines).toContain('"event":"state-refetched"');
     // A read may fail, but must never return a wrong value.
     for (const response of responses) expect(['none', 500, 501, 503, value]).toContain(response);
@@ -148,7 +148,7 @@ test(
     const node = other(await cluster.waitForLeader());
     const value = await write(node);
     const lines = await restartWithDiskChange(node, async (data) => rmSync(join(data, 'state'), { recursive: true }));
-    expect(lines).toMatch(/"event":"state-damaged","reason":"the state is missing/);
+    expect(lines).toMatch(/"event":"state-corrupt","reason":"the state is missing/);
     expect(await read(node)).toBe(value);
   },
   timeoutMs,
@@ -171,7 +171,7 @@ test(
       rmSync(join(data, 'state'), { recursive: true });
       cpSync(older, join(data, 'state'), { recursive: true });
     });
-    expect(lines).toMatch(/"event":"state-damaged","reason":"it ends at entry \d+, but the log begins after \d+"/);
+    expect(lines).toMatch(/"event":"state-corrupt","reason":"it ends at entry \d+, but the log begins after \d+"/);
     expect(await read(node)).toBe(value);
   },
   timeoutMs,

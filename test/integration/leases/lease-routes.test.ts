@@ -21,7 +21,7 @@ const leaseCount = async (): Promise<unknown> =>
   ((await node.call('GET', 'sys/leases/count')).body['data'] as { readonly lease_count: unknown }).lease_count;
 
 test('immediately drops an account that is created after its lease was revoked', async () => {
-  external.hold({ pid: process.pid, operation: 'create', role: 'seen' }, 'asked');
+  external.hold({ pid: process.pid, operation: 'create', role: 'seen' }, 'received');
   const pending = node.call('GET', 'database/creds/seen');
   await external.allArrived();
   await node.call('POST', 'sys/leases/revoke-prefix/database/creds/seen', { body: { sync: true } });
@@ -32,7 +32,7 @@ test('immediately drops an account that is created after its lease was revoked',
 }, 60_000);
 
 test('drops an account created after the client disconnected, once the request deadline has passed', async () => {
-  external.hold({ pid: process.pid, operation: 'create', role: 'unseen' }, 'asked');
+  external.hold({ pid: process.pid, operation: 'create', role: 'unseen' }, 'received');
   const controller = new AbortController();
   const url = `${node.files.http}/v1/database/creds/unseen`;
   const pending = fetch(url, { headers: { 'X-Vault-Token': node.rootToken }, signal: controller.signal }).catch(

@@ -289,7 +289,7 @@ test('issues database credentials and manages their leases', { timeout: startTim
   for (const one of many)
     expect(await callForError(`${leases}/LookupLease`, { lease_id: one['lease_id'] })).toEqual(invalidLease);
   const last = await get();
-  await call(`${leases}/ForgetLeases`, below);
+  await call(`${leases}/ForceRevokeLeases`, below);
   expect(await callForError(`${leases}/LookupLease`, { lease_id: last['lease_id'] })).toEqual(invalidLease);
 
   // A lease cannot outlive its batch token, even if renewed.

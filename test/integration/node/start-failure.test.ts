@@ -52,7 +52,7 @@ describe('startup failures', () => {
   });
 
   test('corrupt data exits with 65', () => {
-    expect(describeStartFailure(new LockstepError('damaged', 'the log is damaged')).exitCode).toBe(65);
+    expect(describeStartFailure(new LockstepError('corrupt', 'the log is corrupt')).exitCode).toBe(65);
   });
 });
 

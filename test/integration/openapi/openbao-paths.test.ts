@@ -46,7 +46,7 @@ afterAll(async () => await node?.close(), 60_000);
 async function listUnrouted(): Promise<readonly Endpoint[]> {
   const formatRequest = ({ operation, path }: Endpoint): string =>
     `${operation} system ${example(path).replace(/^(auth\/)?[^/]+\//, '$& ')}`;
-  const { body } = await node.call('POST', 'sys/internal/unserved', {
+  const { body } = await node.call('POST', 'sys/internal/unsupported', {
     body: { requests: endpoints.filter(isBuiltIn).map(formatRequest) },
   });
   const { requests } = body['data'] as { readonly requests: readonly string[] };

@@ -37,9 +37,9 @@ export async function runSecretsEnginesScenario(send: SendRequest): Promise<void
   for (const role of ['people', 'gone'])
     await write(`ssh/roles/${role}`, { ...userRole, default_extensions: { 'permit-pty': '' } });
   await remove('ssh/roles/gone');
-  await write('ssh/roles/doors', { key_type: 'otp', default_user: 'ada', cidr_list: '10.0.0.0/8' });
-  await write('ssh/config/zeroaddress', { roles: 'doors' });
-  const { key: otp } = await write('ssh/creds/doors', { ip: '10.0.0.1' });
+  await write('ssh/roles/hosts', { key_type: 'otp', default_user: 'ada', cidr_list: '10.0.0.0/8' });
+  await write('ssh/config/zeroaddress', { roles: 'hosts' });
+  const { key: otp } = await write('ssh/creds/hosts', { ip: '10.0.0.1' });
   await write('ssh/verify', { otp });
 
   for (const name of ['ada', 'gone']) await write(`totp/keys/${name}`, { key: 'JBSWY3DPEHPK3PXP', issuer: 'Recorded' });

@@ -211,7 +211,7 @@ test('a recovered node starts alone, unseals, keeps its data and reports the rec
         command: 'lockstep cluster recover --config node.json',
         by: 'root@here',
         last_index: done.forced.lastIndex,
-        left_behind: done.forced.leftBehind.map(({ node }) => String(node)),
+        removed_nodes: done.forced.leftBehind.map(({ node }) => String(node)),
       },
     ],
   });
@@ -258,12 +258,12 @@ test('a node that was left behind is fenced only by an unsealed node, even after
   nodeAt(2).process.start();
   await until(() => tryUnseal(nodeAt(2)));
   await until(async () => readFileSync(nodeAt(2).logFile, 'utf8').includes('the peer sent no proof'));
-  expect((await call(nodeAt(2), 'GET', 'sys/health')).body['standing']).toBe('member');
+  expect((await call(nodeAt(2), 'GET', 'sys/health')).body['membership_status']).toBe('member');
   await until(() => tryUnseal(survivor()));
-  await until(async () => (await call(nodeAt(2), 'GET', 'sys/health')).body['standing'] === 'left-behind');
+  await until(async () => (await call(nodeAt(2), 'GET', 'sys/health')).body['membership_status'] === 'excluded');
   expect((await call(nodeAt(2), 'GET', 'sys/health')).status).toBe(530);
   expect((await call(nodeAt(2), 'GET', 'secret/data/kept')).text).toContain('forcibly recovered without this node');
-  expect(readFileSync(nodeAt(2).logFile, 'utf8')).toContain('"event":"left-behind"');
+  expect(readFileSync(nodeAt(2).logFile, 'utf8')).toContain('"event":"excluded"');
   await nodeAt(2).process.kill();
   const again = recover({ target: { configFile: nodeAt(2).configFile } });
   await expect(again).rejects.toThrow(/was removed from its cluster/);

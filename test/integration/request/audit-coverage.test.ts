@@ -30,13 +30,13 @@ afterAll(() => node.close());
 interface Line {
   readonly type: string;
   readonly error?: string;
-  readonly strangers?: { readonly refused: number };
+  readonly unauthenticated?: { readonly refused: number };
   readonly auth: { readonly policies?: readonly string[] };
   readonly request: {
     readonly id: string;
     readonly operation: string;
     readonly path: string;
-    readonly door: string;
+    readonly transport: string;
     readonly client_token?: string;
     readonly data?: unknown;
   };
@@ -162,7 +162,7 @@ describe('audits requests that a listener rejects', () => {
     const [line, ...more] = linesSince(before);
     expect(more).toEqual([]);
     expect(line?.request).toMatchObject({
-      door: 'http',
+      transport: 'http',
       client_token: expect.stringMatching(/^hmac/),
       ...auditedRequest,
     });
@@ -177,7 +177,7 @@ describe('audits requests that a listener rejects', () => {
     );
     const bad = { operation: 'OPERATION_WRITE', path: 'secret/data/a', data_json: Buffer.from(secret) };
     expect((await callGrpc(bad))?.details).toContain('is not valid JSON');
-    expect(linesSince(before).map((line) => [line.request.door, line.request.path, line.error])).toEqual([
+    expect(linesSince(before).map((line) => [line.request.transport, line.request.path, line.error])).toEqual([
       ['grpc', 'lockstep.sys.v1.SysService/Call', 'invalid-input: path contains relative segments'],
       [
         'grpc',
@@ -211,7 +211,7 @@ describe('the audit line of a rejected request', () => {
     const before = node.audited.length;
     const body = { list: Array.from({ length: 20_000 }, () => 'a') };
     for (const path of ['secret/data/a', `secret/${'"'.repeat(500)}`, 'sys/internal/ui/mounts'])
-      expect((await node.call('POST', path, { token: 'hvs.stranger', body })).status).toBeGreaterThan(399);
+      expect((await node.call('POST', path, { token: 'hvs.unknown', body })).status).toBeGreaterThan(399);
     expect(linesSince(before)).toHaveLength(3);
     expect(node.audited.length - before).toBeLessThan(3 * 2_000);
   });
@@ -232,7 +232,7 @@ describe('authenticated node-local requests', () => {
   test('write two audit lines, or one if denied', async () => {
     const before = node.audited.length;
     expect((await node.call('POST', 'sys/storage/raft/compact', { body: {} })).status).toBe(200);
-    expect((await node.call('POST', 'sys/seal', { body: {}, token: 'hvs.stranger' })).status).toBe(403);
+    expect((await node.call('POST', 'sys/seal', { body: {}, token: 'hvs.unknown' })).status).toBe(403);
     expect((await node.call('GET', 'sys/health')).status).toBe(200);
     expect(linesSince(before).map((line) => [line.type, line.request.path, line.auth.policies, line.error])).toEqual([
       ['request', 'sys/storage/raft/compact', ['root'], undefined],
@@ -309,12 +309,12 @@ test('summarizes a flood of unauthenticated requests as a count', async () => {
       Array.from({ length: 50 }, () => sendRaw('GET', '/v1/secret/a', { headers: { 'X-Vault-Token': 'x' } })),
     );
   await waitUntil(
-    async () => linesSince(before).reduce((sum, line) => sum + (line.strangers?.refused ?? 1), 0) >= flood,
+    async () => linesSince(before).reduce((sum, line) => sum + (line.unauthenticated?.refused ?? 1), 0) >= flood,
   );
   expect(linesSince(before).length).toBeLessThan(unauthenticatedLineBurstMax + 200);
   // Authenticated requests are still audited individually.
   const known = node.audited.length;
   expect((await node.call('GET', 'sys/mounts')).status).toBe(200);
-  expect(linesSince(known).filter((line) => line.strangers === undefined)).toHaveLength(2);
+  expect(linesSince(known).filter((line) => line.unauthenticated === undefined)).toHaveLength(2);
   expect((await verifyAuditTrail([node.auditFile])).problems).toEqual([]);
 });

@@ -103,6 +103,6 @@ describe('a denial id', () => {
 });
 
 test('unauthenticated clients get no denial id', async () => {
-  const response = await node.call('GET', 'kv/a', { token: 'hvs.stranger' });
+  const response = await node.call('GET', 'kv/a', { token: 'hvs.unknown' });
   expect([response.status, response.body['errors']]).toEqual([403, ['permission denied']]);
 });

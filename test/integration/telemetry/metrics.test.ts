@@ -46,8 +46,8 @@ describe('reports', () => {
     'lockstep_log_syncs_total',
     'lockstep_log_sync_seconds_count',
     'lockstep_log_sync_seconds_sum',
-    'lockstep_requests_total{operation="write",door="http",code="ok"}',
-    'lockstep_requests_total{operation="read",door="http",code="not-found"}',
+    'lockstep_requests_total{operation="write",transport="http",code="ok"}',
+    'lockstep_requests_total{operation="read",transport="http",code="not-found"}',
     'lockstep_request_seconds_count{operation="write"}',
     'lockstep_unsealed',
     'lockstep_build_info{version="0.1.0"}',
@@ -67,7 +67,7 @@ describe('reports', () => {
   });
 
   test.each([
-    'lockstep_requests_under_way',
+    'lockstep_requests_in_flight',
     'lockstep_raft_proposals_waiting',
     'lockstep_writes_waiting',
     'lockstep_state_pending_bytes',
@@ -90,7 +90,7 @@ describe('reports', () => {
     expect(getIncrease('lockstep_raft_committed_entries_total')).toBeGreaterThanOrEqual(5);
     expect(getIncrease('lockstep_log_sync_seconds_count')).toBe(getIncrease('lockstep_log_syncs_total'));
     expect(getIncrease('lockstep_log_sync_seconds_bucket{le="+Inf"}')).toBe(getIncrease('lockstep_log_syncs_total'));
-    expect(getIncrease('lockstep_requests_total{operation="write",door="http",code="ok"}')).toBe(5);
+    expect(getIncrease('lockstep_requests_total{operation="write",transport="http",code="ok"}')).toBe(5);
   });
 });
 
@@ -142,7 +142,7 @@ test('metrics have help text and a type, counters end in _total, and no label is
       for (const [, label = ''] of inBraces.matchAll(/(\w+)="/g)) if (metric.startsWith('lockstep_')) labels.add(label);
     }
   }
-  const known = ['code', 'door', 'le', 'operation', 'outcome', 'seal', 'version', 'within'];
+  const known = ['code', 'le', 'operation', 'outcome', 'seal', 'transport', 'version', 'within'];
   expect([...labels].toSorted()).toEqual(known);
   for (const [name, type] of types)
     if (name.startsWith('lockstep_'))
@@ -161,7 +161,7 @@ test("returns JSON in Vault's format", async () => {
         Name: 'lockstep_requests_total',
         Count: expect.any(Number),
         Sum: expect.any(Number),
-        Labels: { operation: 'write', door: 'http', code: 'ok' },
+        Labels: { operation: 'write', transport: 'http', code: 'ok' },
       },
     ]),
     Samples: expect.arrayContaining([

@@ -121,7 +121,7 @@ describe('request tracing', () => {
     await node.call('POST', 'apps/canary-name', { body, headers: { traceparent } });
     const [requestSpan, ...steps] = await waitForTrace(traceId);
     expect(requestSpan).toMatchObject({ name: 'write apps/', kind: 2, parentSpanId: spanId });
-    expect(steps.map(({ name }) => name)).toEqual(['confirm-read', 'admit', 'audit', 'handle', 'record', 'tell']);
+    expect(steps.map(({ name }) => name)).toEqual(['confirm-read', 'admit', 'audit', 'handle', 'record', 'respond']);
     expect(steps.every((step) => step.parentSpanId === requestSpan?.spanId)).toBe(true);
     for (const span of [requestSpan, ...steps])
       expect(BigInt(span?.endTimeUnixNano ?? 0) >= BigInt(span?.startTimeUnixNano ?? 1)).toBe(true);
@@ -143,7 +143,7 @@ describe('request tracing', () => {
     const [requestSpan] = await waitForTrace(refused);
     expect(requestSpan?.attributes).toContainEqual({ key: 'lockstep.code', value: { stringValue: 'denied' } });
     expect(collector.spans.filter((span) => span.traceId === other)).toEqual([]);
-    expect(requestSpan?.attributes).toContainEqual({ key: 'lockstep.door', value: { stringValue: 'grpc' } });
+    expect(requestSpan?.attributes).toContainEqual({ key: 'lockstep.transport', value: { stringValue: 'grpc' } });
   });
 });
 

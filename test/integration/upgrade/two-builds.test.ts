@@ -49,7 +49,8 @@ async function waitForBlocker(blocker: string): Promise<void> {
   const deadline = performance.now() + timeoutMs / 3;
   for (;;) {
     const { data } = (await cluster.call(nodeAt(0), 'GET', 'sys/cluster/upgrade')).body;
-    if (isObject(data) && data['next_fact_version'] === newestFactVersion + 1 && data['hindrance'] === blocker) return;
+    if (isObject(data) && data['next_fact_version'] === newestFactVersion + 1 && data['blocked_reason'] === blocker)
+      return;
     if (performance.now() > deadline) throw new Error(`timed out waiting for upgrade blocker: ${blocker}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }

@@ -11,8 +11,8 @@ import { readRecording, recordingsFolder } from '../../support/recording.fixture
 import { getUpgradeStatus, buildUpgradeReply } from '@lockstep/server/features/cluster/upgrade';
 
 const next = newestFactVersion;
-const currentBuild: BuildInfo = { speaks: next, program: '2.0.0' };
-const previousBuild: BuildInfo = { speaks: next - 1, program: '1.0.0' };
+const currentBuild: BuildInfo = { supportedVersion: next, program: '2.0.0' };
+const previousBuild: BuildInfo = { supportedVersion: next - 1, program: '1.0.0' };
 
 /**
  * Builds the upgrade status of a cluster whose members run these builds. Undefined stands for an unreachable member.
@@ -52,24 +52,24 @@ test.each<readonly [string, number, readonly (BuildInfo | undefined)[], object]>
     'waits for a voter that runs the previous build',
     next - 1,
     [currentBuild, previousBuild],
-    { can_finish: false, hindrance: `node node-2 runs 1.0.0, which supports fact version ${next - 1}: update it` },
+    { can_finish: false, blocked_reason: `node node-2 runs 1.0.0, which supports fact version ${next - 1}: update it` },
   ],
   [
     'waits for an unreachable learner',
     next - 1,
     [currentBuild, currentBuild, undefined],
-    { can_finish: false, hindrance: 'node node-3 is unreachable: start it, or remove it' },
+    { can_finish: false, blocked_reason: 'node node-3 is unreachable: start it, or remove it' },
   ],
   [
     'cannot be finished if there is no newer version',
     next,
     [currentBuild, currentBuild, undefined],
-    { can_finish: false, hindrance: '' },
+    { can_finish: false, blocked_reason: '' },
   ],
   [
     'is also reported by a node on the older build',
     next,
-    [currentBuild, { speaks: next + 1, program: '3.0.0' }],
+    [currentBuild, { supportedVersion: next + 1, program: '3.0.0' }],
     { can_finish: false, next_fact_version: next + 1 },
   ],
 ])('an upgrade %s', (_, activeVersion, builds, expected) => {

@@ -27,7 +27,7 @@ export const fileDevice: SinkKind = defineSink({
   },
   target: (options) => {
     const path = getFilePath(options);
-    return path === 'stdout' ? { kind: 'machine', name: 'stdout' } : { kind: 'file', path };
+    return path === 'stdout' ? { kind: 'local', name: 'stdout' } : { kind: 'file', path };
   },
   open: async (options, { wallMs, rotation, onFailure }) => {
     const path = getFilePath(options);

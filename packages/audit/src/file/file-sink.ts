@@ -60,7 +60,7 @@ class FileSink implements AuditSink {
   #waitingChars = 0;
   #isScheduled = false;
   /** Promise chain that serializes writes, reopens and the close. */
-  #underWay: Promise<unknown> = Promise.resolve();
+  #inFlight: Promise<unknown> = Promise.resolve();
   /** Offset at which to truncate the file after a partial write. */
   #tornAt: number | undefined;
   #removalCheckedMs = Number.NEGATIVE_INFINITY;
@@ -90,7 +90,7 @@ class FileSink implements AuditSink {
       this.#isScheduled = true;
       // Defer the flush to batch all lines from this event loop iteration.
       setImmediate(() => {
-        this.#underWay = this.#underWay.then(() => this.#flush());
+        this.#inFlight = this.#inFlight.then(() => this.#flush());
       });
     });
   }
@@ -146,9 +146,9 @@ class FileSink implements AuditSink {
 
   /** Runs `work` after all earlier file operations and before any later ones. */
   #runExclusive(work: () => Promise<void>): Promise<void> {
-    const done = this.#underWay.then(work);
+    const done = this.#inFlight.then(work);
     // The caller receives the error; later operations must still run.
-    this.#underWay = done.catch(() => undefined);
+    this.#inFlight = done.catch(() => undefined);
     return done;
   }
 

@@ -67,7 +67,7 @@ export const syslogDevice: SinkKind = defineSink({
   },
   target: ({ address }) =>
     address === ''
-      ? { kind: 'machine', name: 'syslog' }
+      ? { kind: 'local', name: 'syslog' }
       : { kind: 'address', address: address.replace(/^(?:udp|tcp):\/\//, '') },
   open: async (options, { wallMs }) => {
     const { address, write_timeout: timeoutSeconds } = options;

@@ -70,18 +70,18 @@ function parseMetadata(field: string, raw: unknown): readonly MetadataPair[] {
 
 function parseMetadataString(field: string, raw: unknown): { readonly [key: string]: unknown } {
   if (typeof raw !== 'string') throw fieldError(field, 'must be a JSON object in a string');
-  const spelled = raw.trim();
-  if (spelled === '') return {};
-  if (!spelled.startsWith('{')) return Object.fromEntries(spelled.split(',').map((pair) => parsePair(field, pair)));
+  const source = raw.trim();
+  if (source === '') return {};
+  if (!source.startsWith('{')) return Object.fromEntries(source.split(',').map((pair) => parsePair(field, pair)));
   try {
-    return JSON.parse(spelled);
+    return JSON.parse(source);
   } catch (cause) {
     throw fieldError(field, 'must be a JSON object in a string', { cause });
   }
 }
 
-function parsePair(field: string, spelled: string): readonly [string, string] {
-  const at = spelled.indexOf('=');
+function parsePair(field: string, source: string): readonly [string, string] {
+  const at = source.indexOf('=');
   if (at < 1) throw fieldError(field, 'must be a JSON object in a string, or "key=value,key=value"');
-  return [spelled.slice(0, at).trim(), spelled.slice(at + 1).trim()];
+  return [source.slice(0, at).trim(), source.slice(at + 1).trim()];
 }

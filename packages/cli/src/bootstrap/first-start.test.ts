@@ -125,10 +125,10 @@ test('does not bootstrap if an attacker relays the other nodes’ ports to the f
     );
   writeFileSync(file, cluster);
   start('node-1');
-  await until('the node receives its own responses', () => /founding|answers as/.test(readLog('node-1')));
+  await until('the node receives its own responses', () => /bootstrapping|answers as/.test(readLog('node-1')));
   await kill('node-1');
   for (const relay of relays) relay.close();
-  expect(readLog('node-1')).not.toContain('founding');
+  expect(readLog('node-1')).not.toContain('bootstrapping');
 });
 
 test('the other nodes finish the setup if the bootstrap node is killed', { timeout: withinMs }, async () => {
@@ -141,7 +141,7 @@ test('the other nodes finish the setup if the bootstrap node is killed', { timeo
     `${cluster}${early.replace('  sys/quotas/rate-limit/logins: { path: auth/userpass', '  sys/quotas/rate-limit/logins: { path: auth/none')}`,
   );
   names.forEach(start);
-  await until('the file is refused', () => readLog('node-1').includes('first-start-waits'));
+  await until('the file is refused', () => readLog('node-1').includes('first-start-retrying'));
   expect(readLog('node-1')).toMatch(/cluster\.yaml:\d+: sys\/quotas\/rate-limit\/logins/);
   const { clusterId } = new NodeIdentityStore(join(home, 'node-1')).read() ?? expect.unreachable();
   const keys = deriveAutoJoinKeys(Secret.fromText(readFileSync(join(home, 'secret'), 'utf8')));
@@ -209,6 +209,6 @@ test('a bootstrap node that lost its disk creates no second cluster, and rejoins
     async () =>
       existsSync(join(home, 'node-1', 'identity', 'ca.pem')) && (await lockstep('node-1', 'status')).code === 0,
   );
-  expect(readLog('node-1')).not.toMatch(/founding|cluster-initialized/);
+  expect(readLog('node-1')).not.toMatch(/bootstrapping|cluster-initialized/);
   expect((await lockstep('node-1', 'drift', '-f', file)).out).toBe('Nothing differs.\n');
 });

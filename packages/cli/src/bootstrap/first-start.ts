@@ -34,7 +34,7 @@ export async function applyOnFirstStart(
       }
       await setTimeout(leaderPollMs, undefined, { ref: false });
     } catch (error) {
-      log.error('first-start-waits', { reason: error instanceof Error ? error.message : String(error) });
+      log.error('first-start-retrying', { reason: error instanceof Error ? error.message : String(error) });
       await setTimeout(retryDelayMs, undefined, { ref: false });
     }
   }

@@ -86,7 +86,7 @@ test('verifies intact files given in any order', async () => {
 
 test('reports each corruption by file and line, and exits with 2', async () => {
   const lines = readGzipped(older).split(/(?<=\n)/);
-  const corrupt = join(folder, 'damaged.log');
+  const corrupt = join(folder, 'corrupt.log');
   const cases: readonly [string, readonly string[], number, RegExp][] = [
     ['removed', lines.toSpliced(1, 1), 2, /gap of 1: lines 2 to 2/],
     ['changed', lines.with(1, (lines[1] ?? '').replace('ann', 'bob')), 3, /line 2 of its run: that line was modified/],
@@ -101,7 +101,7 @@ test('reports each corruption by file and line, and exits with 2', async () => {
   }
   writeFileSync(corrupt, gzipSync(lines.join('')).subarray(0, -20));
   const { code, out } = await audit('verify', corrupt);
-  expect([code, out]).toEqual([2, expect.stringMatching(/damaged\.log:\d: cannot be decompressed/)]);
+  expect([code, out]).toEqual([2, expect.stringMatching(/corrupt\.log:\d: cannot be decompressed/)]);
 });
 
 test('detects a truncated or rewritten chain from the recorded heads', async () => {
@@ -158,9 +158,9 @@ test('filters requests by path, operation, accessor, entity and time', async () 
 
 test('prints each request once, with its outcome and without control characters', async () => {
   expect((await audit('query', older, newer)).out.split('\n')).toEqual([
-    '2026-03-01T00:00:00.000Z  ann (10.0.0.1)  read    secret/data/web/db  answered',
+    '2026-03-01T00:00:00.000Z  ann (10.0.0.1)  read    secret/data/web/db  succeeded',
     '2026-03-01T00:00:00.000Z  bob (10.0.0.1)  update  secret/data/mail  refused: permission-denied: no [2J',
-    '2026-03-01T05:00:00.000Z  bob (10.0.0.1)  delete  secret/data/web/db  unanswered',
+    '2026-03-01T05:00:00.000Z  bob (10.0.0.1)  delete  secret/data/web/db  unknown',
     '',
   ]);
 });

@@ -82,12 +82,13 @@ function formatState(data: JsonObject): string {
     formatValue(server['last_index']),
     server['healthy'] === true
       ? `since ${formatValue(server['stable_since'])}`
-      : `no: ${formatValue(server['ailment'])}`,
+      : `no: ${formatValue(server['unhealthy_reason'])}`,
   ]);
-  const heldBy = data['held_by'] === '' ? '' : `Membership changes are paused: ${formatValue(data['held_by'])}.\n`;
+  const pauseReason =
+    data['paused_reason'] === '' ? '' : `Membership changes are paused: ${formatValue(data['paused_reason'])}.\n`;
   return `${formatGrid(['Id', 'Name', 'Status', 'Last contact', 'Last entry', 'Healthy'], rows)}
 The cluster is ${data['healthy'] === true ? '' : 'not '}healthy: ${formatValue(data['failure_tolerance'])} healthy voters may be lost.
-${heldBy}`;
+${pauseReason}`;
 }
 
 function config(connect: Connect): Command {

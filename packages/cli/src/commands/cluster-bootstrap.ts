@@ -15,13 +15,14 @@ interface BootstrapOptions extends GlobalOptions {
 /** Builds the command that bootstraps a cluster in the first node's data directory. */
 export function bootstrapCommand(terminal: Terminal): Command {
   return command(
-    'found',
+    'bootstrap',
     "create a new cluster in the first node's data directory; run this before starting the node",
     [
-      'lockstep cluster found --config /etc/lockstep/node.json',
-      'lockstep cluster found --config /etc/lockstep/node.json -dry-run',
+      'lockstep cluster bootstrap --config /etc/lockstep/node.json',
+      'lockstep cluster bootstrap --config /etc/lockstep/node.json -dry-run',
     ],
   )
+    .alias('found')
     .requiredOption('--config <file>', "the node's configuration")
     .option('--dry-run', 'only check whether the cluster can be created')
     .action(async (_options: object, self: Command) => {

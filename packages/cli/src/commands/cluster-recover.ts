@@ -98,7 +98,7 @@ function recoveryToJson(recovery: RecoveryResult): JsonObject {
     epoch_before: forced.before.roster?.epoch ?? 0,
     epoch_after: forced.after.roster?.epoch ?? 0,
     voters_before: forced.before.voters.map(String),
-    left_behind: forced.leftBehind.map(({ node, name, peerAddress }) => ({
+    removed_nodes: forced.leftBehind.map(({ node, name, peerAddress }) => ({
       id: String(node),
       name,
       peer_address: peerAddress,

@@ -233,9 +233,9 @@ function printPlan({ terminal, format, exitWith }: Session, response: NodeRespon
   }
   if (!isDryRun) terminal.print(`${done}\n\n`);
   const names = ['voters', 'learners', 'quorum', 'reachable', 'failures_tolerated', 'failures_left'];
-  const states = ['before', 'after', 'once_caught_up'].filter((name) => getObject(data, name) !== undefined);
+  const states = ['before', 'after', 'quorum_after_promotion'].filter((name) => getObject(data, name) !== undefined);
   const quorums = states.map((name) => getQuorum(data, name));
-  const heading = ['', ...states.map((name) => (name === 'once_caught_up' ? 'once caught up' : name))];
+  const heading = ['', ...states.map((name) => (name === 'quorum_after_promotion' ? 'once caught up' : name))];
   const rows = names.map((name) => [
     name.replaceAll('_', ' '),
     ...quorums.map((quorum) => (quorum[name] === undefined ? '' : formatValue(quorum[name]))),

@@ -21,7 +21,7 @@ export function databaseCommand(connect: Connect, exitWith: (code: number) => vo
         const mount = options.mount.replace(/\/$/, '');
         const { data = {} } = await api.call('write', `${mount}/try/${connection}/${role}`, {});
         terminal.print(format === 'json' ? formatJson(data) : formatReport(data));
-        if (data['fits'] !== true) exitWith(exitCheckFailed);
+        if (data['success'] !== true) exitWith(exitCheckFailed);
       }),
   );
   return database;
@@ -35,7 +35,7 @@ function formatReport(data: JsonObject): string {
     ...(error === '' ? [] : [`        → ${error}`]),
   ]);
   const verdict =
-    data['fits'] === true
+    data['success'] === true
       ? 'Dynamic credentials work with this database: creation, login, renewal and revocation succeeded.'
       : 'Dynamic credentials do not work yet: see the failed step. The test account is removed when its lease ends.';
   return `${[...lines, '', verdict].join('\n')}\n`;

@@ -62,6 +62,6 @@ async function checkCluster(api: Api): Promise<readonly Finding[]> {
   }
 }
 
-function formatFinding({ level, what, mend: fix }: Finding): string {
-  return `${level.padEnd(9)}${what}\n${fix === undefined ? '' : `         → ${fix}\n`}`;
+function formatFinding({ level, message, fix }: Finding): string {
+  return `${level.padEnd(9)}${message}\n${fix === undefined ? '' : `         → ${fix}\n`}`;
 }

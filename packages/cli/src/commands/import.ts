@@ -32,7 +32,7 @@ interface ImportOptions extends GlobalOptions {
   readonly switch?: boolean;
   readonly acceptLoss?: readonly string[];
   readonly overwrite?: boolean;
-  readonly byTimes?: boolean;
+  readonly trustTimestamps?: boolean;
 }
 
 /** Builds `import vault`, which copies data from a Vault or OpenBao server. */
@@ -60,7 +60,7 @@ export function importCommand(terminal: Terminal, exitWith: (code: number) => vo
       '--overwrite',
       'resolve differences in favor of the source; with --switch, also delete entries of the mount that exist only in this cluster',
     )
-    .option('--by-times', 'treat versions with the same number and timestamp as equal, without reading them')
+    .option('--trust-timestamps', 'treat versions with the same number and timestamp as equal, without reading them')
     .option('--json', 'print the report as JSON')
     .addOption(
       new Option('--parallel <number>', 'the number of concurrent requests').default(String(concurrencyDefault)),
@@ -131,7 +131,7 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
     isDryRun: options.dryRun === true,
     overwrites: options.overwrite === true,
     accepted: new Set(options.acceptLoss),
-    goesByTimes: options.byTimes === true,
+    trustsTimestamps: options.trustTimestamps === true,
     given: readSuppliedSecrets(options.secrets, environment),
   };
 }

@@ -52,7 +52,7 @@ test('reports the location and reason of a failed expectation, and exits with 1'
       path: 'secret/data/web/a',
       capability: 'update',
       expected: 'can',
-      holds: false,
+      passed: false,
     }),
   ]);
 });

@@ -23,7 +23,7 @@ export function policyTestCommand(terminal: Terminal, exitWith: (code: number) =
       const options: GlobalOptions = self.optsWithGlobals();
       const outcomes: FileOutcome[] = [];
       for (const file of files) outcomes.push(...(await testFile(file)));
-      const failed = outcomes.filter(({ holds }) => !holds).length;
+      const failed = outcomes.filter(({ passed }) => !passed).length;
       const passed = outcomes.length - failed;
       const asJson = { passed, failed, outcomes: outcomes.map((outcome) => ({ ...outcome })) };
       terminal.print(
@@ -70,9 +70,9 @@ function formatOutcomes(
   outcomes: readonly FileOutcome[],
   { passed, failed }: { readonly passed: number; readonly failed: number },
 ): string {
-  const lines = outcomes.map(({ file, line, path, capability, expected, holds, reason }) => {
+  const lines = outcomes.map(({ file, line, path, capability, expected, passed, reason }) => {
     const claim = `${path} ${expected} ${capability}`;
-    return holds ? `ok    ${claim}\n` : `FAIL  ${claim}\n      ${file}:${line}: ${reason}\n`;
+    return passed ? `ok    ${claim}\n` : `FAIL  ${claim}\n      ${file}:${line}: ${reason}\n`;
   });
   return `${lines.join('')}\n${passed} passed, ${failed} failed\n`;
 }

@@ -86,7 +86,7 @@ test('keep saves to a directory, prunes old snapshots and leaves other files', a
   const old = ['lockstep-20250101T000000Z.snapshot', 'lockstep-20250102T000000Z.snapshot'];
   for (const name of [...old, 'mine.snapshot']) writeFileSync(join(folder, name), '');
   const { code, out } = await lockstep(
-    ['snapshot', 'keep', '--last=2', folder],
+    ['snapshot', 'backup', '--last=2', folder],
     await startStubNode(serveBytes(sample)),
   );
   expect([code, out]).toEqual([0, expect.stringContaining(`removed ${join(folder, old[0] ?? '')}`)]);
@@ -103,9 +103,9 @@ test('keep preserves the new snapshot despite future-dated ones, and unrelated p
     writeFileSync(join(folder, name), '');
     utimesSync(join(folder, name), 0, 0);
   }
-  expect((await lockstep(['snapshot', 'keep', '--last=1', folder], await startStubNode(serveBytes(sample)))).code).toBe(
-    0,
-  );
+  expect(
+    (await lockstep(['snapshot', 'backup', '--last=1', folder], await startStubNode(serveBytes(sample)))).code,
+  ).toBe(0);
   expect(readdirSync(folder)).toEqual([expect.stringMatching(/^lockstep-20.*snapshot$/), ...others]);
 });
 
@@ -117,12 +117,12 @@ async function checkBucketBackup(settings: { readonly [name: string]: string }, 
   for (const [name, value] of Object.entries(server.environment)) vi.stubEnv(name, value);
   try {
     const bucket = `s3://${server.bucket}/nightly`;
-    const stored = await lockstep(['snapshot', 'keep', '--path-style', `--prove=${config}`, bucket], settings);
-    expect(stored).toMatchObject({ code: 0, out: expect.stringMatching(/^saved s3:.*\nproven: /), err: '' });
+    const stored = await lockstep(['snapshot', 'backup', '--path-style', `--test-restore=${config}`, bucket], settings);
+    expect(stored).toMatchObject({ code: 0, out: expect.stringMatching(/^saved s3:.*\nverified: /), err: '' });
     const environment = { AWS_ENDPOINT_URL: server.options.endpoint };
     const listed = await lockstep(['snapshot', 'list', '-path-style', '-format=json', bucket], environment);
     const [item] = JSON.parse(listed.out);
-    expect(item).toMatchObject({ proven: true });
+    expect(item).toMatchObject({ verified: true });
     const inspected = await lockstep(['snapshot', 'inspect', '-path-style', `${bucket}/${item.name}`], environment);
     expect(inspected.out).toMatch(/checksums +all hold/);
   } finally {
@@ -138,15 +138,15 @@ test('prove restores a snapshot into a temporary node', async () => {
   const settings = { LOCKSTEP_ADDR: real.files.http, LOCKSTEP_TOKEN: real.rootToken };
   expect(await lockstep(['snapshot', 'save', file], settings)).toMatchObject({ code: 0 });
   const config = real.files.configFile;
-  const proven = await lockstep(['snapshot', 'prove', `--config=${config}`, file]);
-  expect(proven).toEqual({ code: 0, out: `${file} was restored, opened, and served\n`, err: '' });
+  const verified = await lockstep(['snapshot', 'test', `--config=${config}`, file]);
+  expect(verified).toEqual({ code: 0, out: `${file} was restored, opened, and served\n`, err: '' });
   await checkBucketBackup(settings, config);
   // Use a seal key that differs from the snapshot's.
   const other = join(folder, 'other', 'node.json');
   mkdirSync(dirname(other));
   copyFileSync(config, other);
   writeFileSync(join(folder, 'seal.key'), randomBytes(32), { mode: 0o600 });
-  const refused = await lockstep(['snapshot', 'prove', `--config=${other}`, file]);
+  const refused = await lockstep(['snapshot', 'test', `--config=${other}`, file]);
   expect([refused.code, refused.err]).toEqual([2, expect.stringMatching(/seals that this node can't open/)]);
   await real.close();
 }, 120_000);

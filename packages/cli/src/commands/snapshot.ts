@@ -32,10 +32,10 @@ export function snapshotCommand(connect: Connect, terminal: Terminal): Command {
   ]);
   for (const item of [
     save(connect),
-    keep(connect, terminal),
+    backup(connect, terminal),
     list(terminal),
     inspect(terminal),
-    prove(terminal),
+    testCommand(terminal),
     restore(connect),
   ])
     cmd.addCommand(item);
@@ -58,29 +58,29 @@ function save(connect: Connect): Command {
     });
 }
 
-interface KeepOptions extends BucketOptions {
+interface BackupOptions extends BucketOptions {
   readonly last: number;
-  readonly prove?: string;
+  readonly testRestore?: string;
 }
 
-function keep(connect: Connect, terminal: Terminal): Command {
+function backup(connect: Connect, terminal: Terminal): Command {
   const cmd = command(
-    'keep',
+    'backup',
     'save a snapshot to a directory or bucket and delete the oldest ones; for scheduled backups',
     [
-      'lockstep snapshot keep /backup/lockstep',
-      'lockstep snapshot keep -last=30 -prove=/etc/lockstep/node.json s3://backups/lockstep',
+      'lockstep snapshot backup /backup/lockstep',
+      'lockstep snapshot backup -last=30 -test-restore=/etc/lockstep/node.json s3://backups/lockstep',
     ],
   )
-    .argument('<place>', 'a folder, or s3://bucket/prefix')
+    .argument('<location>', 'a folder, or s3://bucket/prefix')
     .option(
       '--last <number>',
-      'how many snapshots to keep; the newest one that passed --prove is always kept',
+      'how many snapshots to keep; the newest one that passed --test-restore is always kept',
       parseWholeNumber,
       14,
     )
-    .option('--prove <config>', 'test the snapshot as snapshot prove does, before deleting any');
-  return withBucketOptions(cmd).action(async (location: string, options: KeepOptions, self: Command) => {
+    .option('--test-restore <config>', 'test the snapshot as snapshot test does, before deleting any');
+  return withBucketOptions(cmd).action(async (location: string, options: BackupOptions, self: Command) => {
     if (options.last < 1) throw localError('last must be at least 1');
     const { api } = connect(self);
     const { abandonedUploadAgeMs } = await import('@lockstep/server/features/snapshots/stores/limits');
@@ -95,12 +95,12 @@ function keep(connect: Connect, terminal: Terminal): Command {
       });
     });
     terminal.print(`saved ${store.location}/${name}\n`);
-    const { prove: configFile } = options;
+    const { testRestore: configFile } = options;
     if (configFile !== undefined) {
       // Read the snapshot back, so that the test covers the stored copy.
       await withLocalCopy(store, name, async (file) => await testRestore(terminal, file, configFile));
       await withStoreErrors(async () => await markBackupVerified(store, name));
-      terminal.print('proven: it was restored, opened, and served\n');
+      terminal.print('verified: it was restored, opened, and served\n');
     }
     const removed = await withStoreErrors(async () => {
       await store.removeIncomplete(Date.now() - abandonedUploadAgeMs);
@@ -111,28 +111,28 @@ function keep(connect: Connect, terminal: Terminal): Command {
 }
 
 function list(terminal: Terminal): Command {
-  const cmd = command('list', 'list the snapshots that snapshot keep saved in a directory or bucket', [
+  const cmd = command('list', 'list the snapshots that snapshot backup saved in a directory or bucket', [
     'lockstep snapshot list s3://backups/lockstep',
-  ]).argument('<place>', 'a folder, or s3://bucket/prefix');
+  ]).argument('<location>', 'a folder, or s3://bucket/prefix');
   return withBucketOptions(cmd).action(async (location: string, options: BucketOptions, self: Command) => {
     const format = readFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
     const { listBackups } = await import('@lockstep/server/features/snapshots/stores/retention');
     const store = await openBackupLocation(terminal, location, options);
     const stored = await withStoreErrors(async () => await listBackups(store));
     const rows = stored.map(
-      ({ name, bytes, isVerified: isProven }): TableRow => [name, `${bytes} bytes${isProven ? ', proven' : ''}`],
+      ({ name, bytes, isVerified }): TableRow => [name, `${bytes} bytes${isVerified ? ', verified' : ''}`],
     );
     if (format === 'json')
-      terminal.print(formatJson(stored.map(({ name, bytes, isVerified: proven }) => ({ name, bytes, proven }))));
+      terminal.print(formatJson(stored.map(({ name, bytes, isVerified: verified }) => ({ name, bytes, verified }))));
     else terminal.print(rows.length === 0 ? `no snapshots in ${store.location}\n` : formatTable(rows));
   });
 }
 
-function prove(terminal: Terminal): Command {
+function testCommand(terminal: Terminal): Command {
   const cmd = command(
-    'prove',
+    'test',
     'test a snapshot: restore it into a temporary node, and check that it unseals and serves requests',
-    ['lockstep snapshot prove -config=/etc/lockstep/node.json backup.snapshot'],
+    ['lockstep snapshot test -config=/etc/lockstep/node.json backup.snapshot'],
   )
     .argument('<file>', fileArgument)
     .requiredOption('--config <file>', 'a node configuration with an auto-unseal seal; key shares are not supported');

@@ -55,6 +55,8 @@ function describeNextStep(data: JsonObject): string {
   if (active === next) return `The cluster uses fact version ${active}. No upgrade is pending.`;
   const isReady = data['can_finish'] === true;
   return `The cluster uses fact version ${active} and can move to ${next}${
-    isReady ? ': lockstep upgrade finish. Until then you can downgrade.' : `, but ${formatValue(data['hindrance'])}.`
+    isReady
+      ? ': lockstep upgrade finish. Until then you can downgrade.'
+      : `, but ${formatValue(data['blocked_reason'])}.`
   }`;
 }

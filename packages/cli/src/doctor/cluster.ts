@@ -39,7 +39,7 @@ function quorumFinding(quorum: JsonObject): Finding {
   return okFinding(`${voters} voters, of which ${left} more may fail`);
 }
 
-function upgradeFindings({ can_finish: canFinish, hindrance: blockedReason }: JsonObject): readonly Finding[] {
+function upgradeFindings({ can_finish: canFinish, blocked_reason: blockedReason }: JsonObject): readonly Finding[] {
   if (canFinish === true)
     return [
       warningFinding('all members run the new build, but the upgrade is not finished', 'lockstep upgrade finish'),

@@ -12,7 +12,7 @@ const now = new Date('2026-01-01T00:00:00Z');
 const healthy: NodeState = {
   name: 'node-1',
   address: 'https://node-1:8200',
-  health: { sealed: false, quarantined: false, state: 'sound', disk: 'ok' },
+  health: { sealed: false, quarantined: false, state: 'ok', disk: 'ok' },
   clockOffSeconds: 0.4,
   certificateEnds: new Date('2026-03-01T00:00:00Z'),
   version: '0.1.0',
@@ -25,7 +25,7 @@ test.each([
   [{ health: { sealed: true, initialized: false } }, 'problem', /not initialized/, /lockstep init/],
   [{ health: { removed_from_cluster: true } }, 'problem', /no longer a member/, /join again/],
   [{ health: { quarantined: true } }, 'problem', /is quarantined/, /docs\/operations\/disk\.md/],
-  [{ health: { state: 'damaged' } }, 'problem', /damaged state/, /restart/],
+  [{ health: { state: 'corrupt' } }, 'problem', /corrupt state/, /restart/],
   [{ health: { disk: 'low' } }, 'warning', /disk is low/, /df -h/],
   [{ health: { disk: 'full' } }, 'problem', /disk is full/, /df -h/],
   [{ clockOffSeconds: -31 }, 'problem', /clock is -31 s off/, /set-ntp/],
@@ -33,13 +33,13 @@ test.each([
 ])('a node with %j: %s', (changed, level, message, fix) => {
   const found = diagnoseNode({ ...healthy, ...changed }, now);
   expect(found).toHaveLength(1);
-  expect(found[0]).toMatchObject({ level, what: expect.stringMatching(message) });
-  if (fix !== undefined) expect(found[0]?.mend).toMatch(fix);
+  expect(found[0]).toMatchObject({ level, message: expect.stringMatching(message) });
+  if (fix !== undefined) expect(found[0]?.fix).toMatch(fix);
 });
 
 const healthyCluster: ClusterState = {
   members: { quorum: { voters: ['1', '2', '3'], failures_tolerated: 1, failures_left: 1 } },
-  upgrade: { can_finish: false, hindrance: '' },
+  upgrade: { can_finish: false, blocked_reason: '' },
   seals: { seals: [{ name: 'aws', on_this_node: true }] },
   leases: { lease_count: 0 },
   audit: { 'file/': { type: 'file' }, 'syslog/': { type: 'syslog' } },
@@ -49,15 +49,15 @@ test.each([
   [{}, []],
   [{ members: { quorum: { voters: ['1'], failures_tolerated: 0, failures_left: 0 } } }, ['warning']],
   [{ members: { quorum: { voters: ['1', '2', '3'], failures_tolerated: 1, failures_left: 0 } } }, ['problem']],
-  [{ upgrade: { can_finish: true, hindrance: '' } }, ['warning']],
-  [{ upgrade: { can_finish: false, hindrance: 'node-2 is older' } }, ['warning']],
+  [{ upgrade: { can_finish: true, blocked_reason: '' } }, ['warning']],
+  [{ upgrade: { can_finish: false, blocked_reason: 'node-2 is older' } }, ['warning']],
   [{ seals: { seals: [{ name: 'aws', on_this_node: false }] } }, ['warning']],
   [{ leases: { lease_count: 3 } }, ['warning']],
   [{ audit: { 'file/': { type: 'file' } } }, ['warning']],
 ])('a cluster with %j: %j', (changed, levels) => {
   const found = diagnoseCluster({ ...healthyCluster, ...changed }).filter(({ level }) => level !== 'ok');
   expect(found.map(({ level }) => level)).toEqual(levels);
-  for (const { mend: fix } of found) expect(fix).toMatch(/^(lockstep |add )/);
+  for (const { fix } of found) expect(fix).toMatch(/^(lockstep |add )/);
 });
 
 test('reports a key file that others can read, and suggests chmod', () => {
@@ -72,13 +72,13 @@ test('reports a key file that others can read, and suggests chmod', () => {
   expect(diagnoseLocalFiles(config)).toEqual([
     {
       level: 'warning',
-      what: `${home}/tls.key is accessible to other users on this machine`,
-      mend: `chmod go= ${home}/tls.key`,
+      message: `${home}/tls.key is accessible to other users on this machine`,
+      fix: `chmod go= ${home}/tls.key`,
     },
-    { level: 'problem', what: `the audit directory ${home}/gone can't be read`, mend: `ls -ld ${home}/gone` },
+    { level: 'problem', message: `the audit directory ${home}/gone can't be read`, fix: `ls -ld ${home}/gone` },
   ]);
   writeFileSync(config, JSON.stringify({ seal: [{ key_file: 'tls.key' }] }));
-  expect(diagnoseLocalFiles(config)).toMatchObject([{ mend: `chmod go= ${home}/tls.key` }]);
+  expect(diagnoseLocalFiles(config)).toMatchObject([{ fix: `chmod go= ${home}/tls.key` }]);
   rmSync(home, { recursive: true });
 });
 

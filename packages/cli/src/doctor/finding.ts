@@ -1,19 +1,19 @@
 /** The result of one `doctor` check. */
 export interface Finding {
   readonly level: 'ok' | 'warning' | 'problem';
-  readonly what: string;
+  readonly message: string;
   /** A command or instruction that fixes the problem. */
-  readonly mend?: string;
+  readonly fix?: string;
 }
 
 export function okFinding(message: string): Finding {
-  return { level: 'ok', what: message };
+  return { level: 'ok', message };
 }
 
 export function warningFinding(message: string, fix: string): Finding {
-  return { level: 'warning', what: message, mend: fix };
+  return { level: 'warning', message, fix };
 }
 
 export function problemFinding(message: string, fix: string): Finding {
-  return { level: 'problem', what: message, mend: fix };
+  return { level: 'problem', message, fix };
 }

@@ -53,8 +53,8 @@ export function diagnoseNode(node: NodeState, now: Date): readonly Finding[] {
         'see "A rolled-back disk" in docs/operations/disk.md',
       ),
     );
-  if (health['state'] === 'damaged')
-    found.push(problemFinding(`${name} has a damaged state`, `on ${name}: systemctl restart lockstep`));
+  if (health['state'] === 'corrupt')
+    found.push(problemFinding(`${name} has a corrupt state`, `on ${name}: systemctl restart lockstep`));
   if (typeof health['disk'] === 'string' && health['disk'] !== 'ok')
     found.push(
       (health['disk'] === 'low' ? warningFinding : problemFinding)(

@@ -96,7 +96,7 @@ async function seedSource({ call }: OldVault): Promise<void> {
 interface JsonReport {
   readonly moved: { readonly [group: string]: { readonly moved: number; readonly same: number } };
   readonly counts: { readonly [kind: string]: number };
-  readonly findings: readonly { readonly path: string; readonly kind: string; readonly why: string }[];
+  readonly findings: readonly { readonly path: string; readonly kind: string; readonly reason: string }[];
 }
 
 async function runImport(
@@ -141,7 +141,7 @@ test(
     });
     writeFileSync(audit, [...used, used[4], 'a torn line'].join('\n'));
     const { report, code } = await runImport('--dry-run', '--used', audit);
-    expect(report.findings.filter(({ kind }) => kind === 'lacking').map(({ path }) => path)).toEqual([
+    expect(report.findings.filter(({ kind }) => kind === 'unsupported').map(({ path }) => path)).toEqual([
       'sys/replication/primary/enable',
       'rabbit/creds/x',
     ]);
@@ -150,7 +150,7 @@ test(
       moved: { 'secret/': { moved: secrets + 1, same: 0 }, 'sys/policies/acl': { moved: policies, same: 0 } },
       counts: { failed: 0, differs: 0 },
     });
-    const found = Object.fromEntries(report.findings.map(({ path, why: reason }) => [path, reason]));
+    const found = Object.fromEntries(report.findings.map(({ path, reason }) => [path, reason]));
     expect(found).toMatchObject({
       'sys/quotas/rate-limit/logins': expect.stringMatching(/configure it here/),
       'auth/userpass/': 'this tuning is not copied: listing_visibility',
@@ -289,7 +289,7 @@ test(
     const { code, report } = await runImport('--mount', 'back', '--dry-run');
     expect([code, report.findings]).toEqual([
       2,
-      [{ path: 'back/new/here', kind: 'differs', why: 'only this cluster has it' }],
+      [{ path: 'back/new/here', kind: 'differs', reason: 'only this cluster has it' }],
     ]);
   },
   withinMs,

@@ -16,7 +16,7 @@ export interface ObjectKind {
   /** A child path that is copied with the object, such as `role-id`. */
   readonly subresource?: string;
   /** A child list of credentials that only the source can verify, and the message to report. */
-  readonly sourceOnlyList?: { readonly path: string; readonly why: string };
+  readonly sourceOnlyList?: { readonly path: string; readonly reason: string };
 }
 
 const requiredIfSet = (field: string, hidden: string) => (read: JsonObject) =>
@@ -31,7 +31,7 @@ export const authObjectKinds: { readonly [type: string]: readonly ObjectKind[] }
       subresource: 'role-id',
       sourceOnlyList: {
         path: 'secret-id',
-        why: 'secret ids exist only in the old Vault: leave the mount forwarded until they are replaced',
+        reason: 'secret ids exist only in the old Vault: leave the mount forwarded until they are replaced',
       },
     },
   ],

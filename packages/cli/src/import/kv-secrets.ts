@@ -197,7 +197,7 @@ async function findVersionConflict(
       return `version ${version.number} was written here too, at another time`;
     if (known.isDestroyed && !version.isDestroyed && !isDeleted(version))
       return `version ${version.number} is destroyed here, but readable in the old Vault`;
-    if (migration.goesByTimes || isDeleted(known) || known.isDestroyed || version.isDestroyed) continue;
+    if (migration.trustsTimestamps || isDeleted(known) || known.isDestroyed || version.isDestroyed) continue;
     const sourceData = await readVersion(migration.from, location, version.number);
     if (sourceData !== undefined && !isJsonEqual(await readVersion(migration.to, location, version.number), sourceData))
       return `version ${version.number} has different content here`;

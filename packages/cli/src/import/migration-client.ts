@@ -80,7 +80,7 @@ export function createClientFromSettings(
   }
 }
 
-type CompletedExchange = Extract<HttpExchange, { kind: 'answered' }>;
+type CompletedExchange = Extract<HttpExchange, { kind: 'response' }>;
 
 /** Retries on network errors, 429 and 5xx. All import requests are safe to repeat. */
 async function sendWithRetries(
@@ -89,10 +89,10 @@ async function sendWithRetries(
 ): Promise<CompletedExchange> {
   for (let attempt = 1; ; attempt++) {
     const result = await sendHttpRequest(node, request);
-    const isRetryable = result.kind !== 'answered' || result.status === 429 || result.status >= 500;
+    const isRetryable = result.kind !== 'response' || result.status === 429 || result.status >= 500;
     if (!isRetryable) return result;
     if (attempt === attemptsMax) {
-      if (result.kind === 'answered') return result;
+      if (result.kind === 'response') return result;
       throw new CliError(
         exitRemoteError,
         result.message,

@@ -11,7 +11,7 @@ export interface Migration {
   /** Whether to overwrite differing target values with the source's. */
   readonly overwrites: boolean;
   /** Whether versions with the same number and timestamp count as equal without being read. */
-  readonly goesByTimes: boolean;
+  readonly trustsTimestamps: boolean;
   /** Whether to also replace conflicting version histories and keys. Set only while the mount is still forwarded. */
   readonly replaces?: boolean;
   /** Called with each resource's state as read from the source, or undefined if it does not exist. */

@@ -40,7 +40,7 @@ export async function importObject(migration: Migration, path: string, kind: Obj
   const { sourceOnlyList: stored } = kind;
   if (stored !== undefined) {
     const { length } = await listNames(migration.from, `${path}/${stored.path}`);
-    if (length > 0) report.addFinding(`${path}/${stored.path}`, 'cannot-move', `${length} ${stored.why}`);
+    if (length > 0) report.addFinding(`${path}/${stored.path}`, 'cannot-move', `${length} ${stored.reason}`);
   }
   if (kind.subresource !== undefined) {
     const below = await migration.from.request('GET', `${path}/${kind.subresource}`);

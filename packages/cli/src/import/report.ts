@@ -9,14 +9,14 @@ import { findingsMax, progressIntervalMs } from './limits.ts';
  * - `incomplete`: it was imported without some of its data.
  * - `differs`: the source and the target disagree.
  * - `failed`: a server rejected a request.
- * - `lacking`: clients use a path that Lockstep does not support.
+ * - `unsupported`: clients use a path that Lockstep does not support.
  */
-export type ImportFindingKind = 'lacking' | 'cannot-move' | 'incomplete' | 'differs' | 'failed';
+export type ImportFindingKind = 'unsupported' | 'cannot-move' | 'incomplete' | 'differs' | 'failed';
 
 export interface ImportFinding {
   readonly path: string;
   readonly kind: ImportFindingKind;
-  readonly why: string;
+  readonly reason: string;
 }
 
 export interface ImportCounts {
@@ -31,7 +31,7 @@ export class ImportReport {
   readonly #tallies = new Map<string, ImportCounts>();
   readonly #findings: ImportFinding[] = [];
   readonly #counts: { [kind in ImportFindingKind]: number } = {
-    lacking: 0,
+    unsupported: 0,
     'cannot-move': 0,
     incomplete: 0,
     differs: 0,
@@ -55,7 +55,7 @@ export class ImportReport {
 
   addFinding(path: string, kind: ImportFindingKind, reason: string): void {
     this.#counts[kind] += 1;
-    if (this.#findings.length < findingsMax) this.#findings.push({ path, kind, why: reason });
+    if (this.#findings.length < findingsMax) this.#findings.push({ path, kind, reason });
   }
 
   /** Drops the failures and differences of a path that is copied again. */
@@ -93,7 +93,7 @@ export class ImportReport {
 
   asText(isDryRun: boolean, headings: readonly [toDo: string, done: string] = ['To move', 'Moved']): string {
     const rows = [...this.#tallies].map(([group, { moved, same }]) => [group, String(moved), String(same)]);
-    const findingRows = this.#findings.map(({ kind, path, why: reason }) => [kind, path, reason]);
+    const findingRows = this.#findings.map(({ kind, path, reason }) => [kind, path, reason]);
     const left = Object.values(this.#counts).reduce((sum, count) => sum + count, 0) - this.#findings.length;
     return [
       formatGrid(['What', headings[isDryRun ? 0 : 1], 'Same'], rows),

@@ -38,7 +38,7 @@ afterAll(async () => {
 });
 
 function createMigration(more: Partial<Migration> = {}): Migration {
-  const options = { isDryRun: false, overwrites: false, goesByTimes: false, parallel: 4, given: new Map() };
+  const options = { isDryRun: false, overwrites: false, trustsTimestamps: false, parallel: 4, given: new Map() };
   return { from: source, to: target, report: new ImportReport(() => {}), ...options, ...more };
 }
 

@@ -129,7 +129,7 @@ async function checkImported(
   const report = new ImportReport(() => {});
   const dry = { isDryRun: true, comparesOnly: true, overwrites: false, replaces: false, onRead: () => {} };
   await failClosed(migration, list, () => run({ ...migration, ...dry, report }));
-  for (const { path, kind, why: reason } of report.findings)
+  for (const { path, kind, reason } of report.findings)
     if (kind !== 'incomplete') reportLostRestriction(migration, path, reason);
   if (report.findings.length === findingsMax)
     reportLostRestriction(migration, list, 'there are too many findings to check');

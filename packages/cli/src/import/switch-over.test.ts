@@ -41,7 +41,7 @@ afterAll(async () => {
 });
 
 function createMigration(more: Partial<Migration> = {}): Migration {
-  const options = { isDryRun: false, overwrites: false, goesByTimes: false, parallel: 4, given: new Map() };
+  const options = { isDryRun: false, overwrites: false, trustsTimestamps: false, parallel: 4, given: new Map() };
   return { from: source, to: target, report: new ImportReport(() => {}), ...options, ...more };
 }
 
@@ -237,7 +237,7 @@ test('reports edits to the default policy, and imports them with --overwrite', a
   );
   await source.request('POST', path, { policy });
   expect(await policyFindings()).toEqual([
-    { path, kind: 'differs', why: expect.stringContaining('for hr/*, cubbyhole/*;') },
+    { path, kind: 'differs', reason: expect.stringContaining('for hr/*, cubbyhole/*;') },
   ]);
   expect(await policyFindings({ overwrites: true })).toEqual([]);
   expect(await target.request('GET', path)).toMatchObject({ policy });

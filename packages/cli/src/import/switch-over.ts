@@ -118,7 +118,7 @@ async function copyChanges({ migration, mount }: SwitchContext, written: readonl
     pathOf: ({ path }) => path,
     move: async ({ path, copy }) => {
       migration.report.clearFailures(path);
-      await copy({ ...migration, overwrites: true, replaces: true, goesByTimes: true });
+      await copy({ ...migration, overwrites: true, replaces: true, trustsTimestamps: true });
     },
   });
   if (written.some((path) => /^(?:config(?:\/|$)|root$|issuer\/[^/]+$)/.test(path)))
@@ -164,7 +164,7 @@ function requireComplete({ migration: { report }, mount }: SwitchContext): void 
 async function findBypassingWrites({ migration, mount, logProgress }: SwitchContext, copied: Digests): Promise<void> {
   logProgress(`${mount.path}: checking the old Vault for writes that bypassed this cluster`);
   const now: Digests = new Map();
-  const scan = { isDryRun: true, replaces: false, goesByTimes: true, onRead: recordDigests(now) };
+  const scan = { isDryRun: true, replaces: false, trustsTimestamps: true, onRead: recordDigests(now) };
   await importMounts({ ...migration, ...scan, report: new ImportReport(() => {}) }, mount.path);
   for (const path of new Set([...copied.keys(), ...now.keys()]))
     if (copied.get(path) !== now.get(path))

@@ -20,13 +20,13 @@ export async function checkUsedPaths(migration: Migration, file: string): Promis
   const seen = new Set<string>();
   let batch: string[] = [];
   const flush = async (): Promise<void> => {
-    const response = await migration.to.request('POST', 'sys/internal/unserved', { requests: batch });
+    const response = await migration.to.request('POST', 'sys/internal/unsupported', { requests: batch });
     const unsupported = Array.isArray(response?.['requests']) ? response['requests'].map(String) : [];
     for (const request of unsupported) {
       const [operation = '', , mount = '', ...path] = request.split(' ');
       migration.report.addFinding(
         `${mount}${path.join(' ')}`,
-        'lacking',
+        'unsupported',
         `it is in use (${operation}), and Lockstep has no such path`,
       );
     }

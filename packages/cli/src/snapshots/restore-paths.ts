@@ -33,7 +33,7 @@ export async function restorePaths(
   await withRestoredNode(terminal, options, async (temporarySettings) => {
     const from = createClientFromSettings(temporarySettings, 'LOCKSTEP_TOKEN');
     const { isDryRun, overwrites } = options;
-    const rest = { parallel: concurrencyDefault, goesByTimes: false, given: new Map() };
+    const rest = { parallel: concurrencyDefault, trustsTimestamps: false, given: new Map() };
     const migration: Migration = { from, to, report, isDryRun, overwrites, ...rest };
     for (const path of options.paths)
       await withErrorReporting(report, path, () => restorePath(migration, path.replace(/^\/+/, '')));

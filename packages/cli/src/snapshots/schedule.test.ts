@@ -58,7 +58,7 @@ test('the unit renews the backup token without printing it, and saves a snapshot
 test('the documented command for a directory saves and tests a snapshot', async () => {
   let out = '';
   for (const line of commands.filter((item) => !item.includes('s3://'))) out += await lockstep(line);
-  expect(out).toMatch(/^saved .*\nproven/);
+  expect(out).toMatch(/^saved .*\nverified/);
 }, 120_000);
 
 test('the documented commands for a bucket save, list and restore', async (context) => {

@@ -62,7 +62,7 @@ async function initializeAndRestore(
       if (performance.now() > deadline)
         throw new CliError(
           exitRemoteError,
-          `the snapshot is not proven: timed out after ${timeoutMs / 1_000} s waiting until ${description}`,
+          `the snapshot is not verified: timed out after ${timeoutMs / 1_000} s waiting until ${description}`,
           log,
         );
       await new Promise((done) => setTimeout(done, pollIntervalMs));
@@ -82,7 +82,7 @@ async function initializeAndRestore(
   if (opener.by === 'shares') await unseal(api, opener.nextShare);
   await until('the node unseals and serves requests', async () => {
     const health = await read(api, 'sys/health');
-    return health?.['sealed'] === false && health['state'] === 'sound' && (await isDenied(rootApi));
+    return health?.['sealed'] === false && health['state'] === 'ok' && (await isDenied(rootApi));
   });
 }
 

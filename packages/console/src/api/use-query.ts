@@ -2,9 +2,9 @@ import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from './request.ts';
 
 export type QueryState<T> =
-  | { readonly kind: 'reading' }
-  | { readonly kind: 'read'; readonly value: T }
-  | { readonly kind: 'refused'; readonly error: ApiError };
+  | { readonly kind: 'loading' }
+  | { readonly kind: 'loaded'; readonly value: T }
+  | { readonly kind: 'failed'; readonly error: ApiError };
 
 /**
  * Runs `read` on mount, when `key` changes, every `intervalMs`, and when the returned function is called. Keeps the
@@ -17,7 +17,7 @@ export function useQuery<T>(
 ): readonly [QueryState<T>, () => void] {
   const [state, setState] = useState<{ readonly key: string; readonly read: QueryState<T> }>({
     key,
-    read: { kind: 'reading' },
+    read: { kind: 'loading' },
   });
   const [refreshCount, setRefreshCount] = useState(0);
   const latest = useRef(read);
@@ -29,12 +29,12 @@ export function useQuery<T>(
       if (controller.signal.aborted) return;
       setState({ key, read });
       // Stop polling after a 403: policies rarely change, and retries would flood the audit log.
-      if (read.kind === 'refused' && read.error.status === 403) return;
+      if (read.kind === 'failed' && read.error.status === 403) return;
       if (intervalMs !== undefined) next = setTimeout(() => setRefreshCount((count) => count + 1), intervalMs);
     };
     latest.current(controller.signal).then(
-      (value) => settle({ kind: 'read', value }),
-      (error: unknown) => settle({ kind: 'refused', error: toApiError(error) }),
+      (value) => settle({ kind: 'loaded', value }),
+      (error: unknown) => settle({ kind: 'failed', error: toApiError(error) }),
     );
     return () => {
       clearTimeout(next);
@@ -42,7 +42,7 @@ export function useQuery<T>(
     };
   }, [key, refreshCount, intervalMs]);
   const refresh = useCallback(() => setRefreshCount((count) => count + 1), []);
-  return [state.key === key ? state.read : { kind: 'reading' }, refresh];
+  return [state.key === key ? state.read : { kind: 'loading' }, refresh];
 }
 
 export function toApiError(error: unknown): ApiError {

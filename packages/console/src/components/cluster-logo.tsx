@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 
 export interface MemberIndicator {
   readonly name: string;
-  readonly state: 'leads' | 'follows' | 'away';
+  readonly state: 'leader' | 'follower' | 'unreachable';
 }
 
 const width = 5;
@@ -11,8 +11,8 @@ const gap = 4;
 /** Logo with one bar per cluster member. The leader's bar is raised, and unreachable members are hollow. */
 export function ClusterLogo({ members }: { readonly members: readonly MemberIndicator[] }): JSX.Element {
   const shown: readonly MemberIndicator[] =
-    members.length > 0 ? members : Array.from({ length: 3 }, () => ({ name: '', state: 'follows' }));
-  const label = members.map(({ name, state }) => `${name} ${state === 'away' ? 'is unreachable' : state}`).join(', ');
+    members.length > 0 ? members : Array.from({ length: 3 }, () => ({ name: '', state: 'follower' }));
+  const label = members.map(({ name, state }) => `${name}: ${state}`).join(', ');
   return (
     <svg
       class="cluster-mark"
@@ -26,7 +26,7 @@ export function ClusterLogo({ members }: { readonly members: readonly MemberIndi
           key={`${index} ${name}`}
           class={state}
           x={index * (width + gap) + 1}
-          y={state === 'leads' ? 2 : 6}
+          y={state === 'leader' ? 2 : 6}
           width={width - 1}
           height="16"
           rx="1"

@@ -16,7 +16,7 @@ function ExplainLink({ id }: { readonly id: string | undefined }): JSX.Element |
 export function ErrorMessage({ text }: { readonly text: string }): JSX.Element | null {
   const { summary, id } = parseErrorMessage(text);
   return text === '' ? null : (
-    <p class="trouble" role="alert">
+    <p class="error" role="alert">
       {summary} <ExplainLink id={id} />
     </p>
   );

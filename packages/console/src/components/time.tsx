@@ -40,11 +40,11 @@ export function ExpiryBar({ fromMs, untilMs }: { readonly fromMs: number; readon
   const state = left === 0 ? 'over' : left < 0.2 ? 'late' : 'well';
   const label = left === 0 ? `expired ${formatDuration(now - untilMs)} ago` : `${formatDuration(untilMs - now)} left`;
   return (
-    <span class={`lifeline ${state}`} title={formatLocalTime(untilMs)}>
+    <span class={`expiry-bar ${state}`} title={formatLocalTime(untilMs)}>
       <span class="track" aria-hidden="true">
         <span class="left" style={{ width: `${(left * 100).toFixed(1)}%` }} />
       </span>
-      <span class="words">{label}</span>
+      <span class="muted">{label}</span>
     </span>
   );
 }

@@ -56,7 +56,7 @@ function CapabilityCheck(): JSX.Element {
         </div>
       </ActionForm>
       {result === undefined ? null : <CapabilityResult {...result} />}
-      <p class="words">
+      <p class="muted">
         Was a request denied? Use the ID in the error to <a href={buildLink('access', ['why'])}>see why</a>.
       </p>
     </section>
@@ -102,9 +102,9 @@ function Policies(): JSX.Element {
           New policy
         </a>
       </header>
-      {names.kind === 'refused' ? <ApiErrorNotice error={names.error} resource="policies" /> : null}
-      {names.kind === 'reading' ? <LoadingIndicator resource="policies" /> : null}
-      {names.kind === 'read' ? (
+      {names.kind === 'failed' ? <ApiErrorNotice error={names.error} resource="policies" /> : null}
+      {names.kind === 'loading' ? <LoadingIndicator resource="policies" /> : null}
+      {names.kind === 'loaded' ? (
         <ul class="rows">
           {names.value.map((name) => (
             <li key={name}>
@@ -125,9 +125,9 @@ function AuthMethods(): JSX.Element {
   return (
     <section>
       <h2>Auth methods</h2>
-      {methods.kind === 'refused' ? <ApiErrorNotice error={methods.error} resource="auth methods" /> : null}
-      {methods.kind === 'reading' ? <LoadingIndicator resource="auth methods" /> : null}
-      {methods.kind === 'read' ? (
+      {methods.kind === 'failed' ? <ApiErrorNotice error={methods.error} resource="auth methods" /> : null}
+      {methods.kind === 'loading' ? <LoadingIndicator resource="auth methods" /> : null}
+      {methods.kind === 'loaded' ? (
         <ul class="rows">
           {Object.entries(methods.value).map(([path, info]) => (
             <li key={path}>
@@ -167,15 +167,15 @@ function AuthMethodPage({ mount }: { readonly mount: string }): JSX.Element {
   const [open, setOpen] = useState<string>();
   return (
     <>
-      <nav class="trail" aria-label="Breadcrumb">
+      <nav class="breadcrumbs" aria-label="Breadcrumb">
         <a href={buildLink('access')}>Access</a>
         <span>{mount}</span>
       </nav>
       <h1 class="mono">auth/{mount}/</h1>
-      {roles.kind === 'refused' ? <ApiErrorNotice error={roles.error} resource="roles" /> : null}
-      {roles.kind === 'reading' ? <LoadingIndicator resource="roles" /> : null}
-      {roles.kind === 'read' && roles.value.names.length === 0 ? <EmptyState title="No roles or users" /> : null}
-      {roles.kind === 'read' ? (
+      {roles.kind === 'failed' ? <ApiErrorNotice error={roles.error} resource="roles" /> : null}
+      {roles.kind === 'loading' ? <LoadingIndicator resource="roles" /> : null}
+      {roles.kind === 'loaded' && roles.value.names.length === 0 ? <EmptyState title="No roles or users" /> : null}
+      {roles.kind === 'loaded' ? (
         <ul class="rows">
           {roles.value.names.map((name) => (
             <li key={name} class="row">
@@ -201,8 +201,8 @@ function AuthMethodPage({ mount }: { readonly mount: string }): JSX.Element {
 function Settings({ path }: { readonly path: string }): JSX.Element {
   const session = useSession();
   const [settings] = useQuery(path, async (signal) => (await session.request(path, { signal })).data);
-  if (settings.kind === 'refused') return <ApiErrorNotice error={settings.error} resource="settings" />;
-  if (settings.kind === 'reading') return <LoadingIndicator resource="settings" />;
+  if (settings.kind === 'failed') return <ApiErrorNotice error={settings.error} resource="settings" />;
+  if (settings.kind === 'loading') return <LoadingIndicator resource="settings" />;
   const set = Object.entries(settings.value).filter(([, value]) => !isUnset(value));
   return (
     <dl class="settings">

@@ -38,7 +38,7 @@ export function AuditPage({ query }: HashRoute): JSX.Element {
     <>
       <h1>Audit</h1>
       <p>Requests served by this node. Each node has its own audit log.</p>
-      <div class="sought" key={key}>
+      <div class="filters" key={key}>
         <ActionForm
           submitLabel="Search"
           onSubmit={async (field) => {
@@ -71,9 +71,9 @@ export function AuditPage({ query }: HashRoute): JSX.Element {
           <TextField name="since" label="Since" value={query.get('since') ?? ''} hint="24h ago, or 2026-03-01" />
         </ActionForm>
       </div>
-      {first.kind === 'refused' ? <ApiErrorNotice error={first.error} resource="the audit log" /> : null}
-      {first.kind === 'reading' ? <LoadingIndicator resource="the audit log" /> : null}
-      {first.kind === 'read' ? <Requests key={key} first={first.value} query={query} /> : null}
+      {first.kind === 'failed' ? <ApiErrorNotice error={first.error} resource="the audit log" /> : null}
+      {first.kind === 'loading' ? <LoadingIndicator resource="the audit log" /> : null}
+      {first.kind === 'loaded' ? <Requests key={key} first={first.value} query={query} /> : null}
     </>
   );
 }
@@ -129,7 +129,7 @@ function Request({ request }: { readonly request: JsonObject }): JSX.Element {
   const error = asString(request['error']);
   return (
     <tr>
-      <td class="when" title={asString(request['time'])}>
+      <td class="timestamp" title={asString(request['time'])}>
         {formatLocalTime(Date.parse(asString(request['time'])), 'medium')}
       </td>
       <td title={asString(request['remote_address'])}>{asString(request['display_name']) || 'unauthenticated'}</td>

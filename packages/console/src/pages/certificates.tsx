@@ -21,8 +21,8 @@ import { IssueCertificateDialog } from './issue-certificate.tsx';
 export function CertificatesPage({ parts }: HashRoute): JSX.Element {
   const session = useSession();
   const [mounts] = useQuery('pki mounts', (signal) => listMountsByType(session, 'pki', signal));
-  if (mounts.kind === 'refused') return <ApiErrorNotice error={mounts.error} resource="the mounts" />;
-  if (mounts.kind === 'reading') return <LoadingIndicator resource="PKI mounts" />;
+  if (mounts.kind === 'failed') return <ApiErrorNotice error={mounts.error} resource="the mounts" />;
+  if (mounts.kind === 'loading') return <LoadingIndicator resource="PKI mounts" />;
   const [first] = mounts.value;
   if (first === undefined)
     return (
@@ -72,7 +72,7 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
   const [found, refresh] = useQuery(`${mount} ${filter.name} ${filter.within}`, (signal) =>
     listCertificates(session, mount, filter, signal),
   );
-  const all = found.kind === 'read' ? found.value : [];
+  const all = found.kind === 'loaded' ? found.value : [];
   const shown =
     span === undefined ? all : all.filter(({ untilMs }) => untilMs >= span.fromMs && untilMs < span.untilMs);
   const days = expiryWindows.find(([within]) => within === filter.within)?.[1] ?? 30;
@@ -104,13 +104,13 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
           Issue
         </button>
       </div>
-      {found.kind === 'refused' ? <ApiErrorNotice error={found.error} resource="these certificates" /> : null}
-      {found.kind === 'reading' ? (
+      {found.kind === 'failed' ? <ApiErrorNotice error={found.error} resource="these certificates" /> : null}
+      {found.kind === 'loading' ? (
         <LoadingIndicator resource="certificates" />
       ) : (
         <ExpiryHistogram expiryTimes={all.map(({ untilMs }) => untilMs)} days={days} chosen={span} onChoose={setSpan} />
       )}
-      {found.kind === 'read' && all.length === 0 ? <EmptyInventory name={filter.name} /> : null}
+      {found.kind === 'loaded' && all.length === 0 ? <EmptyInventory name={filter.name} /> : null}
       <TruncationNotice read={all.length} shown={shown.length} />
       {shown.length > 0 ? <Table mount={mount} certificates={shown} onChange={refresh} /> : null}
       {isIssuing ? <IssueCertificateDialog mount={mount} onClose={() => (setIssuing(false), refresh())} /> : null}
@@ -134,13 +134,13 @@ function EmptyInventory({ name }: { readonly name: string }): JSX.Element {
 function TruncationNotice({ read, shown }: { readonly read: number; readonly shown: number }): JSX.Element | null {
   if (shown > visibleRowsMax)
     return (
-      <p class="words">
+      <p class="muted">
         The first {visibleRowsMax} of {read === certificatePageSize ? 'more than ' : ''}
         {shown.toLocaleString()} are shown. Select a column or search by name to see others.
       </p>
     );
   if (read < certificatePageSize) return null;
-  return <p class="words">The first {certificatePageSize.toLocaleString()} were loaded. Search by name for others.</p>;
+  return <p class="muted">The first {certificatePageSize.toLocaleString()} were loaded. Search by name for others.</p>;
 }
 
 interface TableProps {

@@ -22,9 +22,9 @@ export function ClusterPage(_route: HashRoute): JSX.Element {
   return (
     <>
       <h1>Cluster</h1>
-      {cluster.kind === 'refused' ? <ApiErrorNotice error={cluster.error} resource="the members" /> : null}
-      {cluster.kind === 'reading' ? <LoadingIndicator resource="the members" /> : null}
-      {cluster.kind === 'read' ? (
+      {cluster.kind === 'failed' ? <ApiErrorNotice error={cluster.error} resource="the members" /> : null}
+      {cluster.kind === 'loading' ? <LoadingIndicator resource="the members" /> : null}
+      {cluster.kind === 'loaded' ? (
         <>
           <FailureTolerance quorum={asObject(cluster.value['quorum'])} />
           <Members members={Array.isArray(cluster.value['members']) ? cluster.value['members'].map(asObject) : []} />
@@ -73,7 +73,7 @@ function Members({ members }: { readonly members: readonly JsonObject[] }): JSX.
             const name = asString(member['name']);
             const isLeader = member['is_leader'] === true;
             return (
-              <tr key={asString(member['id'])} class={member['is_reachable'] === true ? undefined : 'away'}>
+              <tr key={asString(member['id'])} class={member['is_reachable'] === true ? undefined : 'unreachable'}>
                 <th scope="row" title={asString(member['id'])}>
                   {name}
                 </th>
@@ -101,7 +101,7 @@ function Members({ members }: { readonly members: readonly JsonObject[] }): JSX.
 
 function renderMemberState(member: JsonObject): JSX.Element {
   if (member['is_reachable'] !== true)
-    return <em class="gone">unreachable for {Math.round(asNumber(member['silent_ms']) / 1000)} s</em>;
+    return <em class="gone">unreachable for {Math.round(asNumber(member['last_contact_ms']) / 1000)} s</em>;
   const behind = asNumber(member['entries_behind']);
   return <>{member['is_caught_up'] === true ? 'up to date' : `${behind.toLocaleString()} entries behind`}</>;
 }

@@ -40,16 +40,16 @@ export function CredentialsPage({ query }: HashRoute): JSX.Element {
   return (
     <>
       <h1>Credentials</h1>
-      {roles.kind === 'refused' ? <ApiErrorNotice error={roles.error} resource="the databases" /> : null}
-      {roles.kind === 'reading' ? <LoadingIndicator resource="roles" /> : null}
-      {roles.kind === 'read' && roles.value.length === 0 ? (
+      {roles.kind === 'failed' ? <ApiErrorNotice error={roles.error} resource="the databases" /> : null}
+      {roles.kind === 'loading' ? <LoadingIndicator resource="roles" /> : null}
+      {roles.kind === 'loaded' && roles.value.length === 0 ? (
         <EmptyState title="No accessible database roles">
           <p>
             A role issues database credentials that expire automatically. See docs/engines/database.md to create one.
           </p>
         </EmptyState>
       ) : null}
-      {roles.kind === 'read' ? (
+      {roles.kind === 'loaded' ? (
         <ul class="rows">
           {roles.value.map((role) => (
             <RoleRow

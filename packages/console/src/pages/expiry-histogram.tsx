@@ -25,7 +25,7 @@ export function ExpiryHistogram({
   const columns = bucketByExpiry(expiryTimes, { now, days });
   const countMax = Math.max(1, ...columns.map(({ count }) => count));
   return (
-    <figure class="horizon">
+    <figure class="histogram">
       <div class="columns" role="group" aria-label={`Certificates expiring in the next ${days} days`}>
         {columns.map(({ fromMs, untilMs, count }, index) => {
           const isChosen = chosen?.fromMs === fromMs;

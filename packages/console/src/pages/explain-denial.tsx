@@ -16,7 +16,7 @@ export function ExplainDenialPage({ id }: { readonly id: string }): JSX.Element 
   const [explanation, setExplanation] = useState<JsonObject>();
   return (
     <>
-      <nav class="trail" aria-label="Breadcrumb">
+      <nav class="breadcrumbs" aria-label="Breadcrumb">
         <a href={buildLink('access')}>Access</a>
         <span>Explain a denied request</span>
       </nav>

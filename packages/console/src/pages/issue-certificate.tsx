@@ -21,14 +21,14 @@ export function IssueCertificateDialog({
   if (issued !== undefined) return <IssuedCertificateDialog issued={issued} onClose={onClose} />;
   return (
     <Dialog title="Issue a certificate" onClose={onClose}>
-      {roles.kind === 'reading' ? <LoadingIndicator resource="roles" /> : null}
-      {roles.kind === 'refused' ? <ApiErrorNotice error={roles.error} resource="the roles" /> : null}
-      {roles.kind === 'read' && roles.value.length === 0 ? (
+      {roles.kind === 'loading' ? <LoadingIndicator resource="roles" /> : null}
+      {roles.kind === 'failed' ? <ApiErrorNotice error={roles.error} resource="the roles" /> : null}
+      {roles.kind === 'loaded' && roles.value.length === 0 ? (
         <EmptyState title="This mount has no roles">
           <pre>lockstep write {mount}/roles/web allowed_domains=example.com allow_subdomains=true</pre>
         </EmptyState>
       ) : null}
-      {roles.kind === 'read' && roles.value.length > 0 ? (
+      {roles.kind === 'loaded' && roles.value.length > 0 ? (
         <ActionForm
           submitLabel="Issue"
           onCancel={onClose}

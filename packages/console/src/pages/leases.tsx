@@ -70,12 +70,12 @@ export function LeaseList({
           <span class="mono">{prefix}</span> <a href={buildLink('credentials')}>Show all</a>
         </p>
       )}
-      {listing.kind === 'refused' ? <ApiErrorNotice error={listing.error} resource="leases" /> : null}
-      {listing.kind === 'reading' ? <LoadingIndicator resource="leases" /> : null}
-      {listing.kind === 'read' && listing.value.folders.length + listing.value.leases.length === 0 ? (
+      {listing.kind === 'failed' ? <ApiErrorNotice error={listing.error} resource="leases" /> : null}
+      {listing.kind === 'loading' ? <LoadingIndicator resource="leases" /> : null}
+      {listing.kind === 'loaded' && listing.value.folders.length + listing.value.leases.length === 0 ? (
         <EmptyState title="No active leases" />
       ) : null}
-      {listing.kind === 'read' ? (
+      {listing.kind === 'loaded' ? (
         <ul class="rows">
           {listing.value.folders.map((folder) => (
             <li key={folder}>
@@ -89,8 +89,8 @@ export function LeaseList({
           ))}
         </ul>
       ) : null}
-      {listing.kind === 'read' && listing.value.omittedCount > 0 ? (
-        <p class="words">And {listing.value.omittedCount.toLocaleString()} more.</p>
+      {listing.kind === 'loaded' && listing.value.omittedCount > 0 ? (
+        <p class="muted">And {listing.value.omittedCount.toLocaleString()} more.</p>
       ) : null}
     </section>
   );

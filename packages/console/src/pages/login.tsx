@@ -55,7 +55,7 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
   };
 
   return (
-    <main class="gate">
+    <main class="auth-page">
       <ClusterLogo members={[]} />
       <h1>Log in to {clusterName === '' ? 'Lockstep' : clusterName}</h1>
       {logoutReason === '' ? null : <p role="status">{logoutReason}</p>}

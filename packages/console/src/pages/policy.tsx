@@ -18,14 +18,14 @@ export function PolicyPage({ name }: { readonly name: string }): JSX.Element {
   );
   return (
     <>
-      <nav class="trail" aria-label="Breadcrumb">
+      <nav class="breadcrumbs" aria-label="Breadcrumb">
         <a href={buildLink('access')}>Access</a>
         <span>{name === '' ? 'New policy' : name}</span>
       </nav>
       <h1 class={name === '' ? undefined : 'mono'}>{name === '' ? 'New policy' : name}</h1>
-      {policy.kind === 'refused' ? <ApiErrorNotice error={policy.error} resource="this policy" /> : null}
-      {policy.kind === 'reading' ? <LoadingIndicator resource="the policy" /> : null}
-      {policy.kind === 'read' ? <Editor name={name} initialText={policy.value} /> : null}
+      {policy.kind === 'failed' ? <ApiErrorNotice error={policy.error} resource="this policy" /> : null}
+      {policy.kind === 'loading' ? <LoadingIndicator resource="the policy" /> : null}
+      {policy.kind === 'loaded' ? <Editor name={name} initialText={policy.value} /> : null}
     </>
   );
 }
@@ -117,7 +117,7 @@ export function HighlightedPolicy({ text }: { readonly text: string }): JSX.Elem
         ? 'comment'
         : template !== undefined
           ? /^"(deny|sudo)"$/.test(template)
-            ? 'grave'
+            ? 'sensitive'
             : 'string'
           : 'word';
     pieces.push(text.slice(offset, match.index), <span class={kind}>{match[0]}</span>);

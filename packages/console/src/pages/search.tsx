@@ -41,7 +41,7 @@ export function SearchPage({ query }: HashRoute): JSX.Element {
   return (
     <>
       <h1>{searchText === '' ? 'Find a secret' : `“${searchText}”`}</h1>
-      <p class="words" role="status">
+      <p class="muted" role="status">
         {searchText === ''
           ? 'Enter part of a path or custom metadata.'
           : isDone
@@ -67,7 +67,7 @@ export function SearchPage({ query }: HashRoute): JSX.Element {
         ))}
       </ul>
       {found.length > visibleResultsMax ? (
-        <p class="words">The first {visibleResultsMax} are shown. Refine the search to see others.</p>
+        <p class="muted">The first {visibleResultsMax} are shown. Refine the search to see others.</p>
       ) : null}
     </>
   );

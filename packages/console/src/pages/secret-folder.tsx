@@ -18,7 +18,7 @@ export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; r
   const [filter, setFilter] = useState('');
   const [visibleCount, setVisibleCount] = useState(pageSize);
   const [isCreating, setCreating] = useState(false);
-  const all = names.kind === 'read' ? names.value : [];
+  const all = names.kind === 'loaded' ? names.value : [];
   const matching = filter === '' ? all : all.filter((name) => name.toLowerCase().includes(filter.toLowerCase()));
   const title = folder === '' ? mount.path : (folder.split('/').at(-2) ?? folder);
   return (
@@ -29,9 +29,9 @@ export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; r
           New secret
         </button>
       </header>
-      {names.kind === 'refused' ? <ApiErrorNotice error={names.error} resource="this folder" /> : null}
-      {names.kind === 'reading' ? <LoadingIndicator resource="names" /> : null}
-      {names.kind === 'read' && all.length === 0 ? (
+      {names.kind === 'failed' ? <ApiErrorNotice error={names.error} resource="this folder" /> : null}
+      {names.kind === 'loading' ? <LoadingIndicator resource="names" /> : null}
+      {names.kind === 'loaded' && all.length === 0 ? (
         <EmptyState title="This folder is empty">
           <p>Create a secret to get started.</p>
         </EmptyState>
@@ -44,7 +44,7 @@ export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; r
             placeholder={`Filter ${all.length.toLocaleString()} names`}
             onInput={(event) => (setFilter(event.currentTarget.value), setVisibleCount(pageSize))}
           />
-          <span class="words" role="status">
+          <span class="muted" role="status">
             {filter === '' ? '' : `${matching.length.toLocaleString()} match`}
           </span>
         </div>

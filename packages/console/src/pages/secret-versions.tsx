@@ -116,8 +116,8 @@ function VersionDiff({ mount, name, versions: [older, newer] }: VersionDiffProps
     ]);
     return { before: before.fields, after: after.fields };
   });
-  if (both.kind === 'refused') return <ApiErrorNotice error={both.error} resource="one of these versions" />;
-  if (both.kind === 'reading') return <LoadingIndicator resource="both versions" />;
+  if (both.kind === 'failed') return <ApiErrorNotice error={both.error} resource="one of these versions" />;
+  if (both.kind === 'loading') return <LoadingIndicator resource="both versions" />;
   const { before, after } = both.value;
   const keys = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();
   return (

@@ -34,19 +34,19 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
   const secretLink = buildLink('secrets', [mount.path, ...name.split('/')]);
   const version = Number(query.get('version') ?? 0) || undefined;
   const { history, value, refresh } = useSecret(mount, name, version);
-  if (history.kind === 'reading' || value.kind === 'reading') return <LoadingIndicator resource="the secret" />;
-  if (history.kind === 'refused') return <ApiErrorNotice error={history.error} resource="this secret" />;
+  if (history.kind === 'loading' || value.kind === 'loading') return <LoadingIndicator resource="the secret" />;
+  if (history.kind === 'failed') return <ApiErrorNotice error={history.error} resource="this secret" />;
   const info = history.value;
-  const secret = value.kind === 'read' ? value.value : undefined;
-  const exists = info.versions.length > 0 || value.kind === 'refused' || secret !== undefined;
-  if (query.has('edit') && value.kind === 'refused' && value.error.status !== 403)
+  const secret = value.kind === 'loaded' ? value.value : undefined;
+  const exists = info.versions.length > 0 || value.kind === 'failed' || secret !== undefined;
+  if (query.has('edit') && value.kind === 'failed' && value.error.status !== 403)
     return <ApiErrorNotice error={value.error} resource="this value" />;
   if (query.has('edit'))
     return (
       <SecretEditor
         mount={mount}
         name={name}
-        initialValue={value.kind === 'refused' ? undefined : (secret?.fields ?? {})}
+        initialValue={value.kind === 'failed' ? undefined : (secret?.fields ?? {})}
         cas={Math.max(info.current, secret?.version ?? 0)}
         onDone={() => (refresh(), navigate(secretLink))}
         onCancel={() => (exists ? navigate(secretLink) : window.history.back())}
@@ -67,14 +67,14 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
               mount={mount}
               name={name}
               // True only if the latest version is known to be deleted. An unreadable or older version does not count.
-              isDeleted={value.kind === 'read' && secret === undefined && shown === info.current}
+              isDeleted={value.kind === 'loaded' && secret === undefined && shown === info.current}
               onDone={refresh}
             />
           ) : null}
         </span>
       </header>
-      {value.kind === 'refused' ? <ApiErrorNotice error={value.error} resource="this value" /> : null}
-      {value.kind === 'read' ? <Value fields={secret?.fields} version={shown} /> : null}
+      {value.kind === 'failed' ? <ApiErrorNotice error={value.error} resource="this value" /> : null}
+      {value.kind === 'loaded' ? <Value fields={secret?.fields} version={shown} /> : null}
       <CustomMetadata notes={info.customMetadata} />
       {info.versions.length > 0 ? (
         <SecretVersionList mount={mount} name={name} history={info} shown={shown} onChange={refresh} />
@@ -98,7 +98,7 @@ function useSecret(mount: KvMount, name: string, version: number | undefined): S
       ? await readSecretHistory(session, mount, name, signal).catch(fallbackOnStatus(noHistory, 403, 404))
       : noHistory,
   );
-  const current = history.kind === 'read' ? history.value.current : 0;
+  const current = history.kind === 'loaded' ? history.value.current : 0;
   const [value, refreshValue] = useQuery(`value ${name} ${version ?? ''} ${current}`, (signal) =>
     readSecret(session, mount, name, { ...(version === undefined ? {} : { version }), signal }).catch(
       fallbackOnStatus(undefined, 404),

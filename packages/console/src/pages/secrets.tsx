@@ -25,8 +25,8 @@ function MountBrowser({
 }): JSX.Element {
   const session = useSession();
   const [mount] = useQuery(`mount ${mountPath}`, (signal) => getKvMount(session, mountPath, signal));
-  if (mount.kind === 'refused') return <ApiErrorNotice error={mount.error} resource="mount" />;
-  if (mount.kind === 'reading') return <LoadingIndicator resource={mountPath} />;
+  if (mount.kind === 'failed') return <ApiErrorNotice error={mount.error} resource="mount" />;
+  if (mount.kind === 'loading') return <LoadingIndicator resource={mountPath} />;
   const isFolder = name === '' || name.endsWith('/');
   return (
     <>
@@ -44,7 +44,7 @@ function MountBrowser({
 function Breadcrumbs({ mountPath, name }: { readonly mountPath: string; readonly name: string }): JSX.Element {
   const segments = name.split('/').filter((part) => part !== '');
   return (
-    <nav class="trail" aria-label="Breadcrumb">
+    <nav class="breadcrumbs" aria-label="Breadcrumb">
       <a href={buildLink('secrets')}>Secrets</a>
       <a href={buildLink('secrets', [mountPath, ''])}>{mountPath}</a>
       {segments.map((segment, index) => {
@@ -70,15 +70,15 @@ function Mounts(): JSX.Element {
   return (
     <>
       <h1>Secrets</h1>
-      {mounts.kind === 'refused' ? <ApiErrorNotice error={mounts.error} resource="the mounts" /> : null}
-      {mounts.kind === 'reading' ? <LoadingIndicator resource="the mounts" /> : null}
-      {mounts.kind === 'read' && mounts.value.length === 0 ? (
+      {mounts.kind === 'failed' ? <ApiErrorNotice error={mounts.error} resource="the mounts" /> : null}
+      {mounts.kind === 'loading' ? <LoadingIndicator resource="the mounts" /> : null}
+      {mounts.kind === 'loaded' && mounts.value.length === 0 ? (
         <EmptyState title="No accessible KV mounts">
           <p>Ask an operator to grant you access or to create a mount:</p>
           <pre>lockstep secrets enable -path=team kv-v2</pre>
         </EmptyState>
       ) : null}
-      {mounts.kind === 'read' ? (
+      {mounts.kind === 'loaded' ? (
         <ul class="rows">
           {mounts.value.map(({ path, description, isVersioned }) => (
             <li key={path}>

@@ -32,7 +32,7 @@ export function UnsealPage({ status }: { readonly status: JsonObject }): JSX.Ele
   };
 
   return (
-    <main class="gate">
+    <main class="auth-page">
       <h1>This node is sealed</h1>
       <p>
         It cannot decrypt its data until {needed} key shares are submitted. Other nodes may still be serving requests.
@@ -60,7 +60,7 @@ function Shares({ given, needed }: { readonly given: number; readonly needed: nu
       {Array.from({ length: needed }, (_, at) => (
         <span key={at} class={at < given ? 'given' : ''} />
       ))}
-      <span class="words">
+      <span class="muted">
         {given} of {needed}
       </span>
     </div>
@@ -69,7 +69,7 @@ function Shares({ given, needed }: { readonly given: number; readonly needed: nu
 
 function NotInitialised(): JSX.Element {
   return (
-    <main class="gate">
+    <main class="auth-page">
       <h1>This cluster is not initialized</h1>
       <p>Initialize it from a terminal. The keys are shown only once:</p>
       <pre>lockstep operator init</pre>

@@ -43,7 +43,7 @@ class FakeAutopilotHost implements AutopilotHost {
 
   readonly rules = (): AutopilotRules | undefined => this.currentRules;
   readonly mayVote = (node: NodeId): boolean => !this.nonVoters.has(node);
-  readonly heldBy = (): string | undefined => this.heldByRestore;
+  readonly pauseReason = (): string | undefined => this.heldByRestore;
   readonly begin = (step: AutopilotStep, proceed: (isApproved: boolean) => void): void => {
     this.begun.push(step);
     this.audit(proceed);
@@ -151,7 +151,9 @@ describe('dead member removal', () => {
     nodes.crash(listFollowers(nodes)[0]?.id ?? 0);
     nodes.time.pass(3 * minuteMs);
     expect(host.begun).toEqual([]);
-    expect(queryAutopilot(nodes, nodes.leader())).toMatchObject({ condition: { heldBy: 'a restore is in progress' } });
+    expect(queryAutopilot(nodes, nodes.leader())).toMatchObject({
+      condition: { pauseReason: 'a restore is in progress' },
+    });
     host.heldByRestore = undefined;
     nodes.until(() => getNodeMembership(nodes.leader()).voters.length === 4);
   });

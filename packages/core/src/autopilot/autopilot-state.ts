@@ -14,10 +14,10 @@ export interface AutopilotMemberState {
   readonly sinceContactMs: number;
 }
 
-/** State of the leader's autopilot. `heldBy` is the reason why it is paused, or empty if it is active. */
+/** State of the leader's autopilot. `pauseReason` is the reason why it is paused, or empty if it is active. */
 export interface AutopilotReport {
   readonly members: readonly AutopilotMemberState[];
-  readonly heldBy: string;
+  readonly pauseReason: string;
 }
 
 export interface ClusterHealth {

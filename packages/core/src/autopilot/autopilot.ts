@@ -28,7 +28,7 @@ export interface AutopilotHost {
   /** Returns whether a learner is eligible for promotion. */
   readonly mayVote: (node: NodeId) => boolean;
   /** Returns the reason why autopilot is paused, or undefined if it is not. */
-  readonly heldBy: () => string | undefined;
+  readonly pauseReason: () => string | undefined;
   /** Requests approval for a step. Must call `proceed` once. An approved step is re-evaluated before it is proposed. */
   readonly begin: (step: AutopilotStep, proceed: (isApproved: boolean) => void) => void;
   /** Reports the outcome of each step passed to `begin`, unless the node stops first. */
@@ -121,7 +121,7 @@ export class Autopilot {
       view.membership,
       this.#watch.members.map(({ node, unhealthyReason }) => ({ node, isHealthy: unhealthyReason === undefined })),
     );
-    if (host.heldBy() !== undefined) return undefined;
+    if (host.pauseReason() !== undefined) return undefined;
     const mayVote = (node: NodeId): boolean => host.mayVote(node);
     return planNextStep({ view, watch: this.#watch, rules, changeRules: this.#changeRules, mayVote });
   }

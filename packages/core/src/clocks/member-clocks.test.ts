@@ -86,7 +86,7 @@ describe('a leader with clock skew', () => {
     const nodes = startCluster({ 1: leaderClockSkewMsMax - 1_000 });
     nodes.time.pass(5_000);
     expect(findLeader(nodes)).toBe(1);
-    expect(nodes.get(1).node.status().clockOffMs).toBe(leaderClockSkewMsMax - 1_000);
+    expect(nodes.get(1).node.status().clockOffsetMs).toBe(leaderClockSkewMsMax - 1_000);
   });
 
   test.each([['ahead'], ['behind']])('logs the skew and transfers leadership when too far %s', (direction) => {
@@ -95,7 +95,7 @@ describe('a leader with clock skew', () => {
     nodes.aheadMs.set(NodeId(1), far);
     nodes.time.pass(5_000);
     expect(findLeader(nodes)).toBeGreaterThan(1);
-    expect(nodes.get(1).events).toContain('clock-off');
+    expect(nodes.get(1).events).toContain('clock-skewed');
   });
 
   test('does not transfer leadership to another skewed node', () => {

@@ -59,7 +59,8 @@ export class MemberClocks {
     this.#lastId = id;
     this.#lastPollMs = nowMs;
     this.#pollSentMs.set(id, nowMs);
-    for (const node of this.#otherVoters()) this.#options.send(node, { kind: 'clock-ask', from: this.#options.id, id });
+    for (const node of this.#otherVoters())
+      this.#options.send(node, { kind: 'clock-request', from: this.#options.id, id });
   }
 
   /** Responds to the leader's poll with the local wall clock. */
@@ -104,7 +105,7 @@ export class MemberClocks {
   }
 
   /** Offset of the leader's clock from the median. Positive if it is ahead. */
-  get offMs(): number {
+  get offsetMs(): number {
     return this.#term === undefined ? 0 : Math.round(this.#wallMs() - this.nowMs());
   }
 
@@ -120,11 +121,11 @@ export class MemberClocks {
   #checkSkew(): void {
     if (!this.isKnown()) return;
     const { core, transferLeader, log, clock } = this.#options;
-    const { offMs } = this;
+    const { offsetMs } = this;
     // Require skew on two consecutive polls: if all clocks were set at once, the first readings are stale.
-    const isSkewed = Math.abs(offMs) > leaderClockSkewMsMax && this.#wasSkewed;
-    this.#wasSkewed = Math.abs(offMs) > leaderClockSkewMsMax;
-    if (isSkewed !== this.#isSkewed) log(isSkewed ? 'clock-off' : 'clock-right', { offMs });
+    const isSkewed = Math.abs(offsetMs) > leaderClockSkewMsMax && this.#wasSkewed;
+    this.#wasSkewed = Math.abs(offsetMs) > leaderClockSkewMsMax;
+    if (isSkewed !== this.#isSkewed) log(isSkewed ? 'clock-skewed' : 'clock-recovered', { offsetMs });
     this.#isSkewed = isSkewed;
     if (!isSkewed) return;
     const medianAheadMs = this.nowMs() - clock.nowMs();

@@ -190,7 +190,7 @@ export class DiskHealthMonitor {
       disk: level,
       freeBytes,
       stopBytes,
-      build: node.build ?? { speaks: 0, program: '' },
+      build: node.build ?? { supportedVersion: 0, program: '' },
       checkpoint: node.machine.checkpoint?.(),
     };
   }

@@ -51,11 +51,11 @@ export class Quarantine {
     this.#begin(this.#unprovenClaim.reason, false);
   }
 
-  #begin(reason: string, isKept: boolean): void {
+  #begin(reason: string, isPersistent: boolean): void {
     const { log, onQuarantine, stopParticipating } = this.#options;
     this.reason = reason;
-    log('quarantined', { reason, isKept });
-    if (isKept) onQuarantine?.(reason);
+    log('quarantined', { reason, isPersistent });
+    if (isPersistent) onQuarantine?.(reason);
     stopParticipating();
   }
 }

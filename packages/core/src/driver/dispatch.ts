@@ -41,7 +41,7 @@ export function dispatchPeerMessage(handlers: PeerMessageHandlers, from: NodeId,
       return handlers.proposals.handleResponse(message.id, message.outcome);
     case 'read-index-reply':
       return handlers.reads.handleResponse(message.id, message.outcome);
-    case 'clock-ask':
+    case 'clock-request':
       return handlers.clocks.handleRequest(from, message.id);
     case 'clock':
       return handlers.clocks.handleResponse(from, message.id, message.wallMs);
@@ -55,15 +55,15 @@ export function dispatchPeerMessage(handlers: PeerMessageHandlers, from: NodeId,
       return handlers.disk.handleRollbackClaim(from, message);
     case 'roster':
       return handlers.membership.handleRoster(from, message.roster, handlers.hasProvenKeys(from));
-    case 'state-ask':
+    case 'state-request':
     case 'state-offer':
       return handlers.state.receive(from, message);
-    case 'ask':
+    case 'leader-request':
       return handlers.leaderRequests.calls.receive(from, message.id, message.ask);
     case 'sealed':
       // `PeerMessenger` decrypts these messages before dispatch.
       return;
-    case 'answer':
+    case 'leader-response':
       return handlers.leaderRequests.calls.handleResponse(from, message.id, message.answer);
     default:
       message satisfies never;

@@ -168,7 +168,7 @@ export class Driver {
       snapshotsInstalled: this.#install.installedCount,
       ...this.#disk.status(),
       ...collectDriverCounters(this),
-      clockOffMs: this.#clocks.offMs,
+      clockOffsetMs: this.#clocks.offsetMs,
       clusterHealth: this.leaderRequests.clusterHealth,
     };
   }
@@ -271,7 +271,7 @@ export class Driver {
     this.proposals.drain();
     rounds += this.#drainReady();
     this.#commits.start(isTick);
-    this.#messenger.flush(isTick ? 'all' : 'news');
+    this.#messenger.flush(isTick ? 'all' : 'urgent');
     // Run again only if progress may have unblocked pending work. Otherwise wait for the next input or tick.
     const isWaiting = this.proposals.waitingCount > 0 || this.reads.hasWaiting || this.leaderRequests.calls.hasWaiting;
     if (rounds > 0 && (isWaiting || this.core.hasReady())) this.loop.wake();

@@ -13,13 +13,13 @@ export class ForgeryCounter {
   }
 
   /** Counts a forgery. Logging is rate-limited per event and node. */
-  record(event: 'unproven-request' | 'impossible-message', from: NodeId, reason: string): void {
+  record(event: 'unproven-request' | 'protocol-violation', from: NodeId, reason: string): void {
     const { clock, log } = this.#options;
     this.count++;
     const nowMs = clock.nowMs();
     const name = `${event} ${from}`;
     if (nowMs - (this.#loggedMs.get(name) ?? Number.NEGATIVE_INFINITY) < forgeryLogIntervalMs) return;
     this.#loggedMs.set(name, nowMs);
-    log(event, { node: from, why: reason, count: this.count });
+    log(event, { node: from, reason, count: this.count });
   }
 }

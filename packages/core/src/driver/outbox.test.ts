@@ -37,7 +37,7 @@ function stubPeers(send: PeerTransport['send']): PeerTransport {
 function addAndFlush(
   outbox: Outbox,
   messages: readonly PeerMessage[],
-  what: 'news' | 'all' = 'news',
+  what: 'urgent' | 'all' = 'urgent',
 ): readonly PeerMessage[] {
   for (const message of messages) outbox.add(n2, message);
   const sent: PeerMessage[] = [];
@@ -125,7 +125,7 @@ test('keeps a separate queue per peer', () => {
   const sent = new Map<NodeId, readonly PeerMessage[]>();
   outbox.flush(
     stubPeers((to, messages) => sent.set(to, messages)),
-    'news',
+    'urgent',
   );
   expect(sent).toEqual(
     new Map([

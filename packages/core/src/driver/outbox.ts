@@ -33,7 +33,7 @@ export class Outbox {
   /**
    * Sends the queued messages. Call once per loop iteration, and pass `all` on ticks to include every deferred message.
    */
-  flush(peers: Pick<PeerTransport, 'send'>, mode: 'news' | 'all'): void {
+  flush(peers: Pick<PeerTransport, 'send'>, mode: 'urgent' | 'all'): void {
     for (const [to, message] of this.#deferredCommits)
       if (mode === 'all' || this.#waiting.has(to)) this.#push(to, message);
     for (const [to, message] of this.#deferredAcks)

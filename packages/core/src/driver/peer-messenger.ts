@@ -48,7 +48,7 @@ export class PeerMessenger {
   }
 
   /** Sends the queued messages. Call once per loop iteration, with `all` on ticks. */
-  flush(what: 'news' | 'all'): void {
+  flush(what: 'urgent' | 'all'): void {
     this.outbox.flush(this.#sealed, what);
   }
 
@@ -72,7 +72,7 @@ export class PeerMessenger {
     if (this.hasProvenKeys(claimant)) return 'proven';
     if (!this.#sealed.hasVouched(claimant)) return 'unproven';
     this.forgeries.record(
-      'impossible-message',
+      'protocol-violation',
       claimant,
       'its rollback claim contradicts its earlier authenticated confirmation',
     );
@@ -94,7 +94,7 @@ export class PeerMessenger {
     if (opened === undefined) return;
     const reason = opened.kind === 'raft' ? this.#findViolation(from, opened.message) : undefined;
     if (reason === undefined) dispatchPeerMessage(this.#options.receivers(), from, opened);
-    else this.forgeries.record('impossible-message', from, reason);
+    else this.forgeries.record('protocol-violation', from, reason);
   }
 
   #findViolation(from: NodeId, message: Message): string | undefined {

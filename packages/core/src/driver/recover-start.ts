@@ -20,7 +20,7 @@ export interface StartupState {
 /**
  * Reconciles the log and the state machine at startup, and completes an interrupted snapshot installation.
  *
- * @throws {LockstepError} `damaged` if a crash cannot explain a mismatch. Such a node must not vote.
+ * @throws {LockstepError} `corrupt` if a crash cannot explain a mismatch. Such a node must not vote.
  */
 export function recoverStartupState(stored: StoredLog, machine: StateMachine, bootstrap: Membership): StartupState {
   requireValidTerm(stored);
@@ -33,13 +33,13 @@ export function recoverStartupState(stored: StoredLog, machine: StateMachine, bo
   const applied = isCorrupt ? log.snapshot.index : machine.appliedIndex();
   if (applied > log.lastIndex) {
     throw new LockstepError(
-      'damaged',
+      'corrupt',
       `log: ends at entry ${log.lastIndex}, but the state holds entry ${applied}; entries were lost, so this node must be removed and join again`,
     );
   }
   if (applied < log.snapshot.index) {
     throw new LockstepError(
-      'damaged',
+      'corrupt',
       `state: ends at entry ${applied}, but the log begins after ${log.snapshot.index}; this node must be removed and join again`,
     );
   }
@@ -62,7 +62,7 @@ export function recoverStartupState(stored: StoredLog, machine: StateMachine, bo
 function requireValidTerm({ hardState: { term } }: StoredLog): void {
   if (term <= termMax) return;
   throw new LockstepError(
-    'damaged',
+    'corrupt',
     `log: term ${term} is implausibly high and was forged with a member's TLS key; stop all nodes, run lockstep cluster recover on the node with the longest log, and rejoin the others`,
   );
 }

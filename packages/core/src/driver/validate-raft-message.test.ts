@@ -102,7 +102,7 @@ describe('with a stolen TLS key', () => {
     nodes.until(() => isAppended);
     expect(nodes.nodes.slice(0, 2).flatMap(({ errors }) => errors)).toEqual([]);
     expect(nodes.get(1).node.status().forgeries).toBe(1);
-    expect(nodes.get(1).events).toContain('impossible-message');
+    expect(nodes.get(1).events).toContain('protocol-violation');
   });
 });
 
@@ -113,6 +113,6 @@ test('startup fails with recovery instructions if the stored term exceeds termMa
   nodes.time.pass(10);
   const { image } = nodes.crash(1);
   expect(() => nodes.start(self, [self], { image, machine })).toThrow(
-    expect.objectContaining({ code: 'damaged', message: expect.stringContaining('lockstep cluster recover') }),
+    expect.objectContaining({ code: 'corrupt', message: expect.stringContaining('lockstep cluster recover') }),
   );
 });

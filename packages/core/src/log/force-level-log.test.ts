@@ -141,7 +141,7 @@ describe('forcing the membership fails', () => {
     await readSummary(directory);
     const table = readdirSync(directory).find((name) => name.endsWith('.ldb')) ?? '';
     truncateSync(join(directory, table), statSync(join(directory, table)).size - 1);
-    await expect(force(directory)).rejects.toMatchObject({ code: 'damaged' });
+    await expect(force(directory)).rejects.toMatchObject({ code: 'corrupt' });
   });
 });
 
@@ -232,7 +232,7 @@ test('a torn write of a forced membership leaves either the old or the new membe
   expect([...outcomes].toSorted((a, b) => a - b)).toEqual([9, 10]);
   // After the operation has completed, the marker file detects a lost tail.
   truncateSync(join(directory, log), bytes - 1);
-  await expect(readSummary(directory)).rejects.toMatchObject({ code: 'damaged' });
+  await expect(readSummary(directory)).rejects.toMatchObject({ code: 'corrupt' });
 });
 
 test('replaces a term that cannot be incremented with one that no election has reached', async () => {

@@ -146,7 +146,7 @@ async function openAfterFault(
       await store.close();
     }
   } catch (error) {
-    expect(error).toMatchObject({ code: 'damaged', message: expect.stringContaining('let it join again') });
+    expect(error).toMatchObject({ code: 'corrupt', message: expect.stringContaining('let it join again') });
     return undefined;
   } finally {
     await rm(copy, { recursive: true, force: true });
@@ -246,7 +246,7 @@ test('rejects a log that lost part of an acknowledged write', async () => {
     const copy = join(root, `together-${cut}`);
     await cp(image, copy, { recursive: true });
     await truncate(join(copy, file), size - cut);
-    await expect(openIn(copy)).rejects.toMatchObject({ code: 'damaged' });
+    await expect(openIn(copy)).rejects.toMatchObject({ code: 'corrupt' });
   }
 });
 
@@ -262,7 +262,7 @@ test('detects a flipped bit in any byte of a table except the footer padding', a
       verifyLevelDbTable(name, bytes, bytes.length);
       undetected.push(at);
     } catch (error) {
-      expect(error).toMatchObject({ code: 'damaged' });
+      expect(error).toMatchObject({ code: 'corrupt' });
     }
     bytes[at] = original;
   }

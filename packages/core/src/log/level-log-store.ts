@@ -22,7 +22,7 @@ interface LevelLogParts {
 }
 
 interface QueuedCall {
-  readonly kind: 'change' | 'read' | 'upkeep';
+  readonly kind: 'change' | 'read' | 'maintenance';
   readonly enqueuedMs: number;
   /** Performs the operation and resolves to a function that invokes the caller's callback. */
   readonly run: () => Promise<() => void>;
@@ -156,7 +156,7 @@ export class LevelLog implements LogStore {
 
   #enqueue(kind: QueuedCall['kind'], run: QueuedCall['run']): void {
     if (this.#state !== 'open') return;
-    if (kind !== 'upkeep') {
+    if (kind !== 'maintenance') {
       assert(this.#waiting < queuedStoreCallsMax, `at most ${queuedStoreCallsMax} calls may wait in the log store`);
       this.#waiting++;
     }
@@ -171,7 +171,7 @@ export class LevelLog implements LogStore {
       for (let call = this.#calls[0]; call !== undefined; call = this.#calls[0]) {
         const callback = await call.run();
         this.#calls.shift();
-        if (call.kind !== 'upkeep') this.#waiting--;
+        if (call.kind !== 'maintenance') this.#waiting--;
         callback();
       }
     } catch (cause) {
@@ -221,7 +221,7 @@ export class LevelLog implements LogStore {
     if (starts.length === 0) return;
     const isScheduled = this.#pendingDeletes.length > 0;
     for (const start of starts) this.#pendingDeletes.push(start);
-    if (!isScheduled) this.#enqueue('upkeep', () => this.#deleteNextBatch());
+    if (!isScheduled) this.#enqueue('maintenance', () => this.#deleteNextBatch());
   }
 
   /**
@@ -233,7 +233,7 @@ export class LevelLog implements LogStore {
     for (const start of this.#pendingDeletes.slice(0, deletesPerBatchMax)) operations.del(this.#key.encode(start));
     await this.#commit(operations, true);
     const last = this.#pendingDeletes.splice(0, deletesPerBatchMax).at(-1);
-    if (this.#pendingDeletes.length > 0) this.#enqueue('upkeep', () => this.#deleteNextBatch());
+    if (this.#pendingDeletes.length > 0) this.#enqueue('maintenance', () => this.#deleteNextBatch());
     else if (last !== undefined) this.#reclaimer.reclaimThrough(last).catch((cause: unknown) => this.#poison(cause));
     return noop;
   }
@@ -266,7 +266,7 @@ export class LevelLog implements LogStore {
     const waitMs = Math.max(0, markerIntervalMs - (this.#now() - this.#markedMs));
     this.#markerTimer = setTimeout(() => {
       this.#markerTimer = undefined;
-      this.#enqueue('upkeep', async () => {
+      this.#enqueue('maintenance', async () => {
         await this.#writeMarker(this.#getDurableState());
         return noop;
       });

@@ -109,7 +109,7 @@ describe('corruption detection', () => {
     const file = await newestLogFile(image);
     await flipBit(file, 35_000);
     await expect(openIn(image)).rejects.toMatchObject({
-      code: 'damaged',
+      code: 'corrupt',
       message: expect.stringMatching(
         new RegExp(
           `^${file} is corrupt at offset 3[45]\\d{3}: .*another write begins at 3[56]\\d{3}; .*remove it from the cluster and let it join again`,
@@ -130,7 +130,7 @@ describe('corruption detection', () => {
       changed[offset] = (changed[offset] ?? 0) ^ (1 << (offset % 8));
       await writeFile(file, changed);
       const attempt = openIn(await takeCrashImage(image));
-      if (offset < lastRecord) await expect(attempt, `offset ${offset}`).rejects.toMatchObject({ code: 'damaged' });
+      if (offset < lastRecord) await expect(attempt, `offset ${offset}`).rejects.toMatchObject({ code: 'corrupt' });
       else expect((await attempt).stored.lastIndex).toBe(11);
     }
   });

@@ -147,10 +147,10 @@ export function addCorruptionAdvice(error: unknown, directory: string): unknown 
   const found = isLevelDbError
     ? createCorruptionError(`log in ${directory}`, getRootCauseMessage(error), error)
     : error;
-  if (!(found instanceof LockstepError) || found.code !== 'damaged') return found;
+  if (!(found instanceof LockstepError) || found.code !== 'corrupt') return found;
   const advice =
     'this node must not vote with it: remove it from the cluster and let it join again, with an empty directory';
-  return new LockstepError('damaged', `${found.message}; ${advice}`, { cause: found });
+  return new LockstepError('corrupt', `${found.message}; ${advice}`, { cause: found });
 }
 
 interface LogHeader {
@@ -173,7 +173,7 @@ export async function openLogDatabase(directory: string, layout: LogLayout = def
   try {
     await database.open();
   } catch (cause) {
-    const code = isLevelDbCorruption(cause) ? 'damaged' : 'failed-precondition';
+    const code = isLevelDbCorruption(cause) ? 'corrupt' : 'failed-precondition';
     throw new LockstepError(code, `log in ${directory} can't be opened: ${getRootCauseMessage(cause)}`, { cause });
   }
   return database;

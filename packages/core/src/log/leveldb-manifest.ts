@@ -101,6 +101,6 @@ export class LevelDbFieldReader {
   }
 
   createError(detail: string): LockstepError {
-    return new LockstepError('damaged', `${this.#file} is corrupt: it ${detail}`);
+    return new LockstepError('corrupt', `${this.#file} is corrupt: it ${detail}`);
   }
 }

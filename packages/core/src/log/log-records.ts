@@ -135,7 +135,7 @@ export function decodeLogMeta(value: Uint8Array): LogMeta {
 
 /** Creates the error that prevents a node from starting, and thus voting, with a corrupt log. */
 export function createCorruptionError(subject: string, detail: string, cause?: unknown): LockstepError {
-  return new LockstepError('damaged', `${subject} is corrupt: ${detail}`, { cause });
+  return new LockstepError('corrupt', `${subject} is corrupt: ${detail}`, { cause });
 }
 
 function parseSnapshotMeta(value: unknown): SnapshotMeta {

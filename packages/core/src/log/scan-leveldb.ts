@@ -80,9 +80,9 @@ async function readCurrentManifestName(directory: string, names: readonly string
   const file = join(directory, 'CURRENT');
   try {
     const name = /^(MANIFEST-\d+)\n$/.exec(await readFile(file, 'utf8'))?.[1];
-    if (name === undefined) throw new LockstepError('damaged', `${file} is corrupt: it names no manifest`);
+    if (name === undefined) throw new LockstepError('corrupt', `${file} is corrupt: it names no manifest`);
     if (!names.includes(name))
-      throw new LockstepError('damaged', `${join(directory, name)} is gone, which ${file} names`);
+      throw new LockstepError('corrupt', `${join(directory, name)} is gone, which ${file} names`);
     return name;
   } catch (cause) {
     if (isMissing(cause)) return undefined;
@@ -114,7 +114,7 @@ interface Scan extends ScannedFile {
 async function scanFile(file: string, kind: FileKind): Promise<Scan> {
   const { size } = await stat(file);
   if (size > scannedFileBytesMax) {
-    throw new LockstepError('damaged', `${file} is ${size} bytes, at most ${scannedFileBytesMax} are expected`);
+    throw new LockstepError('corrupt', `${file} is ${size} bytes, at most ${scannedFileBytesMax} are expected`);
   }
   return scanBytes(file, await readFile(file), kind);
 }
@@ -229,7 +229,7 @@ function isPossibleWriteStart(
 }
 
 function createScanError(file: string, offset: number, detail: string): LockstepError {
-  return new LockstepError('damaged', `${file} is corrupt at offset ${offset}: ${detail}`);
+  return new LockstepError('corrupt', `${file} is corrupt at offset ${offset}: ${detail}`);
 }
 
 async function listFiles(directory: string): Promise<readonly string[]> {

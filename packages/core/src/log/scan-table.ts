@@ -75,7 +75,7 @@ function readBlock(file: string, bytes: Buffer, { offset, size }: BlockHandle): 
   if (end + 4 > bytes.length)
     throw createTableError(file, `block of ${size} bytes at offset ${offset} is out of bounds`);
   if (crc32c(bytes, offset, end) !== unmaskCrc(bytes.readUInt32LE(end))) {
-    throw new LockstepError('damaged', `${file} is corrupt at offset ${offset}: block checksum mismatch`);
+    throw new LockstepError('corrupt', `${file} is corrupt at offset ${offset}: block checksum mismatch`);
   }
   if (bytes[offset + size] !== uncompressed)
     throw createTableError(file, `block at offset ${offset} is unexpectedly compressed`);
@@ -103,5 +103,5 @@ function* readIndexEntries(
 }
 
 function createTableError(file: string, detail: string): LockstepError {
-  return new LockstepError('damaged', `${file} is corrupt: ${detail}`);
+  return new LockstepError('corrupt', `${file} is corrupt: ${detail}`);
 }

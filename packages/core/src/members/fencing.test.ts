@@ -21,8 +21,8 @@ const sign = (by: NodeId, to: NodeId, refusal: FencingRefusal): Uint8Array | und
 
 const claims: { readonly [membershipStatus: string]: (peers: PeerTransport) => void } = {
   removed: (peers) => peers.setPeers([], { epoch: 0, index: 99, removed }),
-  'left-behind': (peers) => peers.setPeers([], { epoch: 1, index: 99, removed }),
-  'other-disk': (peers) => peers.setPeers(voters.map((voter) => ({ ...voter, incarnation: 7 }))),
+  excluded: (peers) => peers.setPeers([], { epoch: 1, index: 99, removed }),
+  'disk-mismatch': (peers) => peers.setPeers(voters.map((voter) => ({ ...voter, incarnation: 7 }))),
 };
 
 const invalidProofs: { readonly [name: string]: NonNullable<PeerEvents['proveRefusal']> } = {
@@ -75,5 +75,5 @@ test('a wiped node, which can never be unsealed, reports its refusal without ver
   machine.isSealed = true;
   const { node } = nodes.start(n3, [n1, n2, n3], { incarnation: 999, machine });
   nodes.time.pass(3_000);
-  expect(node.membershipStatus()).toBe('other-disk');
+  expect(node.membershipStatus()).toBe('disk-mismatch');
 });

@@ -54,7 +54,7 @@ export class LeaderTransfers {
     this.#pending = this.#pending.flatMap((transfer) => {
       const { term, to, deadlineMs, done } = transfer;
       if (core.term > term && core.leader !== 0 && core.leader !== id) {
-        done({ kind: 'handed-over', to: core.leader, term: core.term });
+        done({ kind: 'transferred', to: core.leader, term: core.term });
         return [];
       }
       if (nowMs >= deadlineMs) {

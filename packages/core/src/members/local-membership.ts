@@ -94,7 +94,7 @@ export class LocalMembership {
     log('refused-by-member', { by, ...refusal });
     this.#refresh();
     core.stepDown();
-    if (membershipStatus !== 'left-behind' || refusal.kind !== 'removed') return;
+    if (membershipStatus !== 'excluded' || refusal.kind !== 'removed') return;
     // Persist the exclusion, because no peer may be reachable to repeat it after a restart.
     store.saveMembership(markExcludedByRecovery(this.current, id, refusal.epoch), this.history.index, () => undefined);
   }
@@ -108,7 +108,7 @@ export class LocalMembership {
       return;
     this.#announcedRoster = roster;
     this.#isRosterProven = isProven;
-    this.#options.log('introduced', { by, index: roster.index });
+    this.#options.log('roster-received', { by, index: roster.index });
     this.#refresh();
   }
 

@@ -11,7 +11,7 @@ const own: MemberStatusReport = {
   disk: 'ok',
   freeBytes: 0,
   stopBytes: 0,
-  build: { speaks: 2, program: 'test' },
+  build: { supportedVersion: 2, program: 'test' },
   checkpoint: undefined,
 };
 
@@ -74,8 +74,8 @@ test('detects a rollback when a node restarts with a shorter log', () => {
 test('distrusts and notifies an outdated member until it is upgraded', () => {
   let needed = 2;
   const { reports: tracker, sent } = reports(() => needed);
-  const sendReport = (run: number, speaks: number): void =>
-    tracker.handleReport(other, { ...own, run, sequence: 1, build: { speaks, program: '' } });
+  const sendReport = (run: number, supportedVersion: number): void =>
+    tracker.handleReport(other, { ...own, run, sequence: 1, build: { supportedVersion, program: '' } });
   sendReport(1, 2);
   expect(tracker.isTrusted(other)).toBe(true);
   needed = 3;

@@ -98,7 +98,7 @@ export class MemberReports {
       if (this.#rolledBack.has(from)) return;
       this.#rolledBack.add(from);
       const { term, lastIndex } = report;
-      log('peer-rolled-back', { node: from, term, lastIndex, knownTerm: known.term, knownFloor: known.floor });
+      log('peer-rolled-back', { node: from, term, lastIndex, knownTerm: known.term, knownCommitIndex: known.floor });
       return;
     }
     this.#rolledBack.delete(from);
@@ -112,7 +112,7 @@ export class MemberReports {
   /** Notifies the peer if its build does not support the cluster version. */
   #checkBuild(from: NodeId, build: BuildInfo): void {
     const { id, send, log, needed } = this.#options;
-    if (build.speaks >= needed()) {
+    if (build.supportedVersion >= needed()) {
       this.#outdated.delete(from);
       return;
     }
@@ -142,10 +142,10 @@ export class MemberReports {
    * exclusion.
    */
   handleOutdated(from: NodeId, needed: number): void {
-    const { speaks, program } = this.#options.own().build;
-    if (needed <= speaks || needed === this.#loggedRequiredVersion) return;
+    const { supportedVersion, program } = this.#options.own().build;
+    if (needed <= supportedVersion || needed === this.#loggedRequiredVersion) return;
     this.#loggedRequiredVersion = needed;
-    this.#options.log('outdated-build', { node: from, needed, speaks, program });
+    this.#options.log('outdated-build', { node: from, needed, supportedVersion, program });
   }
 
   /** Returns a node's latest report, or undefined if it is missing or stale. */

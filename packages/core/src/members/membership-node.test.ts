@@ -35,7 +35,7 @@ describe('refuses a membership change', () => {
         steps: [removeStep(3)],
         ifMembershipIndex: LogIndex(index - 1),
       });
-      expect(outcome).toMatchObject({ kind: 'refused', reason: 'membership-moved' });
+      expect(outcome).toMatchObject({ kind: 'refused', reason: 'membership-index-mismatch' });
       expect(node.status().membership.voters).toEqual([1, 2, 3]);
     }
     const done = runMembershipChange(nodes, nodes.get(2), { steps: [updateStep(1)], ifMembershipIndex: index });
@@ -221,7 +221,7 @@ describe('a node that was partitioned while an unknown node became leader', () =
     nodes.partitioned.add(partitioned);
     joinAsLearner(nodes, 4);
     expect(runMembershipChange(nodes, nodes.leader(), { steps: [promoteStep(4)] })).toMatchObject({ kind: 'changed' });
-    expect(runLeaderTransfer(nodes, nodes.leader(), 4)).toMatchObject({ kind: 'handed-over', to: 4 });
+    expect(runLeaderTransfer(nodes, nodes.leader(), 4)).toMatchObject({ kind: 'transferred', to: 4 });
     nodes.time.pass(1_000);
     nodes.partitioned.delete(partitioned);
   }
@@ -252,7 +252,7 @@ describe('a node that was partitioned while an unknown node became leader', () =
     electUnknownLeader(nodes, NodeId(3));
     waitForCatchUp(nodes, 3);
     nodes.time.pass(10_000);
-    const introductions = nodes.nodes.map(({ events }) => events.filter((event) => event === 'introduced').length);
+    const introductions = nodes.nodes.map(({ events }) => events.filter((event) => event === 'roster-received').length);
     expect(introductions).toEqual([0, 0, 1, 1]);
   });
 
@@ -265,7 +265,7 @@ describe('a node that was partitioned while an unknown node became leader', () =
     expect(runMembershipChange(nodes, nodes.leader(), { steps: [removeStep(3)] })).toMatchObject({ kind: 'changed' });
     nodes.partitioned.clear();
     nodes.until(() => nodes.get(3).events.includes('removed'));
-    expect(nodes.get(3).events).not.toContain('introduced');
+    expect(nodes.get(3).events).not.toContain('roster-received');
   });
 
   test('catches up even if it has only just joined', () => {
@@ -327,11 +327,11 @@ describe('a leader', () => {
     const target = nodes.running.find(({ id }) => id !== nodes.leader().id)?.id ?? expect.unreachable();
     for (const by of nodes.nodes) {
       const outcome = runLeaderTransfer(nodes, by, target);
-      if (by.id === 1) expect(outcome).toEqual({ kind: 'handed-over', to: target });
+      if (by.id === 1) expect(outcome).toEqual({ kind: 'transferred', to: target });
       else expect(outcome).toMatchObject({ reason: 'no-change' });
     }
     const outcome = runLeaderTransfer(nodes, nodes.get(1));
-    expect(outcome.kind).toBe('handed-over');
+    expect(outcome.kind).toBe('transferred');
     expect(nodes.leader().id).not.toBe(target);
   });
 
@@ -380,7 +380,7 @@ describe('a leader', () => {
     nodes.time.pass(20);
     nodes.partitioned.clear();
     nodes.until(() => outcome !== undefined);
-    expect(outcome).toEqual({ kind: 'handed-over', to: nodes.leader().id });
+    expect(outcome).toEqual({ kind: 'transferred', to: nodes.leader().id });
     expect(nodes.leader().id).not.toBe(leader.id);
   });
 

@@ -29,23 +29,23 @@ test('derives a node’s status from the membership', () => {
 });
 
 describe('a peer’s refusal', () => {
-  test('is ignored from an earlier epoch, means removed in the same epoch and left-behind in a later one', () => {
+  test('is ignored from an earlier epoch, means removed in the same epoch and excluded in a later one', () => {
     const statuses = [1, 2, 3].map((epoch) => getStatusAfterRefusal({ kind: 'removed', epoch, index: 9 }, roster));
-    expect(statuses).toEqual([undefined, 'removed', 'left-behind']);
+    expect(statuses).toEqual([undefined, 'removed', 'excluded']);
     expect(getStatusAfterRefusal({ kind: 'removed', epoch: 0, index: 9 }, undefined)).toBe('removed');
   });
 
   test('fences a node with a different disk', () => {
-    expect(getStatusAfterRefusal({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('other-disk');
-    expect((['joining', 'member', 'removed', 'left-behind', 'other-disk'] as const).filter(isFenced)).toEqual([
-      'left-behind',
-      'other-disk',
+    expect(getStatusAfterRefusal({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('disk-mismatch');
+    expect((['joining', 'member', 'removed', 'excluded', 'disk-mismatch'] as const).filter(isFenced)).toEqual([
+      'excluded',
+      'disk-mismatch',
     ]);
   });
 
   test('from a later epoch persists across restarts', () => {
     const stored = markExcludedByRecovery(membership, NodeId(2), 3);
-    expect(getMembershipStatus(stored, NodeId(2))).toBe('left-behind');
+    expect(getMembershipStatus(stored, NodeId(2))).toBe('excluded');
     expect(stored).toMatchObject({
       voters: [1, 2],
       roster: { index: 5, epoch: 3, removed: [{ node: 2, pin: 'pin2' }, { node: 3 }] },

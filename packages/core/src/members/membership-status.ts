@@ -8,16 +8,16 @@ import type { Membership, Roster } from '../raft/types.ts';
 /**
  * A node's status in its cluster.
  * - `removed`: no longer campaigns, but still responds to members that are unaware of the removal.
- * - `left-behind`: excluded by a forced recovery.
- * - `other-disk`: its disk differs from the one recorded for its node id.
+ * - `excluded`: excluded by a forced recovery.
+ * - `disk-mismatch`: its disk differs from the one recorded for its node id.
  */
-export type MembershipStatus = 'joining' | 'member' | 'removed' | 'left-behind' | 'other-disk';
+export type MembershipStatus = 'joining' | 'member' | 'removed' | 'excluded' | 'disk-mismatch';
 
 /** Returns a node's status according to the given membership. */
 export function getMembershipStatus(membership: Membership, node: NodeId): MembershipStatus {
   const isMember = listMemberIds(membership).includes(node);
   // Only `markExcludedByRecovery` lists a node as both a member and removed.
-  if (isRemoved(membership.roster, node)) return isMember ? 'left-behind' : 'removed';
+  if (isRemoved(membership.roster, node)) return isMember ? 'excluded' : 'removed';
   return isMember ? 'member' : 'joining';
 }
 
@@ -29,10 +29,10 @@ export function getStatusAfterRefusal(
   refusal: FencingRefusal,
   roster: Roster | undefined,
 ): MembershipStatus | undefined {
-  if (refusal.kind === 'other-disk') return 'other-disk';
+  if (refusal.kind === 'other-disk') return 'disk-mismatch';
   const epoch = roster?.epoch ?? 0;
   if (refusal.epoch < epoch) return undefined;
-  return refusal.epoch === epoch ? 'removed' : 'left-behind';
+  return refusal.epoch === epoch ? 'removed' : 'excluded';
 }
 
 /**
@@ -40,7 +40,7 @@ export function getStatusAfterRefusal(
  * replaced disk.
  */
 export function isFenced(membershipStatus: MembershipStatus): boolean {
-  return membershipStatus === 'left-behind' || membershipStatus === 'other-disk';
+  return membershipStatus === 'excluded' || membershipStatus === 'disk-mismatch';
 }
 
 /** Returns a membership that records the node's exclusion by a forced recovery, so that it survives a restart. */

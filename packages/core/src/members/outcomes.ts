@@ -20,7 +20,7 @@ export function toMembershipOutcome(response: LeaderRequestOutcome): MembershipO
 
 export function toLeaderTransferOutcome(response: LeaderRequestOutcome): LeaderTransferOutcome {
   if (response.kind === 'refused' || response.kind === 'unknown') return response;
-  return response.kind === 'handed-over' ? { kind: 'handed-over', to: response.to } : { kind: 'unknown' };
+  return response.kind === 'transferred' ? { kind: 'transferred', to: response.to } : { kind: 'unknown' };
 }
 
 export function toMembersOutcome(response: LeaderRequestOutcome): MembersOutcome {

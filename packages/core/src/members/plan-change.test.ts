@@ -81,7 +81,7 @@ describe('refuses a change', () => {
     [
       'with a stale membership index',
       plan(three, [removeStep(3)], { ifMembershipIndex: LogIndex(6) }),
-      'membership-moved',
+      'membership-index-mismatch',
       'the membership index is 7, not 6: read the membership again',
     ],
     [
@@ -194,7 +194,7 @@ describe('refuses a change', () => {
       votersMin: 5,
     });
     expect(refusals.map(({ reason }) => reason)).toEqual([
-      'membership-moved',
+      'membership-index-mismatch',
       'not-ready',
       'not-member',
       'quorum-lost',

@@ -10,7 +10,7 @@ import { findMemberHealth, getReplicationLag, type MembersView } from './members
 /** Reason for refusing a membership change. A refused change has no effect. */
 export type MembershipRefusalReason =
   /** The current membership index differs from `ifMembershipIndex`. */
-  | 'membership-moved'
+  | 'membership-index-mismatch'
   | 'change-pending'
   | 'joint'
   /** The leader is new: no entry of its term is committed yet. */
@@ -200,7 +200,7 @@ function checkPreconditions(
   const index = getMembershipIndex(view.membership);
   if (ifMembershipIndex !== undefined && ifMembershipIndex !== index) {
     const text = `the membership index is ${index}, not ${ifMembershipIndex}: read the membership again`;
-    refusals.push({ reason: 'membership-moved', text });
+    refusals.push({ reason: 'membership-index-mismatch', text });
   }
   if (!view.isReady)
     refusals.push({ reason: 'not-ready', text: 'the leader is new: no entry of its term is committed yet' });

@@ -62,11 +62,11 @@ function at(node: NodeId, port: number): PeerAddress {
 
 beforeAll(() => {
   if (!hasOpenssl) return;
-  const certificates = generateTestCertificates('n1', 'n2', 'n3', 'stranger');
+  const certificates = generateTestCertificates('n1', 'n2', 'n3', 'unknown');
   const getCertificate = (name: string): TestTls => certificates.get(name) ?? expect.unreachable(name);
   getTls = (node) => getCertificate(`n${node}`);
   for (const node of [n1, n2, n3]) pins.set(node, computeKeyPin(getTls(node).certPem));
-  unknownTls = getCertificate('stranger');
+  unknownTls = getCertificate('unknown');
 });
 
 beforeEach((context) => {

@@ -248,8 +248,8 @@ function isSameEndpoint(a: PeerAddress, b: PeerAddress): boolean {
 
 function expectsResponse(message: PeerMessage): boolean {
   return (
-    (message.kind === 'sealed' && (message.about === 'propose' || message.about === 'ask')) ||
+    (message.kind === 'sealed' && (message.about === 'propose' || message.about === 'leader-request')) ||
     message.kind === 'read-index' ||
-    message.kind === 'ask'
+    message.kind === 'leader-request'
   );
 }

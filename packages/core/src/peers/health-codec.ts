@@ -18,10 +18,17 @@ import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
 
 export type PeerHealthMessage = Extract<
   PeerMessage,
-  { kind: 'report' | 'rolled-back' | 'state-ask' | 'state-offer' | 'roster' | 'outdated' }
+  { kind: 'report' | 'rolled-back' | 'state-request' | 'state-offer' | 'roster' | 'outdated' }
 >;
 
-const kinds = { report: 48, 'rolled-back': 49, 'state-ask': 50, 'state-offer': 51, roster: 52, outdated: 53 } as const;
+const kinds = {
+  report: 48,
+  'rolled-back': 49,
+  'state-request': 50,
+  'state-offer': 51,
+  roster: 52,
+  outdated: 53,
+} as const;
 const offers = ['none', 'snapshot', 'with-roster'] as const;
 
 export function writeHealthMessage(writer: FrameWriter, message: PeerHealthMessage): void {
@@ -35,7 +42,7 @@ export function writeHealthMessage(writer: FrameWriter, message: PeerHealthMessa
       writer.u53('term', message.term);
       writer.u53('floor', message.floor);
       return;
-    case 'state-ask':
+    case 'state-request':
       writer.u53('minimum index', message.minIndex);
       return;
     case 'state-offer':
@@ -61,8 +68,8 @@ export function readHealthMessage(reader: FrameReader, kind: number): PeerHealth
       return { kind: 'rolled-back', from: reader.node('from'), term: reader.u53('term'), floor: reader.u53('floor') };
     case kinds.outdated:
       return { kind: 'outdated', from: reader.node('from'), needed: reader.u53('needed version') };
-    case kinds['state-ask']:
-      return { kind: 'state-ask', from: reader.node('from'), minIndex: reader.index('minimum index') };
+    case kinds['state-request']:
+      return { kind: 'state-request', from: reader.node('from'), minIndex: reader.index('minimum index') };
     case kinds['state-offer']:
       return { kind: 'state-offer', from: reader.node('from'), meta: readOffer(reader) };
     case kinds.roster:

@@ -16,7 +16,7 @@ export type LeaderRequest =
   /** Appends an unencrypted control entry. */
   | { readonly kind: 'control'; readonly data: Uint8Array }
   /** Transfers leadership to `to`, or to the most up-to-date voter if `to` is 0. */
-  | { readonly kind: 'hand-over'; readonly to: NodeId }
+  | { readonly kind: 'transfer-leader'; readonly to: NodeId }
   | { readonly kind: 'members' }
   /** Queries the autopilot state. */
   | { readonly kind: 'autopilot' }
@@ -27,7 +27,7 @@ export type LeaderResponse =
   /** The change has taken effect. `index` is the new membership index. */
   | { readonly kind: 'changed'; readonly index: number }
   | { readonly kind: 'appended'; readonly index: number; readonly term: number }
-  | { readonly kind: 'handed-over'; readonly to: NodeId; readonly term: number }
+  | { readonly kind: 'transferred'; readonly to: NodeId; readonly term: number }
   | { readonly kind: 'members'; readonly view: MembersView }
   | { readonly kind: 'autopilot'; readonly view: MembersView; readonly condition: AutopilotReport }
   | { readonly kind: 'host'; readonly data: Uint8Array }

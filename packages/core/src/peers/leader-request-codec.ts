@@ -13,7 +13,7 @@ import { readMembership, writeMembership } from './snapshot-meta-codec.ts';
  *   response := 1 index:u53 | 2 index:u53 term:u53 | 3 to:u53 term:u53 | 4 view | 5 reason:u8 text:str | 6 view condition | 7 data:bytes
  *   view   := leader:u53 term:u53 commit:u53 lastIndex:u53 isReady:u8 isChangePending:u8 membership hasRoster:u8 roster:bytes?
  *             count:u16 (node:u53 match:u53 wasHeard:u8 silentMs:u53? isBehindLog:u8)*
- *   condition := heldBy:str count:u16 (node:u53 reason:str term:u53 isStable:u8 stableMs:u53? sinceContactMs:u53)*
+ *   condition := pauseReason:str count:u16 (node:u53 reason:str term:u53 isStable:u8 stableMs:u53? sinceContactMs:u53)*
  *
  * See peer-codec.ts for the primitive types. The change and the roster use the log's encoding.
  */
@@ -24,7 +24,7 @@ const refusals = [
   'busy',
   'too-large',
   'disk-full',
-  'membership-moved',
+  'membership-index-mismatch',
   'change-pending',
   'joint',
   'not-ready',
@@ -53,7 +53,7 @@ export function writeLeaderRequest(writer: FrameWriter, request: LeaderRequest):
       writer.u8(2);
       writer.blob(request.data);
       return;
-    case 'hand-over':
+    case 'transfer-leader':
       writer.u8(3);
       writer.u53('to', request.to);
       return;
@@ -73,7 +73,7 @@ export function writeLeaderRequest(writer: FrameWriter, request: LeaderRequest):
 }
 
 export function readLeaderRequest(reader: FrameReader): LeaderRequest {
-  const kind = reader.u8('ask');
+  const kind = reader.u8('leader-request');
   switch (kind) {
     case 1:
       return {
@@ -85,7 +85,7 @@ export function readLeaderRequest(reader: FrameReader): LeaderRequest {
     case 2:
       return { kind: 'control', data: reader.blob('control entry') };
     case 3:
-      return { kind: 'hand-over', to: reader.node('to') };
+      return { kind: 'transfer-leader', to: reader.node('to') };
     case 4:
       return { kind: 'members' };
     case 5:
@@ -108,7 +108,7 @@ export function writeLeaderResponse(writer: FrameWriter, response: LeaderRespons
       writer.u53('index', response.index);
       writer.u53('term', response.term);
       return;
-    case 'handed-over':
+    case 'transferred':
       writer.u8(3);
       writer.u53('to', response.to);
       writer.u53('term', response.term);
@@ -137,14 +137,14 @@ export function writeLeaderResponse(writer: FrameWriter, response: LeaderRespons
 }
 
 export function readLeaderResponse(reader: FrameReader): LeaderResponse {
-  const kind = reader.u8('answer');
+  const kind = reader.u8('leader-response');
   switch (kind) {
     case 1:
       return { kind: 'changed', index: reader.u53('index') };
     case 2:
       return { kind: 'appended', index: reader.u53('index'), term: reader.u53('term') };
     case 3:
-      return { kind: 'handed-over', to: reader.node('to'), term: reader.u53('term') };
+      return { kind: 'transferred', to: reader.node('to'), term: reader.u53('term') };
     case 4:
       return { kind: 'members', view: readView(reader) };
     case 5: {
@@ -199,8 +199,8 @@ function readView(reader: FrameReader): MembersView {
   return { leader, term, commit, lastIndex, membership, isReady, isChangePending, health };
 }
 
-function writeAutopilotReport(writer: FrameWriter, { heldBy, members }: AutopilotReport): void {
-  writer.text('pause reason', heldBy, refusalTextBytesMax);
+function writeAutopilotReport(writer: FrameWriter, { pauseReason, members }: AutopilotReport): void {
+  writer.text('pause reason', pauseReason, refusalTextBytesMax);
   writer.shortCount('members', members.length, frameMembersMax);
   for (const { node, unhealthyReason, term, stableMs, sinceContactMs } of members) {
     writer.u53('member', node);
@@ -213,7 +213,7 @@ function writeAutopilotReport(writer: FrameWriter, { heldBy, members }: Autopilo
 }
 
 function readAutopilotReport(reader: FrameReader): AutopilotReport {
-  const heldBy = reader.text('pause reason', refusalTextBytesMax);
+  const pauseReason = reader.text('pause reason', refusalTextBytesMax);
   const members = Array.from({ length: reader.shortCount('members', frameMembersMax) }, () => ({
     node: reader.node('member'),
     unhealthyReason: reader.text('unhealthy reason', refusalTextBytesMax),
@@ -221,5 +221,5 @@ function readAutopilotReport(reader: FrameReader): AutopilotReport {
     stableMs: reader.flag('is stable') ? reader.u53('stable') : undefined,
     sinceContactMs: reader.u53('silence'),
   }));
-  return { heldBy, members };
+  return { pauseReason, members };
 }

@@ -15,11 +15,11 @@ export interface StateCheckpoint {
 }
 
 /**
- * A node's software version. `speaks` is the highest state machine version that it supports, and must be at least the
+ * A node's software version. `supportedVersion` is the highest state machine version that it supports, and must be at least the
  * cluster version.
  */
 export interface BuildInfo {
-  readonly speaks: number;
+  readonly supportedVersion: number;
   /** Human-readable version string. */
   readonly program: string;
 }
@@ -46,7 +46,7 @@ export interface NodeReport {
 }
 
 // report := run:u53 sequence:u53 term:u53 lastIndex:u53 floor:u53 disk:u8 freeBytes:u53 stopBytes:u53 build:bytes checkpoint
-// build := speaks:u53 program:str, followed by fields that later builds may add
+// build := supportedVersion:u53 program:str, followed by fields that later builds may add
 // checkpoint := 0 | 1 index:u53 digest:bytes
 const levels = ['ok', 'low', 'full', 'exhausted'] as const satisfies readonly DiskLevel[];
 
@@ -93,14 +93,14 @@ function readCheckpoint(reader: FrameReader): StateCheckpoint {
   return { index, digest };
 }
 
-function encodeBuild({ speaks, program }: BuildInfo): Uint8Array {
+function encodeBuild({ supportedVersion, program }: BuildInfo): Uint8Array {
   const writer = new FrameWriter(Buffer.alloc(8 + 2 + Buffer.byteLength(program)));
-  writer.u53('version', speaks);
+  writer.u53('version', supportedVersion);
   writer.text('program', program, buildNameBytesMax);
   return writer.bytes();
 }
 
 function decodeBuild(bytes: Uint8Array): BuildInfo {
   const reader = new FrameReader(bytes);
-  return { speaks: reader.u53('version'), program: reader.text('program', buildNameBytesMax) };
+  return { supportedVersion: reader.u53('version'), program: reader.text('program', buildNameBytesMax) };
 }

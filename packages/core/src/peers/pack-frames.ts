@@ -62,18 +62,18 @@ function getClaimedSender(message: PeerMessage): NodeId | undefined {
       return message.message.from;
     case 'propose':
     case 'read-index':
-    case 'clock-ask':
+    case 'clock-request':
     case 'clock':
     case 'report':
     case 'rolled-back':
     case 'outdated':
     case 'roster':
-    case 'ask':
+    case 'leader-request':
     case 'sealed':
-    case 'state-ask':
+    case 'state-request':
     case 'state-offer':
       return message.from;
-    case 'answer':
+    case 'leader-response':
     case 'proposed':
     case 'read-index-reply':
       return undefined;

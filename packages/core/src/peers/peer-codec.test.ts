@@ -135,7 +135,7 @@ const report: fc.Arbitrary<NodeReport> = fc.record({
   floor: u53,
   disk: fc.constantFrom('ok' as const, 'low' as const, 'full' as const, 'exhausted' as const),
   freeBytes: u53,
-  build: fc.record({ speaks: u53, program: fc.string({ maxLength: 16 }) }),
+  build: fc.record({ supportedVersion: u53, program: fc.string({ maxLength: 16 }) }),
   stopBytes: u53,
   checkpoint: fc.option(fc.record({ index: u53, digest: fc.uint8Array({ maxLength: reportDigestBytesMax }) }), {
     nil: undefined,
@@ -154,7 +154,7 @@ const request: fc.Arbitrary<LeaderRequest> = fc.oneof(
     votersMin: u53,
   }),
   fc.record({ kind: fc.constant('control' as const), data: bytes }),
-  fc.record({ kind: fc.constant('hand-over' as const), to: nodeId }),
+  fc.record({ kind: fc.constant('transfer-leader' as const), to: nodeId }),
   fc.constant({ kind: 'members' as const }),
   fc.record({ kind: fc.constant('host' as const), data: bytes }),
   fc.constant({ kind: 'autopilot' as const }),
@@ -178,7 +178,7 @@ const view: fc.Arbitrary<MembersView> = fc.record({
   ),
 });
 const condition: fc.Arbitrary<AutopilotReport> = fc.record({
-  heldBy: someText,
+  pauseReason: someText,
   members: fc.array(
     fc.record({
       node: nodeId,
@@ -193,7 +193,7 @@ const condition: fc.Arbitrary<AutopilotReport> = fc.record({
 const response: fc.Arbitrary<LeaderResponse> = fc.oneof(
   fc.record({ kind: fc.constant('changed' as const), index: u53 }),
   fc.record({ kind: fc.constant('appended' as const), index: u53, term: u53 }),
-  fc.record({ kind: fc.constant('handed-over' as const), to: nodeId, term: u53 }),
+  fc.record({ kind: fc.constant('transferred' as const), to: nodeId, term: u53 }),
   fc.record({ kind: fc.constant('members' as const), view }),
   fc.record({ kind: fc.constant('host' as const), data: bytes }),
   fc.record({ kind: fc.constant('autopilot' as const), view, condition }),
@@ -205,13 +205,18 @@ const response: fc.Arbitrary<LeaderResponse> = fc.oneof(
 );
 
 const peerMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
-  fc.record({ kind: fc.constant('ask' as const), from: nodeId, id: u53, ask: request }),
-  fc.record({ kind: fc.constant('answer' as const), id: u53, answer: response }),
+  fc.record({ kind: fc.constant('leader-request' as const), from: nodeId, id: u53, ask: request }),
+  fc.record({ kind: fc.constant('leader-response' as const), id: u53, answer: response }),
   fc.record({
     kind: fc.constant('sealed' as const),
     from: nodeId,
     sequence: u53,
-    about: fc.constantFrom('propose' as const, 'ask' as const, 'proposed' as const, 'answer' as const),
+    about: fc.constantFrom(
+      'propose' as const,
+      'leader-request' as const,
+      'proposed' as const,
+      'leader-response' as const,
+    ),
     id: u53,
     sealed: bytes,
   }),
@@ -231,13 +236,13 @@ const peerMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
     ),
   }),
   fc.record({ kind: fc.constant('read-index' as const), from: nodeId, id: u53 }),
-  fc.record({ kind: fc.constant('clock-ask' as const), from: nodeId, id: u53 }),
+  fc.record({ kind: fc.constant('clock-request' as const), from: nodeId, id: u53 }),
   fc.record({ kind: fc.constant('clock' as const), from: nodeId, id: u53, wallMs: u53 }),
   fc.record({ kind: fc.constant('report' as const), from: nodeId, report }),
   fc.record({ kind: fc.constant('rolled-back' as const), from: nodeId, term: u53, floor: u53 }),
   fc.record({ kind: fc.constant('outdated' as const), from: nodeId, needed: u53 }),
   fc.record({ kind: fc.constant('roster' as const), from: nodeId, roster }),
-  fc.record({ kind: fc.constant('state-ask' as const), from: nodeId, minIndex: index }),
+  fc.record({ kind: fc.constant('state-request' as const), from: nodeId, minIndex: index }),
   fc.record({ kind: fc.constant('state-offer' as const), from: nodeId, meta: fc.option(meta, { nil: undefined }) }),
   fc.record({
     kind: fc.constant('read-index-reply' as const),
@@ -419,12 +424,12 @@ describe('encoder and decoder limits', () => {
       floor: 1,
       freeBytes: 3,
       stopBytes: 4,
-      build: { speaks: 2, program: '1' },
+      build: { supportedVersion: 2, program: '1' },
     };
     return { kind: 'report', from: NodeId(1), report: { ...numbers, disk: 'full', checkpoint } };
   };
   const refusal = (text: string): PeerMessage => ({
-    kind: 'answer',
+    kind: 'leader-response',
     id: 1,
     answer: { kind: 'refused', reason: 'busy', text },
   });
@@ -525,7 +530,7 @@ describe('a frame', () => {
     requireSender([heartbeat(), { kind: 'proposed', id: 1, outcome: { kind: 'refused', reason: 'busy' } }], link);
     expect(() => requireSender([heartbeat(3)], link)).toThrow('node 1 sent a message in the name of node 3');
     expect(() => requireSender([heartbeat(1, 3)], link)).toThrow('node 1 sent a message for node 3 to node 2');
-    for (const kind of ['propose', 'read-index', 'ask'] as const) {
+    for (const kind of ['propose', 'read-index', 'leader-request'] as const) {
       const message = { kind, from: NodeId(3), id: 1, transactions: [], ask: { kind: 'members' } as const };
       expect(() => requireSender([message], link)).toThrow('in the name of node 3');
     }

@@ -55,12 +55,12 @@ const raftTypes = [
 const reasons = ['no-leader', 'sealed', 'busy', 'too-large', 'disk-full'] as const satisfies readonly RefusedReason[];
 const sealedKinds = [
   'propose',
-  'ask',
+  'leader-request',
   'proposed',
   'read-index-reply',
-  'answer',
+  'leader-response',
   'rolled-back',
-  'greeting',
+  'key-proof',
 ] as const satisfies readonly Extract<PeerMessage, { kind: 'sealed' }>['about'][];
 /** Wire kinds of vote replies that carry a commit index. Other replies keep the version 1 encoding. */
 const voteRepliesWithCommit = { 11: 'pre-vote-reply', 12: 'vote-reply' } as const;
@@ -150,7 +150,7 @@ function writeMessage(writer: FrameWriter, message: PeerMessage): void {
       writer.u53('id', message.id);
       writeReadOutcome(writer, message.outcome);
       return;
-    case 'clock-ask':
+    case 'clock-request':
       writer.u8(clockRequestKind);
       writer.u53('from', message.from);
       writer.u53('id', message.id);
@@ -161,7 +161,7 @@ function writeMessage(writer: FrameWriter, message: PeerMessage): void {
       writer.u53('id', message.id);
       writer.u53('wall clock', message.wallMs);
       return;
-    case 'ask':
+    case 'leader-request':
       writer.u8(leaderRequestKind);
       writer.u53('from', message.from);
       writer.u53('id', message.id);
@@ -170,7 +170,7 @@ function writeMessage(writer: FrameWriter, message: PeerMessage): void {
     case 'sealed':
       writeSealed(writer, message);
       return;
-    case 'answer':
+    case 'leader-response':
       writer.u8(leaderResponseKind);
       writer.u53('id', message.id);
       writeLeaderResponse(writer, message.answer);
@@ -179,7 +179,7 @@ function writeMessage(writer: FrameWriter, message: PeerMessage): void {
     case 'rolled-back':
     case 'outdated':
     case 'roster':
-    case 'state-ask':
+    case 'state-request':
     case 'state-offer':
       writeHealthMessage(writer, message);
       return;
@@ -301,11 +301,16 @@ function readMessage(reader: FrameReader): PeerMessage {
     case readIndexReplyKind:
       return { kind: 'read-index-reply', id: reader.u53('id'), outcome: readReadOutcome(reader) };
     case clockRequestKind:
-      return { kind: 'clock-ask', from: reader.node('from'), id: reader.u53('id') };
+      return { kind: 'clock-request', from: reader.node('from'), id: reader.u53('id') };
     case clockKind:
       return { kind: 'clock', from: reader.node('from'), id: reader.u53('id'), wallMs: reader.u53('wall clock') };
     case leaderRequestKind:
-      return { kind: 'ask', from: reader.node('from'), id: reader.u53('id'), ask: readLeaderRequest(reader) };
+      return {
+        kind: 'leader-request',
+        from: reader.node('from'),
+        id: reader.u53('id'),
+        ask: readLeaderRequest(reader),
+      };
     case sealedKind:
       return {
         kind: 'sealed',
@@ -316,7 +321,7 @@ function readMessage(reader: FrameReader): PeerMessage {
         sealed: reader.blob('sealed request'),
       };
     case leaderResponseKind:
-      return { kind: 'answer', id: reader.u53('id'), answer: readLeaderResponse(reader) };
+      return { kind: 'leader-response', id: reader.u53('id'), answer: readLeaderResponse(reader) };
     default:
       return readHealthMessage(reader, kind) ?? { kind: 'raft', message: readRaft(reader, kind) };
   }

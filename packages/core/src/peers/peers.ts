@@ -32,7 +32,7 @@ export type PeerMessage =
         | { readonly kind: 'refused'; readonly reason: RefusedReason };
     }
   /** The leader's request for a voter's wall clock. */
-  | { readonly kind: 'clock-ask'; readonly from: NodeId; readonly id: number }
+  | { readonly kind: 'clock-request'; readonly from: NodeId; readonly id: number }
   | { readonly kind: 'clock'; readonly from: NodeId; readonly id: number; readonly wallMs: number }
   | { readonly kind: 'report'; readonly from: NodeId; readonly report: NodeReport }
   /** Notifies the receiver that its disk was rolled back below the term and commit index that it reported earlier. */
@@ -42,7 +42,7 @@ export type PeerMessage =
   /** Announces the current members to a node whose log is behind. */
   | { readonly kind: 'roster'; readonly from: NodeId; readonly roster: Roster }
   /** Forwards an administrative request to the leader. The sender chooses `id`. */
-  | { readonly kind: 'ask'; readonly from: NodeId; readonly id: number; readonly ask: LeaderRequest }
+  | { readonly kind: 'leader-request'; readonly from: NodeId; readonly id: number; readonly ask: LeaderRequest }
   /**
    * Envelope for a message encrypted with the cluster keys. `sequence` increases within the sender's process. `about`
    * and `id` let the receiver refuse a request that it cannot decrypt.
@@ -51,21 +51,21 @@ export type PeerMessage =
       readonly kind: 'sealed';
       readonly from: NodeId;
       readonly sequence: number;
-      /** Kind of the enclosed message. A `greeting` is empty and only proves possession of the keys. */
-      readonly about: SealableMessage['kind'] | 'greeting';
+      /** Kind of the enclosed message. A `key-proof` is empty and only proves possession of the keys. */
+      readonly about: SealableMessage['kind'] | 'key-proof';
       readonly id: number;
       readonly sealed: Uint8Array;
     }
-  | { readonly kind: 'answer'; readonly id: number; readonly answer: LeaderResponse }
+  | { readonly kind: 'leader-response'; readonly id: number; readonly answer: LeaderResponse }
   /** Requests a snapshot at `minIndex` or later to replace the sender's corrupt state. */
-  | { readonly kind: 'state-ask'; readonly from: NodeId; readonly minIndex: LogIndex }
+  | { readonly kind: 'state-request'; readonly from: NodeId; readonly minIndex: LogIndex }
   /** Offers a snapshot to pull from the sender. `meta` is undefined if none is available. */
   | { readonly kind: 'state-offer'; readonly from: NodeId; readonly meta: SnapshotMeta | undefined };
 
 /** Message kinds that are encrypted with the cluster keys, except for refusals and the bootstrap request. */
 export type SealableMessage = Extract<
   PeerMessage,
-  { kind: 'propose' | 'ask' | 'proposed' | 'read-index-reply' | 'answer' | 'rolled-back' }
+  { kind: 'propose' | 'leader-request' | 'proposed' | 'read-index-reply' | 'leader-response' | 'rolled-back' }
 >;
 
 export type RefusedReason = 'no-leader' | 'sealed' | 'busy' | 'too-large' | 'disk-full';

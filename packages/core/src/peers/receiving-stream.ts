@@ -24,7 +24,7 @@ export interface ReceivingStreamOptions {
 
 type State =
   | { readonly step: 'waiting'; readonly timer: NodeJS.Timeout }
-  | { readonly step: 'greeting' | 'live'; readonly attempt: Attempt }
+  | { readonly step: 'handshake' | 'live'; readonly attempt: Attempt }
   | { readonly step: 'stopped' };
 
 interface Attempt {
@@ -49,7 +49,7 @@ export class ReceivingStream {
     const before = this.#state;
     this.#state = { step: 'stopped' };
     if (before.step === 'waiting') clearTimeout(before.timer);
-    if (before.step === 'greeting' || before.step === 'live') this.#end(before.attempt);
+    if (before.step === 'handshake' || before.step === 'live') this.#end(before.attempt);
     if (before.step === 'live') this.#options.events.onDisconnected(this.#node);
   }
 
@@ -66,7 +66,7 @@ export class ReceivingStream {
       handshakeTimeoutMs,
     );
     const attempt: Attempt = { call, close: () => client.close(), helloTimer };
-    this.#state = { step: 'greeting', attempt };
+    this.#state = { step: 'handshake', attempt };
     call.on('data', (frame: Buffer) => this.#handleFrame(attempt, frame));
     call.on('error', (error: ServiceError) => this.#handleError(attempt, error));
     call.on('end', () => this.#scheduleReconnect(attempt, 'the peer ended the stream'));
@@ -79,7 +79,7 @@ export class ReceivingStream {
     const { verifyHello, events, log, self } = this.#options;
     let messages: ReturnType<typeof decodeMessages>;
     try {
-      if (state.step === 'greeting') {
+      if (state.step === 'handshake') {
         verifyHello(frame);
         clearTimeout(attempt.helloTimer);
         this.#state = { step: 'live', attempt };

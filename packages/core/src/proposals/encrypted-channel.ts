@@ -83,7 +83,7 @@ export class EncryptedPeerChannel {
     const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
     // A follower accepts a key rotation only from a proven leader, so the proof must not need the new key.
     const sealed = associatedData && machine.memberSealer()?.seal(associatedData, new Uint8Array(0), 'first');
-    return sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about: 'greeting', id: 0, sealed }];
+    return sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about: 'key-proof', id: 0, sealed }];
   }
 
   /** Returns a peer's message, decrypted if necessary, or undefined if it is refused, unauthenticated or replayed. */
@@ -148,10 +148,10 @@ export class EncryptedPeerChannel {
       const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
       return associatedData && sealer.open(associatedData, sealed);
     };
-    const greeting = about === 'greeting' ? decryptFor(0) : undefined;
+    const greeting = about === 'key-proof' ? decryptFor(0) : undefined;
     const plaintext = greeting ?? decryptFor(reports.getRunId(to));
-    const message = plaintext === undefined || about === 'greeting' ? undefined : tryDecodeMessage(plaintext);
-    const isValid = about === 'greeting' ? plaintext?.length === 0 : message?.kind === about;
+    const message = plaintext === undefined || about === 'key-proof' ? undefined : tryDecodeMessage(plaintext);
+    const isValid = about === 'key-proof' ? plaintext?.length === 0 : message?.kind === about;
     if (!isValid || (message !== undefined && 'from' in message && message.from !== from))
       return this.#refuse(from, about, id);
     const run = reports.getRunId(from) ?? 0;
@@ -160,7 +160,7 @@ export class EncryptedPeerChannel {
     if (last?.run === run && last.sequence >= sequence) return undefined;
     this.#lastReceived.set(from, { run, sequence });
     this.#provenPeers.add(from);
-    if (about === 'greeting' && greeting === undefined) this.#vouched.add(from);
+    if (about === 'key-proof' && greeting === undefined) this.#vouched.add(from);
     return message;
   }
 
@@ -192,12 +192,12 @@ export class EncryptedPeerChannel {
       case 'propose':
       case 'rolled-back':
         return true;
-      case 'ask':
+      case 'leader-request':
         return message.ask.kind !== 'control' || !this.#options.machine.isBootstrapEntry(message.ask.data);
       case 'proposed':
       case 'read-index-reply':
         return message.outcome.kind !== 'refused';
-      case 'answer':
+      case 'leader-response':
         return message.answer.kind !== 'refused';
       default:
         return false;
@@ -205,8 +205,8 @@ export class EncryptedPeerChannel {
   }
 }
 
-function isRequest(about: Sealed['about']): about is 'propose' | 'ask' {
-  return about === 'propose' || about === 'ask';
+function isRequest(about: Sealed['about']): about is 'propose' | 'leader-request' {
+  return about === 'propose' || about === 'leader-request';
 }
 
 function tryDecodeMessage(plaintext: Uint8Array): PeerMessage | undefined {
@@ -219,8 +219,8 @@ function tryDecodeMessage(plaintext: Uint8Array): PeerMessage | undefined {
 }
 
 /** Builds a refusal that allows a safe retry on the next leader. */
-function buildRefusal(about: 'propose' | 'ask', id: number): PeerMessage {
+function buildRefusal(about: 'propose' | 'leader-request', id: number): PeerMessage {
   return about === 'propose'
     ? { kind: 'proposed', id, outcome: { kind: 'refused', reason: 'sealed' } }
-    : { kind: 'answer', id, answer: unproven };
+    : { kind: 'leader-response', id, answer: unproven };
 }

@@ -47,7 +47,7 @@ test('completes a self-removal request when the node learns of its removal', () 
   const { calls, sent } = createClient();
   const outcomes = requestChange(calls, [{ kind: 'remove', node: self }]);
   calls.drain();
-  expect(sent).toMatchObject([{ kind: 'ask' }]);
+  expect(sent).toMatchObject([{ kind: 'leader-request' }]);
   calls.removed(7);
   expect(outcomes).toEqual([{ kind: 'changed', index: 7 }]);
 });

@@ -76,7 +76,8 @@ export class LeaderClient {
   }
 
   receive(from: NodeId, id: number, request: LeaderRequest): void {
-    const respond = (sent: LeaderResponse): void => this.#options.send(from, { kind: 'answer', id, answer: sent });
+    const respond = (sent: LeaderResponse): void =>
+      this.#options.send(from, { kind: 'leader-response', id, answer: sent });
     if (this.#options.core.role !== 'leader') return respond(noLeader);
     this.#options.handle(request, respond);
   }
@@ -147,7 +148,7 @@ export class LeaderClient {
     const id = this.#nextId++;
     this.#inFlight.set(id, { waiting, leader, deadlineMs: clock.nowMs() + timings.forwardTimeoutMs });
     if (leader === from) handle(request, (response) => this.handleResponse(from, id, response));
-    else send(leader, { kind: 'ask', from, id, ask: request });
+    else send(leader, { kind: 'leader-request', from, id, ask: request });
   }
 
   #settle(waiting: QueuedRequest, response: LeaderResponse, by: NodeId): void {

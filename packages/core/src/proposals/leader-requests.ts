@@ -65,7 +65,7 @@ export class LeaderRequestService {
     return {
       changeMembership: (request, done) => this.#changeMembership(request, done),
       requestLeaderTransfer: (to, done) =>
-        this.calls.request({ kind: 'hand-over', to: to ?? NodeId(0) }, (response) =>
+        this.calls.request({ kind: 'transfer-leader', to: to ?? NodeId(0) }, (response) =>
           done(toLeaderTransferOutcome(response)),
         ),
       members: (done) => this.calls.request({ kind: 'members' }, (response) => done(toMembersOutcome(response))),
@@ -145,7 +145,11 @@ export class LeaderRequestService {
     if (host === undefined) return { kind: 'refused', reason: 'invalid', text: 'the leader has no autopilot' };
     if (members === undefined)
       return { kind: 'refused', reason: 'not-ready', text: "the leader can't read autopilot's configuration yet" };
-    return { kind: 'autopilot', view: this.#changes.view(), condition: { members, heldBy: host.heldBy() ?? '' } };
+    return {
+      kind: 'autopilot',
+      view: this.#changes.view(),
+      condition: { members, pauseReason: host.pauseReason() ?? '' },
+    };
   }
 
   #callHost(request: Uint8Array, done: (response: LeaderResponse) => void): void {
@@ -161,7 +165,7 @@ export class LeaderRequestService {
         return this.#changes.change(request, done);
       case 'control':
         return this.#options.proposals.appendControl(request.data, done);
-      case 'hand-over':
+      case 'transfer-leader':
         return this.#transfers.begin(request.to, done);
       case 'members':
         return done({ kind: 'members', view: this.#changes.view() });

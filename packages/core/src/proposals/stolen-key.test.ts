@@ -37,7 +37,7 @@ const change = { transition: 'auto', steps: [{ kind: 'remove', node: member }], 
 const requests: readonly (readonly [string, LeaderRequest])[] = [
   ['removes a member', { kind: 'change', change, ifMembershipIndex: 0, votersMin: 1 }],
   ['appends a control entry', { kind: 'control', data: Buffer.from('restore') }],
-  ['transfers leadership', { kind: 'hand-over', to: attacker }],
+  ['transfers leadership', { kind: 'transfer-leader', to: attacker }],
 ];
 
 test('a stolen TLS key cannot append a transaction', () => {
@@ -54,19 +54,19 @@ test('a stolen TLS key cannot append a transaction', () => {
 test.each(requests)('a stolen TLS key cannot authorize a request that %s', (_, request) => {
   const { nodes, leader, received, send } = impersonateMember();
   const { lastIndex } = leader.node.status().raft;
-  send({ kind: 'ask', from: attacker, id: 8, ask: request });
+  send({ kind: 'leader-request', from: attacker, id: 8, ask: request });
   nodes.time.pass(500);
   const { role, lastIndex: last } = leader.node.status().raft;
   expect({ role, last }).toEqual({ role: 'leader', last: lastIndex });
   expect(leader.node.status().membership.voters).toEqual([1, 2, 3]);
-  expect(received).toContainEqual(expect.objectContaining({ kind: 'answer', id: 8 }));
+  expect(received).toContainEqual(expect.objectContaining({ kind: 'leader-response', id: 8 }));
 });
 
 test('a cluster without keys accepts only the bootstrap entry', () => {
   const { nodes, leader, send } = impersonateMember();
   leader.machine.canBootstrap = true;
   const control = (id: number, text: string): PeerMessage => ({
-    kind: 'ask',
+    kind: 'leader-request',
     from: attacker,
     id,
     ask: { kind: 'control', data: Buffer.from(text) },
@@ -102,7 +102,7 @@ test.each(rollbackClaims)('ignores a forged %s if the real member confirmed the 
   send(claim);
   nodes.time.pass(5 * statusReportIntervalMs);
   expect(leader.node.quarantine()).toBeUndefined();
-  expect(leader.events).toContainEqual(expect.stringContaining('impossible-message'));
+  expect(leader.events).toContainEqual(expect.stringContaining('protocol-violation'));
   let isAppended = false;
   nodes.until(() => {
     nodes.leader().node.propose(Buffer.from('on'), ({ kind }) => {

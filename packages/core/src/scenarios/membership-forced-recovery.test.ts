@@ -52,7 +52,7 @@ test('forced recovery unblocks a joint configuration that lost its outgoing majo
   writeAndWait(nodes, nodes.leader(), 'alone');
   expect(listAppliedTexts(nodes, leader.id)).toEqual(['acknowledged', 'alone']);
   for (const [id, image] of dead) restart(nodes, id, image);
-  nodes.until(() => others.every((id) => nodes.get(id).node.status().membershipStatus === 'left-behind'));
+  nodes.until(() => others.every((id) => nodes.get(id).node.status().membershipStatus === 'excluded'));
   nodes.time.pass(10_000);
   expect(nodes.running.filter(({ node }) => node.status().raft.role === 'leader').map(({ id }) => id)).toEqual([
     leader.id,
@@ -70,19 +70,19 @@ function startRecoveredCluster(): TestNodes {
   restart(nodes, 1, { ...disk, image: applyForcedRecovery(disk.image, 1) });
   nodes.until(() => nodes.get(1).node.status().raft.role === 'leader');
   for (const [id, image] of dead) restart(nodes, id, image);
-  nodes.until(() => [2, 3].every((id) => nodes.get(id).node.status().membershipStatus === 'left-behind'));
+  nodes.until(() => [2, 3].every((id) => nodes.get(id).node.status().membershipStatus === 'excluded'));
   return nodes;
 }
 
 test('an excluded majority stays fenced after a restart, even without contact to the recovered node', () => {
   const nodes = startRecoveredCluster();
-  for (const id of [2, 3]) expect(nodes.get(id).events).toContain('left-behind');
+  for (const id of [2, 3]) expect(nodes.get(id).events).toContain('excluded');
   nodes.partitioned.add(NodeId(1));
   for (const id of [2, 3]) restart(nodes, id, nodes.crash(id));
   nodes.time.pass(20_000);
   for (const id of [2, 3])
     expect(nodes.get(id).node.status()).toMatchObject({
-      membershipStatus: 'left-behind',
+      membershipStatus: 'excluded',
       raft: { role: 'follower', leader: 0 },
     });
 });
@@ -130,11 +130,11 @@ test('a recovered disk fences no voter until it is unsealed', () => {
   writeAndWait(nodes, nodes.get(1), 'undisturbed');
   unseal(nodes, 4);
   nodes.time.pass(5_000);
-  expect(listStatuses(nodes)).toEqual(['left-behind', 'left-behind', 'left-behind']);
+  expect(listStatuses(nodes)).toEqual(['excluded', 'excluded', 'excluded']);
 });
 
 test.each([
-  { hasKeys: true, membershipStatus: 'left-behind' },
+  { hasKeys: true, membershipStatus: 'excluded' },
   { hasKeys: false, membershipStatus: 'member' },
 ])('sealed voters verify a new epoch at unseal (sender has the keys: $hasKeys)', ({ hasKeys, membershipStatus }) => {
   const nodes = recoverLearner();

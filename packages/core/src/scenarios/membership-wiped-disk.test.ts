@@ -41,8 +41,8 @@ test('fences a member with a wiped disk and ignores its votes and acknowledgemen
   const { term } = leader.node.status().raft;
   const matched = progressOf3(leader);
   const { node, events } = restartWiped(nodes);
-  nodes.until(() => node.status().membershipStatus === 'other-disk');
-  expect(events).toContain('other-disk');
+  nodes.until(() => node.status().membershipStatus === 'disk-mismatch');
+  expect(events).toContain('disk-mismatch');
   // The other two nodes still form a quorum.
   writeAndWait(nodes, leader, 'by two');
   nodes.time.pass(10_000);
@@ -63,7 +63,7 @@ test('fences a wiped member after all other nodes restart', () => {
   for (const id of [1, 2]) nodes.start(NodeId(id), ids, { incarnation: getTestIncarnation(id), ...nodes.crash(id) });
   nodes.leader();
   const restarted = nodes.start(NodeId(3), ids, { incarnation: 999 });
-  nodes.until(() => restarted.node.status().membershipStatus === 'other-disk');
+  nodes.until(() => restarted.node.status().membershipStatus === 'disk-mismatch');
   writeAndWait(nodes, nodes.leader(), 'after');
   expect(restarted.machine.texts).toEqual([]);
 });

@@ -48,8 +48,8 @@ export class StateHealthMonitor {
     if (checkpoint !== undefined) this.#comparison.recordCheckpoint(from, checkpoint);
   }
 
-  receive(from: NodeId, message: Extract<PeerHealthMessage, { kind: 'state-ask' | 'state-offer' }>): void {
-    if (message.kind === 'state-ask') this.#refetch.handleRequest(from, message.minIndex);
+  receive(from: NodeId, message: Extract<PeerHealthMessage, { kind: 'state-request' | 'state-offer' }>): void {
+    if (message.kind === 'state-request') this.#refetch.handleRequest(from, message.minIndex);
     else this.#refetch.handleOffer(from, message.meta);
   }
 }

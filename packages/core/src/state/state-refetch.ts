@@ -75,7 +75,7 @@ export class StateRefetcher {
     if (target === undefined) return;
     this.#lastSource = target;
     const { id, floor, send } = this.#options;
-    send(target, { kind: 'state-ask', from: id, minIndex: floor() });
+    send(target, { kind: 'state-request', from: id, minIndex: floor() });
   }
 
   /**

@@ -24,14 +24,14 @@ function serve(node: Socket): void {
         plugin = load(String(message['source']), message['isTypeScript'] === true);
         // A load failure is reported in the response to each call.
         plugin.catch(() => undefined);
-      } else if (message['giveUp'] === undefined) {
-        const giveUp = new AbortController();
-        inFlight.set(message['id'], giveUp);
-        void handleCall(plugin, message, giveUp.signal).then((reply) => {
+      } else if (message['cancel'] === undefined) {
+        const controller = new AbortController();
+        inFlight.set(message['id'], controller);
+        void handleCall(plugin, message, controller.signal).then((reply) => {
           inFlight.delete(message['id']);
           sendMessage(node, reply);
         });
-      } else inFlight.get(message['giveUp'])?.abort();
+      } else inFlight.get(message['cancel'])?.abort();
     },
     () => process.exit(1),
   );
@@ -78,9 +78,9 @@ async function handleCall(
       return await run.call(loaded, { ...connectionFields, signal, logStatement }, user);
     });
     const value: unknown = await untilAborted(work, signal);
-    return { id, value, told: statements };
+    return { id, value, statements };
   } catch (error) {
-    return { id, told: statements, error: { kind: classifyError(error), message: getErrorMessage(error) } };
+    return { id, statements, error: { kind: classifyError(error), message: getErrorMessage(error) } };
   }
 }
 

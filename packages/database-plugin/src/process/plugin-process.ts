@@ -172,7 +172,7 @@ class RunningPlugin {
   }
 
   #cancel(id: number): void {
-    sendMessage(this.#stream, { giveUp: id });
+    sendMessage(this.#stream, { cancel: id });
     setTimeout(() => {
       if (this.#waiting.has(id)) this.#kill();
     }, unresponsiveTimeoutMs).unref();

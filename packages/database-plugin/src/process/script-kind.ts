@@ -21,7 +21,7 @@ export function openScriptPlugin(
     usernameTemplate:
       '{{ printf "v-%s-%s-%s-%s" (.DisplayName | truncate 8) (.RoleName | truncate 8) (random 20) (unix_time) | truncate 63 }}',
     usernameLengthMax: 255,
-    open: (details, told) => openDatabase(plugin, details, told),
+    open: (details, logStatement) => openDatabase(plugin, details, logStatement),
     close: async () => await plugin.close(),
   };
 }
@@ -29,14 +29,15 @@ export function openScriptPlugin(
 function openDatabase(
   plugin: PluginProcess,
   { fields, password }: ConnectionDetails,
-  told: StatementLogger | undefined,
+  logStatement: StatementLogger | undefined,
 ): Database {
   const { username = '' } = fields;
   const connection = { settings: fields, username, password: password?.revealText() ?? '' };
   const call = async (method: string, user: JsonObject, signal: AbortSignal): Promise<unknown> => {
     const answer = await plugin.call({ method, connection, user }, signal);
     const redactPasswords = (text: unknown): string => redact(String(text), [connection.password, user['password']]);
-    if (Array.isArray(answer['told'])) for (const statement of answer['told']) told?.(redactPasswords(statement));
+    if (Array.isArray(answer['statements']))
+      for (const statement of answer['statements']) logStatement?.(redactPasswords(statement));
     const { error } = answer;
     if (!isObject(error)) return answer['value'];
     const message = redactPasswords(error['message']).slice(0, errorLengthMax);

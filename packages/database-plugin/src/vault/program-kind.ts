@@ -13,7 +13,7 @@ export function openVaultPlugin(file: PluginFile): DatabaseKind & { readonly clo
     // At most 30 simple characters, because the protocol does not expose the database's username limits.
     usernameTemplate: '{{ printf "v_%s_%s" (.RoleName | truncate 7 | replace "-" "_") (random 20) }}',
     usernameLengthMax: 255,
-    open: (details, told) => new VaultPluginDatabase(plugin, details, told),
+    open: (details, logStatement) => new VaultPluginDatabase(plugin, details, logStatement),
     close: async () => await plugin.close(),
   };
 }

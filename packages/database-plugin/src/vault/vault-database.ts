@@ -29,14 +29,18 @@ export class VaultPluginDatabase implements Database {
   readonly #plugin: VaultPlugin;
   readonly #config: JsonObject;
   readonly #password: string;
-  readonly #told: StatementLogger;
+  readonly #logStatement: StatementLogger;
   #session: Promise<VaultPluginSession> | undefined;
   #isClosed = false;
 
-  constructor(plugin: VaultPlugin, { fields, password }: ConnectionDetails, told: StatementLogger = () => undefined) {
+  constructor(
+    plugin: VaultPlugin,
+    { fields, password }: ConnectionDetails,
+    logStatement: StatementLogger = () => undefined,
+  ) {
     this.#plugin = plugin;
     this.#password = password?.revealText() ?? '';
-    this.#told = told;
+    this.#logStatement = logStatement;
     // Lockstep generates the username and passes it as the role name. This template makes the plugin use it unchanged.
     this.#config = { ...fields, password: this.#password, username_template: '{{.RoleName}}' };
   }
@@ -113,7 +117,7 @@ export class VaultPluginDatabase implements Database {
   }
 
   #logCall(method: string, username: string, statements: readonly string[]): void {
-    this.#told([`${method} ${username}`, ...statements].join('\n'));
+    this.#logStatement([`${method} ${username}`, ...statements].join('\n'));
   }
 
   /** Tests a login. Rejects with `LoginRefused` if the database is reachable but rejects it. */

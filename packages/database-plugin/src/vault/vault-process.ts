@@ -21,7 +21,7 @@ export class VaultPluginProcess {
   readonly #name: string;
   readonly #program: SupervisedProcess;
   readonly #client: PluginGrpcClient;
-  #underWay = 0;
+  #inFlight = 0;
   #isStopping = false;
 
   constructor(
@@ -52,9 +52,9 @@ export class VaultPluginProcess {
     asked: Q,
     { signal, instance }: { readonly signal: AbortSignal; readonly instance: string | undefined },
   ): Promise<R> {
-    if (this.#underWay >= concurrentCallsMax)
+    if (this.#inFlight >= concurrentCallsMax)
       throw pluginUnavailableError(this.#name, `already has ${concurrentCallsMax} calls in flight`);
-    this.#underWay += 1;
+    this.#inFlight += 1;
     try {
       return await awaitPluginCall(
         signal,
@@ -65,7 +65,7 @@ export class VaultPluginProcess {
       if (signal.aborted) void this.#killIfUnresponsive();
       throw error;
     } finally {
-      this.#underWay -= 1;
+      this.#inFlight -= 1;
     }
   }
 

@@ -6,7 +6,7 @@ import type { ConnectionSlot, VaultPlugin } from './vault-plugin.ts';
 /** One initialized database connection within a Vault plugin process. */
 export class VaultPluginSession {
   readonly #slot: ConnectionSlot;
-  #underWay = 0;
+  #inFlight = 0;
   #isClosed = false;
 
   private constructor(slot: ConnectionSlot) {
@@ -33,12 +33,12 @@ export class VaultPluginSession {
 
   async call<Q, R>(method: GrpcMethod<Q, R>, asked: Q, signal: AbortSignal): Promise<R> {
     const { process, instance } = this.#slot;
-    this.#underWay += 1;
+    this.#inFlight += 1;
     try {
       return await process.call(method, asked, { signal, instance });
     } finally {
-      this.#underWay -= 1;
-      if (this.#isClosed && this.#underWay === 0) this.#release();
+      this.#inFlight -= 1;
+      if (this.#isClosed && this.#inFlight === 0) this.#release();
     }
   }
 
@@ -46,7 +46,7 @@ export class VaultPluginSession {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    if (this.#underWay === 0) this.#release();
+    if (this.#inFlight === 0) this.#release();
   }
 
   /** Closes the connection, or stops its dedicated process, in the background. */

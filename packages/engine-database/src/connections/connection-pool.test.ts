@@ -44,10 +44,10 @@ test('reuses one connection for all callers in FIFO order', async () => {
 
 test('frees the slot on abort even if the driver hangs', async () => {
   const { pool, connections } = createPool();
-  const giveUp = new AbortController();
-  const stuck = pool.use(giveUp.signal, () => never);
+  const controller = new AbortController();
+  const stuck = pool.use(controller.signal, () => never);
   const next = pool.use(signal, async () => 'served');
-  giveUp.abort(new Error('enough'));
+  controller.abort(new Error('enough'));
   await expect(stuck).rejects.toThrow('enough');
   expect(await next).toBe('served');
   expect(connections.map(({ state }) => state)).toEqual(['destroyed', 'open']);
@@ -70,9 +70,9 @@ test('frees the slot after a failed connection attempt', async () => {
 test('destroys a connection that is established after an abort', async () => {
   const late = Promise.withResolvers<FakeConnection>();
   const pool = new ConnectionPool(() => late.promise, size);
-  const giveUp = new AbortController();
-  const pending = pool.use(giveUp.signal, () => never);
-  giveUp.abort(new Error('enough'));
+  const controller = new AbortController();
+  const pending = pool.use(controller.signal, () => never);
+  controller.abort(new Error('enough'));
   await expect(pending).rejects.toThrow('enough');
   const connection = new FakeConnection();
   late.resolve(connection);
@@ -81,10 +81,10 @@ test('destroys a connection that is established after an abort', async () => {
 
 test('rejects callers immediately when the wait queue is full', async () => {
   const { pool } = createPool();
-  const giveUp = new AbortController();
-  const waiting = Array.from({ length: waitingForConnectionMax + 1 }, () => pool.use(giveUp.signal, () => never));
+  const controller = new AbortController();
+  const waiting = Array.from({ length: waitingForConnectionMax + 1 }, () => pool.use(controller.signal, () => never));
   await expect(pool.use(signal, () => never)).rejects.toMatchObject({ code: 'rate-limited' });
-  giveUp.abort();
+  controller.abort();
   await Promise.allSettled(waiting);
   expect(await pool.use(signal, async () => 'served')).toBe('served');
 });

@@ -18,14 +18,14 @@ type ConnectionConfig = Pick<Connection, 'name' | 'pluginName' | 'pluginVersion'
 export function openDatabase(
   call: PluginCatalog,
   { pluginName, pluginVersion, details, password }: Omit<ConnectionConfig, 'name' | 'resets'>,
-  told?: StatementLogger,
+  logStatement?: StatementLogger,
 ): Database {
   const secret = password === undefined ? undefined : new Secret(Buffer.from(password));
   const fields: JsonObject = JSON.parse(details);
   const secrets = [secret?.revealText(), ...listSecretSettings(fields), ...listUrlPasswords(fields)];
   const kind = requireDatabaseKind(call, { pluginName, pluginVersion });
   try {
-    return guardDatabase(pluginName, kind.open({ fields, password: secret }, told), secrets);
+    return guardDatabase(pluginName, kind.open({ fields, password: secret }, logStatement), secrets);
   } catch (error) {
     throw redactError(error, secrets);
   }

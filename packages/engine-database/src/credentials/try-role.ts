@@ -47,7 +47,7 @@ export async function tryRole(
         const given = account.username;
         return {
           facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
-          reply: { data: { username: given, fits: steps.every((step) => step['error'] === ''), steps } },
+          reply: { data: { username: given, success: steps.every((step) => step['error'] === ''), steps } },
         };
       } finally {
         await database.close();
@@ -113,6 +113,6 @@ function buildSteps({ role, account, drawn, expiresMs }: RoleTest): readonly Ste
       (database, signal) => database.extendUser({ ...account, expiresMs, statements: renewStatements }, signal),
     ],
     ['revoke', (database, signal) => database.dropUser({ ...account, statements: revocationStatements }, signal)],
-    ...loginSteps('be refused', false),
+    ...loginSteps('verify revocation', false),
   ];
 }

@@ -26,7 +26,7 @@ export const mysql: DatabaseKind = {
     '{{ printf "v-%s-%s-%s" (.DisplayName | truncate 4) (.RoleName | truncate 4) (random 20) | truncate 32 }}',
   // This is MariaDB's limit. MySQL rejects names longer than 32 characters.
   usernameLengthMax: 80,
-  open: (details, told) => new MysqlDatabase(details, told),
+  open: (details, logStatement) => new MysqlDatabase(details, logStatement),
 };
 
 /** MySQL before 5.7.8. Its usernames are too short for an ownership mark, so orphaned accounts are not detected. */
@@ -40,7 +40,7 @@ export const legacyMysql: DatabaseKind = {
 class MysqlDatabase implements Database {
   readonly #sessions: MysqlSessionPool;
 
-  constructor({ fields, password }: ConnectionDetails, told: StatementLogger | undefined) {
+  constructor({ fields, password }: ConnectionDetails, logStatement: StatementLogger | undefined) {
     const login = { username: readStringSetting(fields, 'username'), password: password?.revealText() ?? '' };
     const address = parseConnectionUrl(readStringSetting(fields, 'connection_url'), login, {
       ca: checkTlsCertificates(readStringSetting(fields, 'tls_ca'), 'tls_ca'),
@@ -48,7 +48,7 @@ class MysqlDatabase implements Database {
       serverName: readStringSetting(fields, 'tls_server_name'),
       isUnverified: readBooleanSetting(fields, 'tls_skip_verify'),
     });
-    this.#sessions = new MysqlSessionPool(address, parsePoolSize(fields), told);
+    this.#sessions = new MysqlSessionPool(address, parsePoolSize(fields), logStatement);
   }
 
   async verify(signal: AbortSignal): Promise<void> {

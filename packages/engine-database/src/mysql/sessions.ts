@@ -13,10 +13,10 @@ import type { ServerAddress } from './server-address.ts';
 export class MysqlSessionPool {
   readonly #address: ServerAddress;
   readonly #pool: ConnectionPool<MysqlSession>;
-  readonly #told: StatementLogger | undefined;
+  readonly #logStatement: StatementLogger | undefined;
 
   constructor(address: ServerAddress, size: PoolSize, logStatement?: StatementLogger) {
-    this.#told = logStatement;
+    this.#logStatement = logStatement;
     this.#address = address;
     this.#pool = new ConnectionPool((signal) => openSession(address, withConnectTimeout(signal)), size);
   }
@@ -31,7 +31,7 @@ export class MysqlSessionPool {
     secrets: readonly string[] = [],
   ): Promise<T> {
     const query: (session: MysqlSession) => SqlSession['query'] = (session) => async (text, values) => {
-      this.#told?.(hideSecrets(text, secrets));
+      this.#logStatement?.(hideSecrets(text, secrets));
       return await session.query(text, values);
     };
     try {

@@ -27,7 +27,7 @@ export const postgresql: DatabaseKind = {
     '{{ printf "v-%s-%s-%s-%s" (.DisplayName | truncate 8) (.RoleName | truncate 8) (random 20) (unix_time) | truncate 63 }}',
   // PostgreSQL silently truncates longer identifiers.
   usernameLengthMax: 63,
-  open: (details, told) => new PostgresqlDatabase(details, told),
+  open: (details, logStatement) => new PostgresqlDatabase(details, logStatement),
 };
 
 /**
@@ -40,7 +40,7 @@ class PostgresqlDatabase implements Database {
   readonly #sessions: PostgresqlSessionPool;
   readonly #passwordEncoding: PasswordEncoding;
 
-  constructor({ fields, password }: ConnectionDetails, told: StatementLogger | undefined) {
+  constructor({ fields, password }: ConnectionDetails, logStatement: StatementLogger | undefined) {
     const address = parseConnectionUrl(
       readStringSetting(fields, 'connection_url'),
       {
@@ -55,7 +55,7 @@ class PostgresqlDatabase implements Database {
       },
     );
     this.#passwordEncoding = parsePasswordEncoding(readStringSetting(fields, 'password_authentication'));
-    this.#sessions = new PostgresqlSessionPool(address, parsePoolSize(fields), told);
+    this.#sessions = new PostgresqlSessionPool(address, parsePoolSize(fields), logStatement);
   }
 
   async verify(signal: AbortSignal): Promise<void> {

@@ -75,8 +75,8 @@ const knownSettings: ReadonlySet<string> = new Set([
   'connect_timeout',
 ]);
 
-function parseUrlSettings(spelled: string): Map<string, string> {
-  const url = URL.parse(spelled);
+function parseUrlSettings(source: string): Map<string, string> {
+  const url = URL.parse(source);
   if (url === null)
     throw fieldError(
       'connection_url',
@@ -104,11 +104,11 @@ function percentDecode(value: string): string {
 }
 
 /** Parses settings such as `host=db1 port=5432 user={{username}}`. Values with spaces must be single-quoted. */
-function parseKeyValueSettings(spelled: string, login: Login): Map<string, string> {
+function parseKeyValueSettings(source: string, login: Login): Map<string, string> {
   const settings = new Map<string, string>();
   const pair = /\s*([a-z_]+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'|([^\s']*))(?=\s|$)/y;
-  while (pair.lastIndex < spelled.trimEnd().length) {
-    const [, name, quoted, plain = ''] = pair.exec(spelled) ?? [];
+  while (pair.lastIndex < source.trimEnd().length) {
+    const [, name, quoted, plain = ''] = pair.exec(source) ?? [];
     if (name === undefined)
       throw fieldError('connection_url', 'must be a URL, or pairs such as host=db1 port=5432 dbname=app');
     settings.set(name, fillPlaceholder(quoted?.replace(/\\(.)/g, '$1') ?? plain, 'username', login.username));

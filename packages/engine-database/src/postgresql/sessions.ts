@@ -14,11 +14,11 @@ import type { ServerAddress } from './server-address.ts';
 export class PostgresqlSessionPool {
   readonly #address: ServerAddress;
   readonly #pool: ConnectionPool<PostgresqlSession>;
-  readonly #told: StatementLogger | undefined;
+  readonly #logStatement: StatementLogger | undefined;
 
   constructor(address: ServerAddress, size: PoolSize, logStatement?: StatementLogger) {
     this.#address = address;
-    this.#told = logStatement;
+    this.#logStatement = logStatement;
     this.#pool = new ConnectionPool((signal) => openSession(address, withConnectTimeout(signal)), size);
   }
 
@@ -34,7 +34,7 @@ export class PostgresqlSessionPool {
     const query: (session: PostgresqlSession) => SqlSession['query'] =
       (session) =>
       async (text, values = []) => {
-        this.#told?.(hideSecrets(text, secrets));
+        this.#logStatement?.(hideSecrets(text, secrets));
         return (await session.query(text, values)).rows ?? [];
       };
     try {

@@ -28,7 +28,7 @@ export const redis: DatabaseKind = {
   usernameTemplate:
     '{{ printf "V_%s_%s_%s_%s" (.DisplayName | truncate 15) (.RoleName | truncate 15) (random 20) (unix_time) | truncate 100 | replace "-" "_" | uppercase }}',
   usernameLengthMax: 255,
-  open: (details, told) => new RedisDatabase(details, told),
+  open: (details, logStatement) => new RedisDatabase(details, logStatement),
 };
 
 /** Default ACL rules, as in Vault's Redis plugin. */
@@ -37,7 +37,7 @@ const defaultRules: readonly string[] = ['~*', '+@read'];
 class RedisDatabase implements Database {
   readonly #sessions: RedisSessionPool;
 
-  constructor({ fields, password }: ConnectionDetails, told: StatementLogger | undefined) {
+  constructor({ fields, password }: ConnectionDetails, logStatement: StatementLogger | undefined) {
     const host = readStringSetting(fields, 'host');
     if (host === '') throw fieldError('host', 'cannot be empty');
     const port = readIntegerSetting(fields, 'port', 6379);
@@ -47,7 +47,7 @@ class RedisDatabase implements Database {
       password: password?.revealText() ?? '',
     };
     const tls = readBooleanSetting(fields, 'tls') ? buildTlsOptions(host, fields) : undefined;
-    this.#sessions = new RedisSessionPool({ host, port, tls }, { login, size: parsePoolSize(fields) }, told);
+    this.#sessions = new RedisSessionPool({ host, port, tls }, { login, size: parsePoolSize(fields) }, logStatement);
   }
 
   async verify(signal: AbortSignal): Promise<void> {

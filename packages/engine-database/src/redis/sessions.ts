@@ -23,21 +23,21 @@ export interface RedisLogin {
 export class RedisSessionPool {
   readonly #address: RedisAddress;
   readonly #pool: ConnectionPool<RedisSession>;
-  readonly #told: StatementLogger | undefined;
+  readonly #logStatement: StatementLogger | undefined;
 
   constructor(
     address: RedisAddress,
     of: { readonly login: RedisLogin; readonly size: PoolSize },
     logStatement?: StatementLogger,
   ) {
-    this.#told = logStatement;
+    this.#logStatement = logStatement;
     this.#address = address;
     this.#pool = new ConnectionPool((signal) => openSession(address, of.login, withConnectTimeout(signal)), of.size);
   }
 
   async command(args: readonly string[], signal: AbortSignal): Promise<unknown> {
     // Passwords appear only as hashes. Mask those too.
-    this.#told?.(args.map((arg) => (/^#[0-9a-f]{64}$/.test(arg) ? '[secret]' : arg)).join(' '));
+    this.#logStatement?.(args.map((arg) => (/^#[0-9a-f]{64}$/.test(arg) ? '[secret]' : arg)).join(' '));
     try {
       return await this.#pool.use(signal, (session) => session.command(args));
     } catch (error) {

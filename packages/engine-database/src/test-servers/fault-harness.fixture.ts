@@ -32,7 +32,7 @@ export class EngineFaultHarness {
     // With a pool of one, a leaked connection blocks every later request.
     const connection = { ...server.connection(harness.#proxy.port), allowed_roles: '*', max_open_connections: 1 };
     await harness.#engine.request('write', 'config/db', connection);
-    harness.#proxy.arm({ at: Number.POSITIVE_INFINITY, when: 'asked', run: async (piece) => piece });
+    harness.#proxy.arm({ at: Number.POSITIVE_INFINITY, when: 'request', run: async (piece) => piece });
     // Verifying the connection logs in and sends one query.
     await harness.#engine.request('write', 'config/db');
     harness.connectingSteps = harness.#proxy.clientChunkCount - 1;
@@ -63,8 +63,8 @@ export class EngineFaultHarness {
   async runWithFault(operation: DatabaseOperation, scenario: FaultScenario, at: number): Promise<boolean> {
     const lease = await this.#issue();
     await this.#engine.request('write', 'reset/db');
-    const giveUp = new AbortController();
-    const fault = scenario({ server: this.#server, controller: giveUp });
+    const controller = new AbortController();
+    const fault = scenario({ server: this.#server, controller });
     const injections: Promise<unknown>[] = [];
     const run: typeof fault.run = (piece, disconnect) => {
       const running = fault.run(piece, disconnect);
@@ -72,7 +72,7 @@ export class EngineFaultHarness {
       return running;
     };
     this.#proxy.arm({ ...fault, at, run });
-    this.#signal = AbortSignal.any([giveUp.signal, AbortSignal.timeout(deadlineMs)]);
+    this.#signal = AbortSignal.any([controller.signal, AbortSignal.timeout(deadlineMs)]);
     const outcome = await operation(this.#engine, lease).then(
       (reply) => ({ reply }),
       (error: unknown) => ({ error }),

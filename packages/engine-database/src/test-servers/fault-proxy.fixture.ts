@@ -4,7 +4,7 @@ import { createConnection, createServer, type Server, type Socket } from 'node:n
 export interface ProxyFault {
   readonly at: number;
   /** Injection point: before the server receives the chunk, or before the client receives the response. */
-  readonly when: 'asked' | 'answered';
+  readonly when: 'request' | 'response';
   /** Injects the fault. Returns the data to forward instead of the chunk, or undefined to drop it. */
   readonly run: (piece: Buffer, disconnect: () => void) => Promise<Buffer | undefined>;
 }
@@ -67,10 +67,10 @@ export class FaultInjectingProxy {
     let responseFault: ProxyFault | undefined;
     client.on('data', (piece) => {
       const triggered = this.#takeDueFault();
-      responseFault = triggered?.when === 'answered' ? triggered : undefined;
+      responseFault = triggered?.when === 'response' ? triggered : undefined;
       forward(
         { chunk: piece, from: client, to: server, disconnect },
-        triggered?.when === 'asked' ? triggered : undefined,
+        triggered?.when === 'request' ? triggered : undefined,
       );
     });
     server.on('data', (piece) => {

@@ -13,25 +13,25 @@ const dropConnection: ProxyFault['run'] = async (_, disconnect) => {
 };
 
 export const faultScenarios: { readonly [what: string]: FaultScenario } = {
-  'the connection breaks before the query arrives': () => ({ when: 'asked', run: dropConnection }),
-  'the connection breaks before the response arrives': () => ({ when: 'answered', run: dropConnection }),
-  'the request is aborted': ({ controller: giveUp }) => ({
-    when: 'asked',
+  'the connection breaks before the query arrives': () => ({ when: 'request', run: dropConnection }),
+  'the connection breaks before the response arrives': () => ({ when: 'response', run: dropConnection }),
+  'the request is aborted': ({ controller }) => ({
+    when: 'request',
     run: async (piece) => {
-      giveUp.abort();
+      controller.abort();
       return piece;
     },
   }),
-  'the database freezes until the request is aborted': ({ server, controller: giveUp }) => ({
-    when: 'asked',
+  'the database freezes until the request is aborted': ({ server, controller }) => ({
+    when: 'request',
     run: async (piece) => {
       server.process.pause();
-      giveUp.abort();
+      controller.abort();
       return piece;
     },
   }),
   'the database crashes before responding': ({ server }) => ({
-    when: 'answered',
+    when: 'response',
     run: async (piece, disconnect) => {
       await server.crash();
       return await dropConnection(piece, disconnect);

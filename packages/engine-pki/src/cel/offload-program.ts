@@ -18,14 +18,14 @@ export async function evaluateCelProgram(
     ...(input === undefined ? {} : { input }),
   });
   switch (result.kind) {
-    case 'read':
+    case 'valid':
       return undefined;
     case 'output':
       return result.output;
     case 'refused':
-      throw new LockstepError('invalid-input', result.why);
-    case 'wrong':
-      throw new LockstepError('invalid-input', `cel_program: ${result.why}`);
+      throw new LockstepError('invalid-input', result.reason);
+    case 'error':
+      throw new LockstepError('invalid-input', `cel_program: ${result.reason}`);
     default:
       return result satisfies never;
   }

@@ -27,18 +27,18 @@ export interface CelTask {
 type JsonMap = { readonly [name: string]: unknown };
 
 export type CelResult =
-  | { readonly kind: 'read' }
+  | { readonly kind: 'valid' }
   /** A `ValidationOutput` message in protobuf JSON form. */
   | { readonly kind: 'output'; readonly output: unknown }
-  | { readonly kind: 'refused'; readonly why: string }
-  | { readonly kind: 'wrong'; readonly why: string };
+  | { readonly kind: 'refused'; readonly reason: string }
+  | { readonly kind: 'error'; readonly reason: string };
 
 export function runCelProgram(work: CelTask): CelResult {
   try {
     // The `node:vm` timeout interrupts all synchronous code, including the CEL evaluator.
     return runInNewContext('run()', { run: () => evaluate(work) }, { timeout: work.millisecondsMax });
   } catch (error) {
-    return { kind: 'wrong', why: truncate(error instanceof Error ? error.message : String(error)) };
+    return { kind: 'error', reason: truncate(error instanceof Error ? error.message : String(error)) };
   }
 }
 
@@ -84,7 +84,7 @@ function evaluate({ program, input }: CelTask): CelResult {
     declared.push(name);
   }
   const result = run('expression', program.expression);
-  return input === undefined ? { kind: 'read' } : toResult(result);
+  return input === undefined ? { kind: 'valid' } : toResult(result);
 }
 
 function parseExpression(label: string, expression: string): ReturnType<typeof cel.parse> {
@@ -96,14 +96,14 @@ function parseExpression(label: string, expression: string): ReturnType<typeof c
 }
 
 function toResult(result: unknown): CelResult {
-  if (typeof result === 'string') return { kind: 'refused', why: truncate(result) };
-  if (typeof result === 'boolean') return { kind: 'refused', why: 'request denied' };
+  if (typeof result === 'string') return { kind: 'refused', reason: truncate(result) };
+  if (typeof result === 'boolean') return { kind: 'refused', reason: 'request denied' };
   if (!isReflectMessage(result) || result.desc.typeName !== `${celNamespace}.ValidationOutput`)
-    return { kind: 'wrong', why: 'expression: must evaluate to a ValidationOutput, a string or a bool' };
+    return { kind: 'error', reason: 'expression: must evaluate to a ValidationOutput, a string or a bool' };
   const output = toJson(result.desc, result.message, { useProtoFieldName: true });
   return JSON.stringify(output).length <= outputMax
     ? { kind: 'output', output }
-    : { kind: 'wrong', why: 'expression: its certificate is too large' };
+    : { kind: 'error', reason: 'expression: its certificate is too large' };
 }
 
 /** Converts a JSON value to a CEL value. Whole numbers become CEL integers. */

@@ -151,7 +151,7 @@ describe('a root', () => {
   test('returns its private key if exported', async () => {
     const made = getReplyData(
       await mount.request('write', 'root/generate/exported', {
-        common_name: 'Told',
+        common_name: 'Example',
         key_type: 'ec',
         format: 'pem_bundle',
         private_key_format: 'pkcs8',

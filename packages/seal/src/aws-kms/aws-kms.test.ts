@@ -37,10 +37,12 @@ describe('AWS KMS seal against moto', () => {
     const seal = await createSeal({ endpoint: moto.endpoint, kmsKeyId: await moto.createKey() });
     const wrapped = await seal.wrap(rootKey, location, signal);
     expect((await seal.unwrap(wrapped, location, signal)).equals(rootKey)).toBe(true);
-    await expect(seal.unwrap(wrapped, Buffer.from('another'), signal)).rejects.toMatchObject({ fault: 'nonsense' });
+    await expect(seal.unwrap(wrapped, Buffer.from('another'), signal)).rejects.toMatchObject({
+      fault: 'invalid-response',
+    });
     const changed = Buffer.from(wrapped);
     changed[changed.length - 1] = (changed.at(-1) ?? 0) ^ 1;
-    await expect(seal.unwrap(changed, location, signal)).rejects.toMatchObject({ fault: 'nonsense' });
+    await expect(seal.unwrap(changed, location, signal)).rejects.toMatchObject({ fault: 'invalid-response' });
   });
 
   test('unwraps with the original KMS key after kms_key_id changes', async (context) => {
@@ -84,12 +86,12 @@ describe('AWS error classification', () => {
     [400, 'LimitExceededException', 'throttled'],
     [400, 'AccessDeniedException', 'forbidden'],
     [400, 'DisabledException', 'forbidden'],
-    [500, 'KMSInternalException', 'down'],
-    [503, 'ServiceUnavailable', 'down'],
-    [200, '{"Plaintext":canary', 'nonsense'],
-    [200, '{"CiphertextBlob":12,"KeyId":"a"}', 'nonsense'],
-    [200, '{"CiphertextBlob":"canary!","KeyId":"a"}', 'nonsense'],
-    [200, 'Empty', 'nonsense'],
+    [500, 'KMSInternalException', 'unreachable'],
+    [503, 'ServiceUnavailable', 'unreachable'],
+    [200, '{"Plaintext":canary', 'invalid-response'],
+    [200, '{"CiphertextBlob":12,"KeyId":"a"}', 'invalid-response'],
+    [200, '{"CiphertextBlob":"canary!","KeyId":"a"}', 'invalid-response'],
+    [200, 'Empty', 'invalid-response'],
   ])('classifies %i %s as %s', async (status, type, kind) => {
     const seal = await createSeal({ endpoint: await startStubServer(status, type) });
     const error: unknown = await seal.wrap(rootKey, location, signal).catch((thrown: unknown) => thrown);
@@ -101,7 +103,7 @@ describe('AWS error classification', () => {
     const error: unknown = await (await createSeal({}))
       .wrap(rootKey, location, signal)
       .catch((thrown: unknown) => thrown);
-    expect(error).toMatchObject({ fault: 'down', message: expect.stringMatching(/^seal "aws" is unavailable/) });
+    expect(error).toMatchObject({ fault: 'unreachable', message: expect.stringMatching(/^seal "aws" is unavailable/) });
     expect(String(Object(error).stack)).not.toContain('canary');
   });
 });

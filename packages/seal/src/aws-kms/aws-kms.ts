@@ -56,7 +56,7 @@ export async function createAwsKmsService(settings: AwsKmsSettings): Promise<Key
         });
       // The SDK does not validate the types of response fields.
       if (!(ciphertext instanceof Uint8Array) || typeof keyId !== 'string')
-        throw new SealError('nonsense', `seal "${name}" returned a response without a ciphertext`);
+        throw new SealError('invalid-response', `seal "${name}" returned a response without a ciphertext`);
       return { keyId, ciphertext };
     },
     decrypt: async ({ keyId, ciphertext }, abortSignal) => {
@@ -69,7 +69,7 @@ export async function createAwsKmsService(settings: AwsKmsSettings): Promise<Key
         throw toSealError(error);
       });
       if (!(plain instanceof Uint8Array))
-        throw new SealError('nonsense', `seal "${name}" returned a response without a plaintext`);
+        throw new SealError('invalid-response', `seal "${name}" returned a response without a plaintext`);
       const key = new Secret(Buffer.from(plain));
       plain.fill(0);
       return key;
@@ -104,15 +104,15 @@ const internalErrors: ReadonlySet<string> = new Set([
 
 function classifyServiceError({ name, $metadata }: KMSServiceException): SealFault {
   if (throttlingErrors.has(name)) return 'throttled';
-  if (internalErrors.has(name)) return 'down';
+  if (internalErrors.has(name)) return 'unreachable';
   if (name === 'InvalidCiphertextException' || name === 'IncorrectKeyException') return 'forbidden';
   return classifyHttpStatus($metadata.httpStatusCode ?? 500);
 }
 
 /** Classifies errors raised by the SDK itself: connection failures, missing credentials and unparsable responses. */
 function classifyClientError(error: unknown): SealFault {
-  if (error instanceof SyntaxError || error instanceof TypeError) return 'nonsense';
+  if (error instanceof SyntaxError || error instanceof TypeError) return 'invalid-response';
   if (error instanceof Error && error.name === 'CredentialsProviderError') return 'forbidden';
-  if (error instanceof Error && error.name === 'TimeoutError') return 'slow';
-  return 'down';
+  if (error instanceof Error && error.name === 'TimeoutError') return 'timeout';
+  return 'unreachable';
 }

@@ -40,7 +40,9 @@ test('unwraps keys that were wrapped before and after a key rotation', async () 
   const later = await seal.wrap(rootKey, context, signal);
   const restarted = await createSeal();
   for (const one of [wrapped, later]) expect((await restarted.unwrap(one, context, signal)).equals(rootKey)).toBe(true);
-  await expect(restarted.unwrap(wrapped, Buffer.from('another'), signal)).rejects.toMatchObject({ fault: 'nonsense' });
+  await expect(restarted.unwrap(wrapped, Buffer.from('another'), signal)).rejects.toMatchObject({
+    fault: 'invalid-response',
+  });
   const versions = azure.requests.flatMap((asked) => /^POST .*\/([0-9a-f]{32})\/wrapkey$/.exec(asked)?.[1] ?? []);
   expect(new Set(versions).size).toBe(2);
 });
@@ -48,8 +50,8 @@ test('unwraps keys that were wrapped before and after a key rotation', async () 
 test.each([
   [429, 'throttled'],
   [403, 'forbidden'],
-  [500, 'down'],
-  [504, 'slow'],
+  [500, 'unreachable'],
+  [504, 'timeout'],
 ])('classifies status %i as %s', async (status, kind) => {
   const seal = await createSeal();
   azure.failWith = status;
@@ -62,7 +64,7 @@ test('rejects invalid JSON without quoting it, because it may contain the key', 
   azure.truncatesResponses = true;
   const error: unknown = await seal.unwrap(wrapped, context, signal).catch((thrown: unknown) => thrown);
   azure.truncatesResponses = false;
-  expect(error).toMatchObject({ name: 'SealError', fault: 'nonsense' });
+  expect(error).toMatchObject({ name: 'SealError', fault: 'invalid-response' });
   expect(String(Object(error).message)).not.toContain('value');
 });
 

@@ -58,7 +58,7 @@ export async function createAzureKeyVaultService(settings: AzureKeyVaultSettings
       // Record the versioned key ID, so that unwrapping still works after the key is rotated.
       const newest = await mapErrors(keys.getKey(keyName, { abortSignal }));
       if (newest.id === undefined)
-        throw new SealError('nonsense', `seal "${name}" returned a response without a key ID`);
+        throw new SealError('invalid-response', `seal "${name}" returned a response without a key ID`);
       const client = new CryptographyClient(newest, credential, options);
       const { result } = await mapErrors(client.wrapKey(algorithm, key.reveal(), { abortSignal }));
       return { keyId: newest.id, ciphertext: result };
@@ -97,11 +97,11 @@ async function createCredential(settings: AzureKeyVaultSettings): Promise<TokenC
 function classifyError(error: unknown): SealFault {
   // Check for parse errors first, because they also carry the response's status code.
   const isParseError = error instanceof Error && 'code' in error && error.code === 'PARSE_ERROR';
-  if (isParseError || error instanceof SyntaxError || error instanceof TypeError) return 'nonsense';
+  if (isParseError || error instanceof SyntaxError || error instanceof TypeError) return 'invalid-response';
   const status = getStatusCode(error);
   if (status !== undefined) return classifyHttpStatus(status);
   const name = error instanceof Error ? error.name : '';
-  return authenticationErrors.has(name) ? 'forbidden' : 'down';
+  return authenticationErrors.has(name) ? 'forbidden' : 'unreachable';
 }
 
 /** Names of the errors for rejected or missing credentials. */

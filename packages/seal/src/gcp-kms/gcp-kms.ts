@@ -50,7 +50,7 @@ export function createGcpKmsService(settings: GcpKmsSettings, { wallMs }: GcpKms
     },
     decrypt: async ({ keyId, ciphertext }, signal) => {
       if (!keyId.startsWith('projects/'))
-        throw new SealError('nonsense', `seal "${name}" has a root key that another service wrapped`);
+        throw new SealError('invalid-response', `seal "${name}" has a root key that another service wrapped`);
       const body = { ciphertext: Buffer.from(ciphertext).toString('base64') };
       const answer = await callKms({ key: keyId, operation: 'decrypt' }, body, signal);
       return new Secret(Buffer.from(requireStringField(answer, 'plaintext', name), 'base64'));

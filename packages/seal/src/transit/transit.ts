@@ -32,7 +32,7 @@ export function createTransitKeyService(settings: TransitSettings): KeyService {
   ): Promise<{ readonly [name: string]: unknown }> => {
     const url = `${origin}/v1/${path}`;
     const { data } = await requestJson({ name, url, method: 'POST', headers, body, ca, signal });
-    if (!isObject(data)) throw new SealError('nonsense', `seal "${name}" returned a response without data`);
+    if (!isObject(data)) throw new SealError('invalid-response', `seal "${name}" returned a response without data`);
     return data;
   };
   // Renewal keeps a periodic token alive. Failures are ignored, because a non-renewable token still works until it

@@ -38,5 +38,5 @@ test('retains the latest recoveries up to the limit', () => {
   expect(epochs()).toEqual(Array.from({ length: recoveriesKept }, (_, at) => at + 1));
   recordRecovery(state, recovery(recoveriesKept + 1));
   expect(epochs()).toEqual(Array.from({ length: recoveriesKept }, (_, at) => at + 2));
-  expect(buildRecoveryHistoryReply(state)[0]).toMatchObject({ node: '7', last_index: 92, left_behind: ['8', '9'] });
+  expect(buildRecoveryHistoryReply(state)[0]).toMatchObject({ node: '7', last_index: 92, removed_nodes: ['8', '9'] });
 });

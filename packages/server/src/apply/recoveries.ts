@@ -26,7 +26,7 @@ export function buildRecoveryHistoryReply(state: Pick<WritableState, 'get'>): Js
     last_index: recovery.lastIndex,
     last_term: recovery.lastTerm,
     commit_index: recovery.commit,
-    left_behind: recovery.removedNodes.map(String),
+    removed_nodes: recovery.removedNodes.map(String),
   }));
 }
 

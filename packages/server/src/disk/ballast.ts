@@ -61,7 +61,7 @@ export class Ballast {
     if (this.#isClosed) return await rm(tempPath, { force: true });
     await rename(tempPath, path);
     await syncDirectory(this.#directory);
-    this.#log.info('ballast-made', { file: path, bytes: this.#bytes });
+    this.#log.info('ballast-created', { file: path, bytes: this.#bytes });
   }
 }
 

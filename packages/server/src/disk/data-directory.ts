@@ -98,7 +98,7 @@ export class DataDirectory {
 
   #incompleteError(reason: string): LockstepError {
     return new LockstepError(
-      'damaged',
+      'corrupt',
       `data directory ${this.#path} is incomplete: ${reason}. put back the missing files as they were when this node last ran; if they are lost, remove this node from the cluster through another node, and let a new node join with an empty directory`,
     );
   }
@@ -115,7 +115,7 @@ function parseStamp(stamp: string, path: string): LogIdentity {
     if (typeof clusterId === 'string' && typeof node === 'number' && typeof incarnation === 'number')
       return { clusterId, node: NodeId(node), incarnation };
   }
-  throw new LockstepError('damaged', `${join(path, stampName)} does not identify the node that owns this disk`);
+  throw new LockstepError('corrupt', `${join(path, stampName)} does not identify the node that owns this disk`);
 }
 
 /** Writes the stamp file atomically and durably. */

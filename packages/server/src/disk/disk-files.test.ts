@@ -32,7 +32,7 @@ describe('high-water mark file', () => {
     writeFileSync(join(directory, highWaterMarkFileName), text);
     const file = new HighWaterMarkFile(directory, log);
     expect(file.highWaterMarks.size).toBe(0);
-    expect(logged.join()).toContain('footprints-unreadable');
+    expect(logged.join()).toContain('high-water-marks-unreadable');
     file.save(n2, { term: 1, floor: 2 });
     await file.close();
     expect(new HighWaterMarkFile(directory, log).highWaterMarks.get(n2)).toEqual({ term: 1, floor: 2 });

@@ -46,7 +46,7 @@ export class HighWaterMarkFile implements HighWaterMarkStore {
     this.#writing = (this.#writing ?? Promise.resolve())
       .then(() => replaceFile(this.#path, text))
       // This file is best effort. A failing disk is detected when the Raft log is written.
-      .catch((cause: unknown) => this.#log.error('footprints-failed', toErrorLogFields(cause)));
+      .catch((cause: unknown) => this.#log.error('high-water-marks-write-failed', toErrorLogFields(cause)));
   }
 }
 
@@ -61,7 +61,7 @@ function readHighWaterMarks(path: string, log: Logger): ReadonlyMap<NodeId, High
     for (const [node, row] of Object.entries(rows)) marks.set(NodeId(Number(node)), parseHighWaterMark(row, path));
     return marks;
   } catch (cause) {
-    log.error('footprints-unreadable', toErrorLogFields(cause));
+    log.error('high-water-marks-unreadable', toErrorLogFields(cause));
     return new Map();
   }
 }

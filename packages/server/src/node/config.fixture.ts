@@ -13,6 +13,6 @@ export function readTestConfig(overrides: object, file = 'node.json'): DynamicNo
     ...overrides,
   };
   const start = readStartConfig({ file, content });
-  if (start.kind !== 'kept') throw new Error('overrides must not include members');
+  if (start.kind !== 'dynamic') throw new Error('overrides must not include members');
   return start.config;
 }

@@ -110,7 +110,7 @@ export type ConfigSource = string | { readonly file: string; readonly content: u
 
 export type StartConfig =
   | { readonly kind: 'configured'; readonly config: NodeConfig }
-  | { readonly kind: 'kept'; readonly config: DynamicNodeConfig };
+  | { readonly kind: 'dynamic'; readonly config: DynamicNodeConfig };
 
 /** Reads the configuration of a node with a static member list. */
 export function readConfig(file: string): NodeConfig {
@@ -132,7 +132,7 @@ export function readStartConfig(
   const context = parseConfig(contextSchema(file, process.env), content, file);
   if (!isObject(content) || content['members'] === undefined) {
     const config = parseConfig(dynamicNodeSchema(context), content, file);
-    return { kind: 'kept', config: { ...config, joinTokenFile: overrides.joinTokenFile ?? config.joinTokenFile } };
+    return { kind: 'dynamic', config: { ...config, joinTokenFile: overrides.joinTokenFile ?? config.joinTokenFile } };
   }
   if (overrides.joinTokenFile !== undefined)
     throw new LockstepError('invalid-input', `${file}: members must not be given where the node is to join by a token`);

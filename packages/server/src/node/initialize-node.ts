@@ -30,7 +30,7 @@ export async function autoInitialize(node: NodeContext, rootToken: Secret): Prom
       (await commitInitialization(node, { seals, rootToken })).rootToken.wipe();
     } catch (error) {
       if (!(error instanceof LockstepError)) throw error;
-      node.log.info('initialization-waits', { reason: error.message });
+      node.log.info('initialization-retrying', { reason: error.message });
       await pause(initializeRetryMs);
     }
   }

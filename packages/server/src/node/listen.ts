@@ -22,7 +22,7 @@ export async function startListeners(
     onRefused: createRejectionHandler(node),
     callers: createTokenChecker(node),
     onFault: (error: unknown, requestId: string): void =>
-      log.error('door-fault', { request: requestId, ...toErrorLogFields(error) }),
+      log.error('listener-fault', { request: requestId, ...toErrorLogFields(error) }),
   };
   logCertificateValidityErrors(config, log, node.wallMs());
   if (config.http.allowsUnauthenticatedGenerateRoot === true)

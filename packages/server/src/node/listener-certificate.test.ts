@@ -39,5 +39,5 @@ test.each([
     nowMs + days * 86_400_000,
   );
   if (reason === '') expect(logged).toBe('');
-  else expect(JSON.parse(logged)).toMatchObject({ door: 'http', reason: expect.stringContaining(reason) });
+  else expect(JSON.parse(logged)).toMatchObject({ transport: 'http', reason: expect.stringContaining(reason) });
 });

@@ -34,7 +34,7 @@ export function logCertificateValidityErrors(
   for (const [transport, { tls }] of Object.entries({ http, grpc })) {
     if (tls === undefined) continue;
     const { validFromDate, validToDate } = new X509Certificate(tls.certPem);
-    const logError = (reason: string): void => log.error('certificate-refused-by-clients', { door: transport, reason });
+    const logError = (reason: string): void => log.error('certificate-refused-by-clients', { transport, reason });
     if (nowMs > validToDate.getTime()) logError(`it expired at ${validToDate.toISOString()}`);
     if (nowMs < validFromDate.getTime()) logError(`it is not valid before ${validFromDate.toISOString()}`);
   }

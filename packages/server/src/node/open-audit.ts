@@ -56,7 +56,7 @@ export async function openAudit(options: {
         node: consensus.status().id,
         isReady: () => isReadable() && consensus.status().raft.leader !== undefined,
         setTimer,
-        onFault: (error) => log.error('audit-heads-not-told', toErrorLogFields(error)),
+        onFault: (error) => log.error('audit-heads-publish-failed', toErrorLogFields(error)),
       });
       opened.defer(() => publisher.close());
     },

@@ -109,7 +109,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     members: config.members.map(({ id: node, peerAddress: address, ...member }) => ({ node, address, ...member })),
     isJoining: config.isJoining,
     incarnation: identity.incarnation,
-    build: { speaks: newestFactVersion, program: version },
+    build: { supportedVersion: newestFactVersion, program: version },
     log: (event, fields) => log.info(event, fields),
     onFatal,
     diskSpace: disk.diskSpace,

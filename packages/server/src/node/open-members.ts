@@ -38,7 +38,7 @@ export function createJoinSniResolver(node: NodeContext): (serverName: string) =
     const secureContext = await context.context();
     // The CA key is now stored encrypted in the state, so delete the plaintext copy.
     if (secureContext !== undefined && folder.readCaKey() !== undefined)
-      await folder.deleteCaKey().catch((error: unknown) => log.error('authority-key-kept', toErrorLogFields(error)));
+      await folder.deleteCaKey().catch((error: unknown) => log.error('ca-key-delete-failed', toErrorLogFields(error)));
     return secureContext;
   };
 }

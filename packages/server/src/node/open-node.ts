@@ -270,13 +270,13 @@ async function openStateDatabase(
     // A node with peers can discard a corrupt state and fetch a new one. A single node must keep it for repair.
     resetIfCorrupt: canResetState,
     onCorruption: (reason) => {
-      log.error('state-damaged', { reason });
+      log.error('state-corrupt', { reason });
       wake.corrupt();
     },
     onSnapshotFailure: (error) => log.error('snapshot-failed', toErrorLogFields(error)),
   });
   opened.defer(() => state.close());
-  if (state.integrity.corruption !== undefined) log.error('state-damaged', { reason: state.integrity.corruption });
+  if (state.integrity.corruption !== undefined) log.error('state-corrupt', { reason: state.integrity.corruption });
   return state;
 }
 
@@ -415,7 +415,7 @@ function startLeaderJobs(
   const due = new ScheduledJobWorker({
     host,
     shouldRun: isDue,
-    onFault: (error) => log.error('due-failed', toErrorLogFields(error)),
+    onFault: (error) => log.error('scheduled-job-failed', toErrorLogFields(error)),
   });
   opened.defer(() => due.close());
   return { sweeper, due };

@@ -13,7 +13,7 @@ export function describeStartFailure(error: unknown): { readonly message: string
   if (isDiskFailure(error)) return { message: `${error.message}; ${diskFailureHint}`, exitCode: exitCodeDiskFailure };
   if (error instanceof OutdatedBuild) return { message: error.message, exitCode: exitCodeOutdated };
   if (error instanceof LockstepError)
-    return { message: error.message, exitCode: error.code === 'damaged' ? exitCodeCorrupt : 1 };
+    return { message: error.message, exitCode: error.code === 'corrupt' ? exitCodeCorrupt : 1 };
   // System errors, such as a port in use or an unwritable directory, have a `syscall` property.
   const isSystemError = 'syscall' in error || error.message.startsWith('No address added');
   return { message: isSystemError ? error.message : (error.stack ?? error.message), exitCode: 1 };

@@ -93,7 +93,7 @@ export function resolvePermissions(
   token: Pick<OldVaultToken, 'policies' | 'entityId' | 'oldEntity'>,
 ): Permissions | undefined {
   const owner = readTokenIdentity(host, token);
-  if (owner === 'nobody') return undefined;
+  if (owner === 'invalid-entity') return undefined;
   const policies = host.state(host.mounts.policy);
   const names = [...new Set([...token.policies, ...listIdentityPolicies(owner?.identity)])];
   const baseAcl = host.acls.compile(policies, names);
@@ -119,15 +119,15 @@ function withOldEntity(host: Host, baseAcl: Acl, entity: OldVaultToken['oldEntit
   return baseAcl.forIdentity(buildOldVaultIdentity(entity, (path) => byPath.get(path)?.accessor));
 }
 
-/** Returns the token's identity, undefined if it has no entity, or `nobody` if the entity is deleted or disabled. */
+/** Returns the token's identity, undefined if it has no entity, or `invalid-entity` if the entity is deleted or disabled. */
 function readTokenIdentity(
   host: Host,
   { entityId }: Pick<Token, 'entityId'>,
-): VersionedIdentity | 'nobody' | undefined {
+): VersionedIdentity | 'invalid-entity' | undefined {
   if (entityId === '') return undefined;
   const state = host.state(host.mounts.identity);
   const identity = readIdentity(host, entityId);
-  if (identity === undefined || identity.entity.isDisabled) return 'nobody';
+  if (identity === undefined || identity.entity.isDisabled) return 'invalid-entity';
   // A group that was not read could have a deny rule.
   if (identity.groups.length > effectiveGroupsMax)
     throw new LockstepError('denied', `permission denied: the entity is in more than ${effectiveGroupsMax} groups`);

@@ -167,7 +167,7 @@ export class RequestAuditor {
       path: request.path,
       data: undefined,
       remoteAddress: request.remoteAddress,
-      door: request.transport,
+      transport: request.transport,
       token: request.token?.reveal(),
       mount: undefined,
     };
@@ -232,7 +232,7 @@ function toAuditedRequest(
     path: request.path,
     data: request.data as JsonObject,
     remoteAddress: request.remoteAddress,
-    door: request.transport,
+    transport: request.transport,
     token: request.token?.reveal(),
     mount:
       context?.mount === undefined ? undefined : { type: context.mount.engine.kind, point: context.mount.view.path },
@@ -253,5 +253,5 @@ function selectHeaders(
 
 function toAuditedResponse({ raw, data, auth, lease, wrapped }: Reply): AuditedResponse {
   const audited = raw === undefined ? data : { content_type: raw.contentType, bytes: raw.body.length };
-  return { kind: 'answered', data: audited, auth, leaseId: lease?.id, wrapped };
+  return { kind: 'succeeded', data: audited, auth, leaseId: lease?.id, wrapped };
 }

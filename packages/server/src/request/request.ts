@@ -54,10 +54,10 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
       if (attempt === 1) await audited.request(admitted);
       trace?.endStep('audit');
       const outcome = await decideAndRecord(host, { request, admitted, deadline, number: attempt, trace });
-      if (outcome.kind === 'again') continue;
+      if (outcome.kind === 'retry') continue;
       const result = { reply: withWarnings(outcome.reply, admitted), leased: outcome.leased };
       const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs }, result);
-      trace?.endStep('tell');
+      trace?.endStep('respond');
       return { kind: 'reply', reply, requestId: request.requestId };
     }
     throw new LockstepError(
@@ -76,8 +76,8 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
 }
 
 type Outcome =
-  | { readonly kind: 'answered'; readonly reply: Reply; readonly leased?: Lease | undefined }
-  | { readonly kind: 'again' };
+  | { readonly kind: 'completed'; readonly reply: Reply; readonly leased?: Lease | undefined }
+  | { readonly kind: 'retry' };
 
 interface Attempt {
   readonly request: ApiRequest;
@@ -94,7 +94,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const idempotency = findIdempotencyRecord(host, request, admitted);
   const previous = idempotency?.outcome;
   const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
-  if (previous !== undefined && mayReplay) return { kind: 'answered', reply: replayReply(previous) };
+  if (previous !== undefined && mayReplay) return { kind: 'completed', reply: replayReply(previous) };
   if (previous !== undefined) await requireLiveRetry(attempt);
   const replaceable = requireReplaceable(host, previous?.results ?? [], call.now);
   const decide = async (): Promise<Decision<Uint8Array>> =>
@@ -126,22 +126,22 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
           decision,
         );
   trace?.endStep('record');
-  if (outcome.kind === 'again') return outcome;
+  if (outcome.kind === 'retry') return outcome;
   if (use.facts.length > 0) host.chargedRequests.add(request);
   if (decision.refusal !== undefined) throw decision.refusal;
   const reply =
     decision.effect === undefined
       ? outcome.reply
       : await runEffects(host, { request, admitted, decision, deadline, lease: grants.lease });
-  return { kind: 'answered', reply: withGrants(reply, grants), leased: grants.lease };
+  return { kind: 'completed', reply: withGrants(reply, grants), leased: grants.lease };
 }
 
 /** Checks the preconditions of a decision that records nothing, since it never reaches apply. */
 function completeWithoutWrite(host: Host, admitted: AdmittedRequest, decision: Decision<Uint8Array>): Outcome {
   const expects = [...admitted.expects, ...bindExpectations(admitted, decision)];
   if (admitted.restoredIndex !== host.restoredIndex || !host.areExpectationsMet(expects, admitted.call.now))
-    return { kind: 'again' };
-  return { kind: 'answered', reply: resolveReply(decision, []) };
+    return { kind: 'retry' };
+  return { kind: 'completed', reply: resolveReply(decision, []) };
 }
 
 /**
@@ -173,10 +173,10 @@ function requireRevocable(decision: Decision<Uint8Array>): void {
 function toOutcome(recorded: WriteOutcome, decision: Decision<Uint8Array>): Outcome {
   switch (recorded.kind) {
     case 'applied':
-      return { kind: 'answered', reply: resolveReply(decision, recorded.results) };
+      return { kind: 'completed', reply: resolveReply(decision, recorded.results) };
     case 'conflict':
     case 'not-appended':
-      return { kind: 'again' };
+      return { kind: 'retry' };
     case 'failed':
       throw new LockstepError('internal', `mount ${recorded.mount} could not apply the change; nothing was changed`, {
         cause: recorded.cause,

@@ -7,12 +7,12 @@ import type { PluginFile } from '@lockstep/contract/plugin-file';
 
 /** Returns the configuration of the database plugin that connects to `FakeExternalSystem`. */
 export function externalSystemPlugin(): PluginFile {
-  const path = fileURLToPath(import.meta.resolve('@lockstep/engine-database/test-servers/outside-plugin.fixture'));
+  const path = fileURLToPath(import.meta.resolve('@lockstep/engine-database/test-servers/external-plugin.fixture'));
   return { name: 'outside', path, sha256: createHash('sha256').update(readFileSync(path)).digest('hex') };
 }
 
 /** Point at which a call can be paused: after the handshake, before it takes effect, or before its response. */
-export type PausePoint = 'greeted' | 'asked' | 'done';
+export type PausePoint = 'connected' | 'received' | 'done';
 
 interface HeldCall {
   readonly arrived: PromiseWithResolvers<void>;
@@ -82,9 +82,9 @@ export class FakeExternalSystem {
       await held.released.promise;
     };
     response.on('close', () => (action === 'do' ? held?.completed.resolve() : undefined));
-    if (action === 'greet') await pass('greeted');
+    if (action === 'greet') await pass('connected');
     else {
-      await pass('asked');
+      await pass('received');
       if (operation === 'create') this.accounts.add(username);
       if (operation === 'revoke') this.accounts.delete(username);
       await pass('done');

@@ -15,8 +15,8 @@ import { type PausePoint, externalSystemPlugin, FakeExternalSystem } from './ext
 /** Stages at which a request is stopped. Each stage has its own database role. */
 const steps: readonly (readonly [role: string, where: string, gate: PausePoint | undefined])[] = [
   ['begun', 'before its lease is recorded', undefined],
-  ['greeted', 'after its lease is recorded, before the external call', 'greeted'],
-  ['asked', 'during the external call, before it takes effect', 'asked'],
+  ['connected', 'after its lease is recorded, before the external call', 'connected'],
+  ['received', 'during the external call, before it takes effect', 'received'],
   ['done', 'during the external call, after it takes effect', 'done'],
   ['cut', 'after the external call, before its result is recorded', 'done'],
   ['recorded', 'after its result is recorded, before the response', 'done'],
@@ -37,7 +37,7 @@ beforeAll(async () => {
     const config = JSON.parse(readFileSync(configFile, 'utf8'));
     writeFileSync(configFile, JSON.stringify({ ...config, database_plugins: [externalSystemPlugin()] }));
   }
-  const nodeArguments = ['--import', join(import.meta.dirname, 'held-answers.fixture.ts')];
+  const nodeArguments = ['--import', join(import.meta.dirname, 'delayed-responses.fixture.ts')];
   cluster = await DevCluster.start(choice, { report: () => undefined, nodeArguments });
   const address = await external.start();
   const [node = expect.unreachable()] = cluster.nodes;
@@ -311,7 +311,7 @@ test(
     const leader = await cluster.waitForLeader();
     const role = { db_name: 'outside', creation_statements: 'any', default_ttl: '1s' };
     await callOrThrow(leader, 'POST', 'database/roles/short', role);
-    external.hold({ pid: leader.process.pid ?? expect.unreachable(), operation: 'revoke', role: 'short' }, 'asked');
+    external.hold({ pid: leader.process.pid ?? expect.unreachable(), operation: 'revoke', role: 'short' }, 'received');
     const { leaseId, username } = parseCredential(await callOrThrow(leader, 'GET', 'database/creds/short'));
     await external.allArrived();
     const { data } = await callOrThrow(leader, 'POST', 'sys/leases/lookup', { lease_id: leaseId });
@@ -326,7 +326,7 @@ test(
   'revokes an account that is created after its mount was disabled',
   async () => {
     const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
-    external.hold({ pid: node.process.pid ?? expect.unreachable(), operation: 'create', role: 'late' }, 'asked');
+    external.hold({ pid: node.process.pid ?? expect.unreachable(), operation: 'create', role: 'late' }, 'received');
     await callOrThrow(witness, 'POST', 'database/roles/late', { db_name: 'outside', creation_statements: 'any' });
     const response = callWithLongTimeout(node, 'GET', 'database/creds/late');
     await external.allArrived();

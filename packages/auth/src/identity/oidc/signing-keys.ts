@@ -6,7 +6,7 @@ import { oidcSigningKeyKey, oidcKeyPrefix } from '../keys.ts';
 import { keyVersionsMax, oidcNamesMax } from '../limits.ts';
 import { type IdentityFact, type OidcKey, oidcKeyCodec, type OidcKeyVersion } from '../facts.generated.ts';
 
-const worker = new URL('./make-key.ts', import.meta.url);
+const worker = new URL('./generate-key.ts', import.meta.url);
 const daySeconds = 86_400;
 
 /** Name of the built-in signing key. Its versions are generated when a role first uses it. */

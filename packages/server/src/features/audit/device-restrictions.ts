@@ -25,7 +25,7 @@ export async function requireAllowedAuditDevice(
 
 async function requireAllowedTarget(target: SinkTarget, { directory, addresses }: AuditApiRestrictions): Promise<void> {
   switch (target.kind) {
-    case 'machine':
+    case 'local':
       return;
     case 'address':
       if (!addresses.includes(target.address))

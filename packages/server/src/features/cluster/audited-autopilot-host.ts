@@ -60,14 +60,14 @@ export class AuditedAutopilotHost implements AutopilotHost {
     return state !== undefined && readMemberIntent(state, node)?.isVoter === true;
   }
 
-  heldBy(): string | undefined {
+  pauseReason(): string | undefined {
     if (this.#host === undefined) return 'the node is starting';
     return this.#options.isRestoring() ? 'a restore is in progress' : undefined;
   }
 
   begin(step: AutopilotStep, proceed: (isAllowed: boolean) => void): void {
     const lines = this.#begin(step).catch((error: unknown) => {
-      this.#options.log.error('autopilot-not-begun', toErrorLogFields(error));
+      this.#options.log.error('autopilot-step-not-started', toErrorLogFields(error));
       return undefined;
     });
     this.#lines.set(step, lines);

@@ -48,7 +48,7 @@ export function buildAutopilotReply({ view, condition }: AutopilotSnapshot, cont
     servers: Object.fromEntries(
       condition.members.map((member) => [String(member.node), buildServerReply(view, member, context)]),
     ),
-    held_by: condition.heldBy,
+    paused_reason: condition.pauseReason,
   };
 }
 
@@ -77,6 +77,6 @@ function buildServerReply(
     healthy: unhealthyReason === '',
     // An unstable server is reported with Go's zero time.
     stable_since: stableMs === undefined ? '0001-01-01T00:00:00Z' : new Date(now - stableMs).toISOString(),
-    ailment: unhealthyReason,
+    unhealthy_reason: unhealthyReason,
   };
 }

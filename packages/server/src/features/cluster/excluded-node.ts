@@ -3,16 +3,16 @@ import type { MembershipStatus } from '@lockstep/core/members/membership-status'
 
 /** Returns true if the node no longer belongs to its cluster. */
 export function isExcludedFromCluster(membershipStatus: MembershipStatus): boolean {
-  return membershipStatus === 'removed' || membershipStatus === 'left-behind' || membershipStatus === 'other-disk';
+  return membershipStatus === 'removed' || membershipStatus === 'excluded' || membershipStatus === 'disk-mismatch';
 }
 
-const statusMessages: { readonly [standing in MembershipStatus]: string } = {
+const statusMessages: { readonly [status in MembershipStatus]: string } = {
   joining: 'this node has not joined its cluster yet',
   member: 'this node is a member of its cluster',
   removed: 'this node was removed from its cluster: stop it, and join again as a new node, with an empty directory',
-  'left-behind':
+  excluded:
     'the cluster was forcibly recovered without this node: stop it, and join again as a new node, with an empty directory',
-  'other-disk':
+  'disk-mismatch':
     'the disk of this node is not the one that its cluster knows: stop it, remove it from the cluster, and join again as a new node, with an empty directory',
 };
 

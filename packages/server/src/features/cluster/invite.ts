@@ -174,6 +174,6 @@ function planInvitation({ view, rules }: InviteDependencies, fields: InviteField
   const quorum = Math.floor(voters / 2) + 1;
   return {
     ...buildChangePlanReply(plan),
-    once_caught_up: { voters, quorum, failures_tolerated: voters - quorum },
+    quorum_after_promotion: { voters, quorum, failures_tolerated: voters - quorum },
   };
 }

@@ -49,7 +49,7 @@ export async function changeMembers(consensus: Consensus, request: MembershipReq
 export async function requestLeadershipTransfer(consensus: Consensus, to: NodeId | undefined): Promise<NodeId> {
   return await new Promise((resolve, reject) => {
     consensus.requestLeaderTransfer(to, (outcome) => {
-      if (outcome.kind === 'handed-over') resolve(outcome.to);
+      if (outcome.kind === 'transferred') resolve(outcome.to);
       else if (outcome.kind === 'refused') reject(leaderRejectionError(outcome));
       else
         reject(

@@ -28,7 +28,7 @@ function toErrorCode(reason: LeaderRefusalReason): ErrorCode {
       return 'not-found';
     case 'invalid':
       return 'invalid-input';
-    case 'membership-moved':
+    case 'membership-index-mismatch':
     case 'change-pending':
     case 'joint':
     case 'quorum-lost':

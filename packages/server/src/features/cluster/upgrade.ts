@@ -35,8 +35,8 @@ export function getUpgradeStatus(
     name: findRosterMember(membership, node)?.name ?? '',
     build: reports.get(node)?.build,
   }));
-  const next = Math.max(activeVersion, newestFactVersion, ...members.map(({ build }) => build?.speaks ?? 0));
-  const notReady = members.filter(({ build }) => build === undefined || build.speaks < next);
+  const next = Math.max(activeVersion, newestFactVersion, ...members.map(({ build }) => build?.supportedVersion ?? 0));
+  const notReady = members.filter(({ build }) => build === undefined || build.supportedVersion < next);
   const blocker =
     next === activeVersion || notReady.length === 0 ? undefined : notReady.map(describeBlocker).join('; ');
   return { activeVersion, next, members, blocker };
@@ -46,7 +46,7 @@ function describeBlocker({ id, name, build }: UpgradeStatus['members'][number]):
   const label = `node ${name === '' ? id : name}`;
   return build === undefined
     ? `${label} is unreachable: start it, or remove it`
-    : `${label} runs ${build.program}, which supports fact version ${build.speaks}: update it`;
+    : `${label} runs ${build.program}, which supports fact version ${build.supportedVersion}: update it`;
 }
 
 export function buildUpgradeReply({ activeVersion, next, members, blocker }: UpgradeStatus): JsonObject {
@@ -54,12 +54,12 @@ export function buildUpgradeReply({ activeVersion, next, members, blocker }: Upg
     fact_version: activeVersion,
     next_fact_version: next,
     can_finish: next > activeVersion && blocker === undefined,
-    hindrance: blocker ?? '',
+    blocked_reason: blocker ?? '',
     members: members.map(({ id, name, build }) => ({
       id,
       name,
       program: build?.program ?? '',
-      fact_version: build?.speaks ?? 0,
+      fact_version: build?.supportedVersion ?? 0,
     })),
   };
 }

@@ -52,7 +52,7 @@ export class AutoUnsealer {
     } catch (error) {
       // An operator may have unsealed the node with key shares in the meantime.
       if (this.#closing.signal.aborted || !this.#sealController.canAutoUnseal) return;
-      this.#log.error('unseal-failed', { ...toErrorLogFields(error), again_in_ms: this.#backoffMs });
+      this.#log.error('unseal-failed', { ...toErrorLogFields(error), retry_in_ms: this.#backoffMs });
       this.#scheduleRetry(this.#backoffMs);
       this.#backoffMs = Math.min(2 * this.#backoffMs, unsealPauseMsMax);
     }

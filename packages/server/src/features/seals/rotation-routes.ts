@@ -37,7 +37,7 @@ function buildResponse(request: ApiRequest, data?: JsonObject): ApiResponse {
 async function rotate(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['update', 'sudo']);
   await rotateKeyring(node, node.wallMs);
-  node.log.info('keyring-rotated', { reason: 'asked' });
+  node.log.info('keyring-rotated', { reason: 'requested' });
   return buildResponse(request);
 }
 

@@ -61,7 +61,7 @@ async function replaceState(node: SnapshotContext, request: ApiRequest, force: b
     verifiedId,
     signal,
   });
-  node.log.info('restore-ordered', { index, snapshot: saved.index, force });
+  node.log.info('restore-committed', { index, snapshot: saved.index, force });
   return {
     kind: 'reply',
     requestId,

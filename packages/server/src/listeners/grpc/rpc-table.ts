@@ -57,7 +57,7 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     RenewLease: { operation: 'write', path: 'sys/leases/renew' },
     RevokeLease: { operation: 'write', path: 'sys/leases/revoke' },
     RevokeLeases: { operation: 'write', path: 'sys/leases/revoke-prefix/{prefix*}' },
-    ForgetLeases: { operation: 'write', path: 'sys/leases/revoke-force/{prefix*}' },
+    ForceRevokeLeases: { operation: 'write', path: 'sys/leases/revoke-force/{prefix*}' },
     ListLeases: { operation: 'list', path: 'sys/leases/lookup/{prefix?}' },
     CountLeases: { operation: 'read', path: 'sys/leases/count' },
     ListStuckLeases: { operation: 'read', path: 'sys/leases' },

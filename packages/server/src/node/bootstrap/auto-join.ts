@@ -28,7 +28,7 @@ interface AutoJoinOptions {
 
 interface ProbeResult {
   readonly address: string;
-  readonly answer: AutoJoinResponse | 'silent';
+  readonly answer: AutoJoinResponse | 'unreachable';
   /** Explanation for an unusable response, if the node responded at all. */
   readonly reason?: string;
 }
@@ -51,15 +51,16 @@ export async function runAutoJoin(options: AutoJoinOptions): Promise<NodeIdentit
   for (let lastLogged = ''; ; await pause(autoJoinPollIntervalMs)) {
     signal.throwIfAborted();
     const results = await Promise.all(others.map((address) => probeNode(address, autoJoin, request)));
-    const member = results.find(({ answer: response }) => response !== 'silent' && response.is === 'member');
+    const member = results.find(({ answer: response }) => response !== 'unreachable' && response.is === 'member');
     if (member !== undefined) return await joinCluster(buildJoinToken(autoJoin, nonce, results), options);
-    const unreachable = results.filter(({ answer: response }) => response === 'silent');
+    const unreachable = results.filter(({ answer: response }) => response === 'unreachable');
     if (isFirst && unreachable.length === 0) {
-      log.info('founding', { nodes: autoJoin.nodes.length });
+      log.info('bootstrapping', { nodes: autoJoin.nodes.length });
       return await createBootstrapIdentity(config, { clusterId: generateClusterId(), nowMs: options.wallMs() });
     }
     const summary = unreachable.map(({ address, reason = '' }) => `${address}${reason}`).join(', ');
-    if (summary !== lastLogged) log.info('gathering', { founder: autoJoin.nodes[0] ?? '', silent: summary });
+    if (summary !== lastLogged)
+      log.info('auto-join-waiting', { bootstrap_node: autoJoin.nodes[0] ?? '', unreachable: summary });
     lastLogged = summary;
   }
 }
@@ -80,7 +81,7 @@ function requireUnusedDirectory(dataDirectory: string): void {
     );
 }
 
-/** Sends an auto-join request to one node. A missing or undecryptable response counts as `silent`. */
+/** Sends an auto-join request to one node. A missing or undecryptable response counts as `unreachable`. */
 async function probeNode(
   address: string,
   { keys }: AutoJoinConfig,
@@ -97,11 +98,11 @@ async function probeNode(
     const response =
       status === 200 && typeof sealed === 'string' ? openAutoJoinResponse(keys, request.nonce, sealed) : undefined;
     if (response?.is === 'waiting' && response.address !== address)
-      return { address, answer: 'silent', reason: ` (answers as ${response.address})` };
+      return { address, answer: 'unreachable', reason: ` (answers as ${response.address})` };
     if (response !== undefined) return { address, answer: response };
-    return { address, answer: 'silent', reason: ` (${describeFailure(status, body)})` };
+    return { address, answer: 'unreachable', reason: ` (${describeFailure(status, body)})` };
   } catch (error) {
-    if (error instanceof LockstepError) return { address, answer: 'silent' };
+    if (error instanceof LockstepError) return { address, answer: 'unreachable' };
     throw error;
   }
 }
@@ -115,7 +116,7 @@ function describeFailure(status: number, { errors }: { readonly [name: string]: 
 /** Builds a join token from the derived invitation and the addresses of the members that responded. */
 function buildJoinToken(autoJoin: AutoJoinConfig, nonce: string, results: readonly ProbeResult[]): JoinToken {
   const members = results.flatMap(({ address, answer: response }) =>
-    response !== 'silent' && response.is === 'member' ? [{ address, ...response }] : [],
+    response !== 'unreachable' && response.is === 'member' ? [{ address, ...response }] : [],
   );
   const [first] = members;
   if (first === undefined) throw new LockstepError('unavailable', 'no member answered');

@@ -72,7 +72,7 @@ export async function createBootstrapIdentity(
   };
   await folder.writeClaim(claim, pem('PRIVATE KEY', key.pkcs8));
   await folder.write('authority.key', pem('PRIVATE KEY', ca.pkcs8));
-  const identity = { clusterId, ...claim, isFounder: true, members: [self] };
+  const identity = { clusterId, ...claim, isBootstrapNode: true, members: [self] };
   await folder.writeIdentity(identity, {
     certificatePem: pem('CERTIFICATE', certificate),
     authorityPem: pem('CERTIFICATE', ca.certificate),

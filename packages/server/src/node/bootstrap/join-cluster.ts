@@ -47,7 +47,7 @@ export async function joinCluster(
     for (const address of token.addresses) {
       try {
         const admission = await requestAdmission(address, token, joinClaim);
-        const identity = { clusterId: token.clusterId, ...claim, isFounder: false, members: admission.members };
+        const identity = { clusterId: token.clusterId, ...claim, isBootstrapNode: false, members: admission.members };
         await folder.writeIdentity(identity, admission);
         log.info('joined', { by: address, id: claim.node });
         return identity;

@@ -14,12 +14,15 @@ import type { MemberConfig } from '../config.ts';
 // - `authority.key`: the CA key. Only on the first node, until an invitation stores it in the state.
 // - `node.json`: the identity. Written last, so it marks a completed bootstrap or join.
 
+/** Key of `isBootstrapNode` in `node.json`. It is part of the stored format. */
+const bootstrapNodeKey = 'isFounder';
+
 /** Identity of a node that has bootstrapped or joined a cluster. */
 export interface NodeIdentity {
   readonly clusterId: string;
   readonly node: NodeId;
   readonly incarnation: number;
-  readonly isFounder: boolean;
+  readonly isBootstrapNode: boolean;
   /** Initial members: only this node after a bootstrap, or the peers from the join response. */
   readonly members: readonly MemberConfig[];
 }
@@ -90,7 +93,9 @@ export class NodeIdentityStore {
   async writeIdentity(identity: NodeIdentity, keys: Omit<NodeKeys, 'keyPem'>): Promise<void> {
     await this.write('node.pem', withTrailingNewline(keys.certificatePem));
     await this.write('ca.pem', withTrailingNewline(keys.authorityPem));
-    await this.write('node.json', `${JSON.stringify(identity, undefined, 2)}\n`);
+    const { isBootstrapNode, ...rest } = identity;
+    const stored = { ...rest, [bootstrapNodeKey]: isBootstrapNode };
+    await this.write('node.json', `${JSON.stringify(stored, undefined, 2)}\n`);
   }
 
   /** Writes a file atomically and durably. */
@@ -125,14 +130,14 @@ function withTrailingNewline(pem: string): string {
 
 function parseIdentity(value: unknown, path: string): NodeIdentity {
   const fields = requireObject(value, path);
-  const { members, clusterId, isFounder: isBootstrapNode } = fields;
+  const { members, clusterId, [bootstrapNodeKey]: isBootstrapNode } = fields;
   if (!Array.isArray(members) || typeof clusterId !== 'string' || typeof isBootstrapNode !== 'boolean')
     throw corruptIdentityError(path);
   return {
     clusterId,
     node: NodeId(requirePositiveInteger(fields['node'], path)),
     incarnation: requirePositiveInteger(fields['incarnation'], path),
-    isFounder: isBootstrapNode,
+    isBootstrapNode,
     members: members.map((member: unknown) => parseMember(member, path)),
   };
 }
@@ -165,5 +170,5 @@ function requirePositiveInteger(value: unknown, path: string): number {
 }
 
 function corruptIdentityError(path: string): LockstepError {
-  return new LockstepError('damaged', `the node identity in ${path} is corrupt: restore the original files`);
+  return new LockstepError('corrupt', `the node identity in ${path} is corrupt: restore the original files`);
 }

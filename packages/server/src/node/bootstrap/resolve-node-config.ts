@@ -88,7 +88,7 @@ export function buildNodeConfig(config: DynamicNodeConfig, identity: NodeIdentit
     grpc: withTls(grpc),
     peer: { ...peer, certPem: certificatePem, keyPem },
     members: identity.members,
-    isJoining: !identity.isFounder,
+    isJoining: !identity.isBootstrapNode,
     incarnation: identity.incarnation,
   };
 }

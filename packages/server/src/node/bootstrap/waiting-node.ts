@@ -51,7 +51,7 @@ export async function waitForJoinToken(
     onRefused: ({ refusal }: { readonly refusal: ApiResponse & { readonly kind: 'error' } }) =>
       Promise.resolve(refusal),
     onFault: (fault: unknown, requestId: string): void =>
-      log.error('door-fault', { request: requestId, ...toErrorLogFields(fault) }),
+      log.error('listener-fault', { request: requestId, ...toErrorLogFields(fault) }),
   };
   const temporaryTls = await createTemporaryTls(config, wallMs());
   const { requiresTls13 } = config.http;
@@ -98,7 +98,11 @@ async function handleRequest(waiting: WaitingNode, request: ApiRequest): Promise
   try {
     switch (`${request.operation} ${request.path}`) {
       case 'read sys/health':
-        return { kind: 'flat', status: 501, body: { ...buildStatusFields(), standby: true, standing: 'waiting' } };
+        return {
+          kind: 'flat',
+          status: 501,
+          body: { ...buildStatusFields(), standby: true, membership_status: 'waiting' },
+        };
       case 'read sys/seal-status':
         return {
           kind: 'flat',
@@ -143,7 +147,7 @@ async function join(waiting: WaitingNode, { data, requestId }: ApiRequest): Prom
   if (waiting.config.autoJoin !== undefined)
     throw new LockstepError(
       'failed-precondition',
-      'this node joins the others that its configuration names under "gather"; to join by a token, start it with join_token_file',
+      'this node joins the others that its configuration names under "auto_join"; to join by a token, start it with join_token_file',
     );
   const { token: input, dry_run: isDryRun } = parseFields(joinFields, data).values;
   const token = decodeJoinToken(input);

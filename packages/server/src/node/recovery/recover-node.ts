@@ -100,7 +100,7 @@ function resolveTarget(target: RecoveryTarget): ResolvedTarget {
   if (start?.kind === 'configured') requireMatchingIdentity(directory, identity, start.config);
   requireNotQuarantined(directory);
   const storedIdentity = new NodeIdentityStore(directory).read();
-  const initialMembers = storedIdentity?.isFounder === true ? storedIdentity.members : [];
+  const initialMembers = storedIdentity?.isBootstrapNode === true ? storedIdentity.members : [];
   return { directory, identity, members: start?.kind === 'configured' ? start.config.members : initialMembers };
 }
 

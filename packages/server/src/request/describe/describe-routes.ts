@@ -47,7 +47,7 @@ export function apiDescriptionRoutes(host: Host): readonly Route<never>[] {
     ),
     route({
       operation: 'write',
-      path: 'internal/unserved',
+      path: 'internal/unsupported',
       summary: 'Check which of the given Vault requests have no route in Lockstep',
       fields: {
         requests: listField({ description: 'Requests in the form "read database db/ creds/app"', required: true }),

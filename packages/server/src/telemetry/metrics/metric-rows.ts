@@ -61,11 +61,11 @@ export function defineCounters(source: MetricsSource): readonly MetricDefinition
     ['lockstep_audit_sink_failures_total', 'Audit lines that a sink failed to write', sinkFailures],
     ...autopilotCounters(source),
     [
-      'lockstep_due_done_total',
+      'lockstep_scheduled_jobs_completed_total',
       'Completed scheduled jobs, such as lease revocations and rotations',
       () => source.dueWork().done,
     ],
-    ['lockstep_due_failed_total', 'Failed attempts at scheduled jobs', () => source.dueWork().failed],
+    ['lockstep_scheduled_jobs_failed_total', 'Failed attempts at scheduled jobs', () => source.dueWork().failed],
     ['lockstep_swept_keys_total', 'Expired keys removed from the state', source.keysSwept],
     ['vault_raft_apply', 'Alias of lockstep_raft_committed_entries_total', () => status().committedEntries],
     [
@@ -156,9 +156,9 @@ function raftGauges({ status }: MetricsSource): readonly MetricDefinition[] {
       () => status().proposalsWaiting,
     ],
     [
-      'lockstep_raft_clock_off_seconds',
+      'lockstep_raft_clock_offset_seconds',
       "Offset of the leader's clock from the voters' clocks; positive if ahead",
-      () => status().clockOffMs / 1000,
+      () => status().clockOffsetMs / 1000,
     ],
     ['lockstep_log_last_sync_seconds', 'Duration of the last synced log write', () => status().log.lastSyncMs / 1000],
     [
@@ -190,7 +190,7 @@ function diskGauges(source: MetricsSource): readonly MetricDefinition[] {
     ['lockstep_disk_stop_bytes', 'Free space below which client writes are rejected', () => space()?.stopBytes ?? 0],
     ['lockstep_disk_level', '0 ok, 1 low, 2 full, 3 exhausted', () => levels.indexOf(space()?.level ?? 'ok')],
     [
-      'lockstep_state_damaged',
+      'lockstep_state_corrupt',
       '1 if the state is corrupt and the node is waiting for a copy from another node',
       source.isStateCorrupt,
     ],

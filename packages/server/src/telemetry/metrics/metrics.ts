@@ -19,7 +19,7 @@ const recentRequestsMax = 1_024;
  */
 export class Metrics {
   readonly registry: Registry = new Registry();
-  readonly #requests: Counter<'operation' | 'door' | 'code'>;
+  readonly #requests: Counter<'operation' | 'transport' | 'code'>;
   readonly #duration: Histogram<'operation'>;
   readonly #syncs: Histogram;
   readonly #sealCalls: Histogram<'seal' | 'operation' | 'outcome'>;
@@ -34,7 +34,7 @@ export class Metrics {
     this.#requests = new Counter({
       name: 'lockstep_requests_total',
       help: 'Completed requests, by transport, operation and outcome (ok or the error code)',
-      labelNames: ['operation', 'door', 'code'],
+      labelNames: ['operation', 'transport', 'code'],
       registers,
     });
     this.#duration = new Histogram({
@@ -52,7 +52,7 @@ export class Metrics {
     });
     this.#sealCalls = new Histogram({
       name: 'lockstep_seal_call_seconds',
-      help: 'Duration of seal calls, by seal, operation and outcome (ok, down, throttled, forbidden, slow, nonsense)',
+      help: 'Duration of seal calls, by seal, operation and outcome (ok, unreachable, throttled, forbidden, timeout, invalid-response)',
       labelNames: ['seal', 'operation', 'outcome'],
       buckets: requestBuckets,
       registers,
@@ -69,7 +69,7 @@ export class Metrics {
       ['vault_core_handle_request_sum', 'Total request handling time in milliseconds', () => this.#totalDurationMs],
     ]);
     this.#registerGauges([
-      ['lockstep_requests_under_way', 'Requests in flight', () => this.#inFlight],
+      ['lockstep_requests_in_flight', 'Requests in flight', () => this.#inFlight],
       ['vault_core_in_flight_requests', 'Requests in flight', () => this.#inFlight],
       ['vault_runtime_alloc_bytes', 'Heap in use', () => process.memoryUsage().heapUsed],
       ['vault_runtime_sys_bytes', 'Resident memory', () => process.memoryUsage.rss()],
@@ -111,13 +111,13 @@ export class Metrics {
     this.#recentMs[this.#completed % recentRequestsMax] = request.seconds * 1000;
     this.#completed += 1;
     this.#totalDurationMs += request.seconds * 1000;
-    this.#requests.inc({ operation: request.operation, door: request.transport, code: request.code });
+    this.#requests.inc({ operation: request.operation, transport: request.transport, code: request.code });
     this.#duration.observe({ operation: request.operation }, request.seconds);
   }
 
   /** Counts a request that a listener rejected. No duration is recorded. */
   recordRejection(request: { readonly operation: string; readonly transport: string; readonly code: string }): void {
-    this.#requests.inc({ operation: request.operation, door: request.transport, code: request.code });
+    this.#requests.inc({ operation: request.operation, transport: request.transport, code: request.code });
   }
 
   logSynced(ms: number): void {

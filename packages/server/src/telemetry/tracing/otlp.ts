@@ -40,7 +40,7 @@ export function encodeOtlpTraces(
       attributes: encodeAttributes({
         'lockstep.request_id': request.requestId,
         'lockstep.operation': request.operation,
-        'lockstep.door': request.transport,
+        'lockstep.transport': request.transport,
         'lockstep.mount': mount?.path,
         'lockstep.mount_type': mount?.kind,
         'lockstep.code': request.code,

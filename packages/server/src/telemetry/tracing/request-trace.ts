@@ -9,7 +9,7 @@ export interface TraceableRequest extends Pick<TracedRequest, 'requestId' | 'ope
 }
 
 /** The steps of the request pipeline in `request.ts`. */
-export type TraceStepName = 'confirm-read' | 'admit' | 'audit' | 'handle' | 'record' | 'tell';
+export type TraceStepName = 'confirm-read' | 'admit' | 'audit' | 'handle' | 'record' | 'respond';
 
 export interface TraceStep {
   readonly name: TraceStepName;

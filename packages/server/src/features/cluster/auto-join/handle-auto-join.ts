@@ -42,7 +42,7 @@ export async function handleAutoJoinRequest(
   if (autoJoin === undefined)
     throw new LockstepError(
       'failed-precondition',
-      'this node has no shared secret for automatic joining ("gather" in its configuration)',
+      'this node has no shared secret for automatic joining ("auto_join" in its configuration)',
     );
   const request = countFailures(call, deps.failedJoins, () => openAutoJoinRequest(autoJoin.keys, ciphertext));
   requireNewAddress(deps, request);
@@ -63,7 +63,7 @@ export async function handleAutoJoinRequest(
   const invitation = {
     id,
     key: deriveJoinKey(secret),
-    note: `gathering: ${request.address}`,
+    note: `auto-join: ${request.address}`,
     isVoter: true,
     createdMs: call.now,
     expiresMs: call.now + autoJoinInviteTtlMs,
