@@ -108,3 +108,17 @@ test('the mount’s token_type sets the type of login tokens', async () => {
   };
   expect([await getTokenType('default-batch'), await getTokenType('service')]).toEqual(['batch', 'service']);
 });
+
+test.each([
+  ['batch', 'default'],
+  ['batch', 'service'],
+  ['default-batch', 'default'],
+])('a login with a use limit gets no batch token: mount %s, user %s', async (mountType, token_type) => {
+  const mount = `auth/${mountType}-${token_type}`;
+  await node.call('POST', `sys/${mount}`, { body: { type: 'userpass', config: { token_type: mountType } } });
+  await node.call('POST', `${mount}/users/ann`, { body: { password: 'ann', token_type, token_num_uses: 1 } });
+  expect(await node.call('POST', `${mount}/login/ann`, { token: '', body: { password: 'ann' } })).toMatchObject({
+    status: 400,
+    body: { errors: [expect.stringContaining('token_num_uses')] },
+  });
+});

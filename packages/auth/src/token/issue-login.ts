@@ -27,7 +27,7 @@ export interface LoginToken {
  * Issues an orphan token with the login's policies and a TTL bounded by the role and the auth mount.
  *
  * @throws {LockstepError} `denied` if the client address is outside the bound CIDRs; `failed-precondition` if the
- * policies or TTL are not allowed.
+ * policies, TTL or use limit are not allowed.
  */
 export function issueLoginToken(of: {
   readonly tokens: Pick<ReadableState, 'get'>;
@@ -46,6 +46,12 @@ export function issueLoginToken(of: {
   const { terms } = login;
   requireAllowedAddress(login, of.address);
   const makesBatch = resolveTokenType(mount, terms.kind) === 'batch';
+  // Batch tokens are not stored, so their uses cannot be counted.
+  if (makesBatch && terms.numUses > 0)
+    throw new LockstepError(
+      'failed-precondition',
+      'batch tokens cannot enforce token_num_uses: remove the limit or change token_type',
+    );
   const token = generateToken(random);
   const ttl = calculateTtl(mount, { ...getTtlBounds(login), ageSeconds: 0 });
   if (ttl.seconds === 0)
