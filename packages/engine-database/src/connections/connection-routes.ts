@@ -2,6 +2,7 @@ import { type Call, type Decision, type Route, createRouteFactory } from '@locks
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
+import { isSecretSetting } from '@lockstep/database-plugin/secret-settings';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { connectionPrefix } from '../keys.ts';
 import { listNames, nameField } from '../names.ts';
@@ -46,18 +47,9 @@ function readConnection(call: Call, { name }: { readonly name: string }): Decisi
   };
 }
 
-/** Connection settings that contain private keys, across all database types. */
-const secretDetails: ReadonlySet<string> = new Set([
-  'private_key',
-  'tls_certificate_key',
-  'pem_bundle',
-  'pem_json',
-  'service_account_json',
-]);
-
 function redactDetails({ details }: Connection): JsonObject {
   const all: JsonObject = JSON.parse(details);
-  const visible = Object.entries(all).filter(([name]) => !secretDetails.has(name));
+  const visible = Object.entries(all).filter(([name]) => !isSecretSetting(name));
   return Object.fromEntries(
     visible.map(([name, value]) => {
       if (typeof value !== 'string') return [name, value];
