@@ -20,7 +20,7 @@ export interface ObjectKind {
 }
 
 const requiredIfSet = (field: string, hidden: string) => (read: JsonObject) =>
-  (read[field] ?? '') === '' ? undefined : hidden;
+  (read[field] ?? '') === '' || read[field] === false ? undefined : hidden;
 
 /** Importable objects by auth method type. */
 export const authObjectKinds: { readonly [type: string]: readonly ObjectKind[] } = {

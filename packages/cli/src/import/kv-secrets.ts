@@ -271,6 +271,18 @@ export function isJsonEqual(a: Json | undefined, b: Json | undefined): boolean {
   return a !== undefined && b !== undefined && isDeepStrictEqual(normalizeJson(a), normalizeJson(b));
 }
 
+/** Replaces numbers with exact text. Strings get a prefix, so that they never equal a number. */
 function normalizeJson(value: Json): unknown {
-  return JSON.parse(JSON.stringify(value));
+  return JSON.parse(JSON.stringify(value), (_key, item: unknown, context?: { readonly source?: string }) => {
+    if (typeof item === 'number') return normalizeNumber(context?.source ?? String(item));
+    return typeof item === 'string' ? `"${item}` : item;
+  });
+}
+
+/** Returns a JSON number's significant digits and exponent, without rounding: `1.50` and `15e-1` give `.15e1`. */
+function normalizeNumber(source: string): string {
+  const [, sign = '', whole = '', fraction = '', exponent = '0'] =
+    /^(-?)(\d+)(?:\.(\d+))?(?:e(.+))?$/i.exec(source) ?? [];
+  const digits = /[1-9](?:\d*[1-9])?/.exec(whole + fraction);
+  return digits === null ? '0' : `${sign}.${digits[0]}e${Number(exponent) + whole.length - digits.index}`;
 }
