@@ -3,6 +3,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createPool, type RowDataPacket } from 'mysql2/promise';
+import { hasDockerEngine, startContainer } from './server-container.fixture.ts';
 import { findFreePort, isInstalled, type ServerProcess, startServer } from './server-process.fixture.ts';
 import { type ServerTls, writeTlsFiles } from './test-ca.fixture.ts';
 
@@ -17,21 +18,13 @@ export interface MariadbTestServer {
 }
 
 const root = 'other_admin';
+const ready = 'ready for connections';
 
-/** Starts the system's MariaDB with a temporary data directory. Returns undefined if it is not installed. */
+/** Starts the system's MariaDB or else a container, with temporary data. Returns undefined if neither is available. */
 export async function startMariadb(tls?: ServerTls): Promise<MariadbTestServer | undefined> {
-  if (!isInstalled('mariadbd')) return undefined;
+  const isLocal = isInstalled('mariadbd');
+  if (!isLocal && !hasDockerEngine()) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-mariadb-'));
-  // When started by root, the server switches to the `mysql` user, which needs access to this directory.
-  chmodSync(folder, 0o777);
-  const asUser = process.getuid?.() === 0 ? ['--user=mysql'] : [];
-  const commonArgs = ['--no-defaults', `--datadir=${folder}/data`, ...asUser];
-  const made = spawnSync('mariadb-install-db', [
-    ...commonArgs,
-    '--auth-root-authentication-method=normal',
-    '--skip-test-db',
-  ]);
-  if (made.status !== 0) throw new Error(`mariadb-install-db: ${made.stderr.toString()}${made.stdout.toString()}`);
   const port = await findFreePort();
   const init = join(folder, 'init.sql');
   writeFileSync(
@@ -47,21 +40,16 @@ export async function startMariadb(tls?: ServerTls): Promise<MariadbTestServer |
   );
   chmodSync(init, 0o644);
   const [ca, certificate, key] = tls === undefined ? [] : writeTlsFiles(folder, tls, { isWorldReadable: true });
-  const server = await startServer({
-    command: [
-      'mariadbd',
-      ...commonArgs,
-      `--port=${port}`,
-      '--bind-address=127.0.0.1',
-      `--socket=${folder}/socket`,
-      `--pid-file=${folder}/pid`,
-      `--init-file=${init}`,
-      '--innodb-flush-log-at-trx-commit=0',
-      '--skip-name-resolve',
-      ...(tls === undefined ? [] : [`--ssl-ca=${ca}`, `--ssl-cert=${certificate}`, `--ssl-key=${key}`]),
-    ],
-    ready: 'ready for connections',
-  });
+  const args = [
+    `--port=${port}`,
+    `--socket=${folder}/socket`,
+    `--pid-file=${folder}/pid`,
+    `--init-file=${init}`,
+    '--innodb-flush-log-at-trx-commit=0',
+    '--skip-name-resolve',
+    ...(tls === undefined ? [] : [`--ssl-ca=${ca}`, `--ssl-cert=${certificate}`, `--ssl-key=${key}`]),
+  ];
+  const server = isLocal ? await startLocally(folder, args) : await startInContainer(folder, port, args);
   const admin = { username: 'lockstep', password: 'admin-password' };
   const pool = createPool({ host: '127.0.0.1', port, user: root, password: admin.password, connectionLimit: 1 });
   return {
@@ -79,4 +67,25 @@ export async function startMariadb(tls?: ServerTls): Promise<MariadbTestServer |
       rmSync(folder, { recursive: true, force: true });
     },
   };
+}
+
+function startLocally(folder: string, args: readonly string[]): Promise<ServerProcess> {
+  // When started by root, the server switches to the `mysql` user, which needs access to this directory.
+  chmodSync(folder, 0o777);
+  const asUser = process.getuid?.() === 0 ? ['--user=mysql'] : [];
+  const commonArgs = ['--no-defaults', `--datadir=${folder}/data`, ...asUser];
+  const made = spawnSync('mariadb-install-db', [
+    ...commonArgs,
+    '--auth-root-authentication-method=normal',
+    '--skip-test-db',
+  ]);
+  if (made.status !== 0) throw new Error(`mariadb-install-db: ${made.stderr.toString()}${made.stdout.toString()}`);
+  return startServer({ command: ['mariadbd', ...commonArgs, '--bind-address=127.0.0.1', ...args], ready });
+}
+
+function startInContainer(folder: string, port: number, args: readonly string[]): Promise<ServerProcess> {
+  const common = '--no-defaults --datadir=/data --user=root';
+  // The script runs again after a crash, and must then keep the data.
+  const script = `test -d /data || mariadb-install-db ${common} --skip-test-db; exec mariadbd ${common} "$@"`;
+  return startContainer({ image: 'mariadb:11.8', port, folder, command: ['sh', '-c', script, 'sh', ...args], ready });
 }

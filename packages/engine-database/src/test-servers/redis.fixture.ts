@@ -2,6 +2,7 @@ import { createClient } from '@redis/client';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { hasDockerEngine, startContainer } from './server-container.fixture.ts';
 import { findFreePort, isInstalled, type ServerProcess, startServer } from './server-process.fixture.ts';
 import { type ServerTls, writeTlsFiles } from './test-ca.fixture.ts';
 
@@ -15,12 +16,12 @@ export interface RedisTestServer {
 }
 
 /**
- * Starts the system's Valkey or Redis with an ACL file. Returns undefined if neither is installed. With `tls`, clients
- * need certificates.
+ * Starts the system's Valkey or Redis with an ACL file, or else Valkey in a container. Returns undefined if none is
+ * available. With `tls`, clients need certificates.
  */
 export async function startRedis(tls?: ServerTls): Promise<RedisTestServer | undefined> {
   const program = ['valkey-server', 'redis-server'].find(isInstalled);
-  if (program === undefined) return undefined;
+  if (program === undefined && !hasDockerEngine()) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-redis-'));
   const accounts = join(folder, 'users.acl');
   writeFileSync(
@@ -30,14 +31,19 @@ export async function startRedis(tls?: ServerTls): Promise<RedisTestServer | und
   const port = await findFreePort();
   const [ca = '', certificate = '', key = ''] = tls === undefined ? [] : writeTlsFiles(folder, tls);
   const files = ['--tls-ca-cert-file', ca, '--tls-cert-file', certificate, '--tls-key-file', key];
-  const server = await startServer({
+  const start = program === undefined ? startContainer : startServer;
+  const server = await start({
+    image: 'valkey/valkey:8.1',
+    port,
+    folder,
     command: [
-      program,
+      program ?? 'valkey-server',
       ...(tls === undefined ? [] : ['--port', '0', ...files]),
       tls === undefined ? '--port' : '--tls-port',
       String(port),
       '--bind',
-      '127.0.0.1',
+      program === undefined ? '0.0.0.0' : '127.0.0.1',
+      ...(program === undefined ? ['--protected-mode', 'no'] : []),
       '--save',
       '',
       '--dir',
