@@ -65,7 +65,7 @@ export async function benchLocalCluster(options: LocalClusterBenchOptions, repor
             });
         const leader = (await target.cluster.leader())?.name ?? 'none';
         const about = { nodes, ...(profile ? { profiled: true } : {}), disk_delay_ms: diskDelayMs, leader };
-        return buildOutput(load, measured.result, { ...about, ...measured.costs, failures: clients.refusals });
+        return buildOutput(load, measured.result, { ...about, ...measured.costs, failures: clients.refusals.toJson() });
       } finally {
         clients.close();
       }
@@ -91,7 +91,7 @@ export async function benchExternalCluster(
         await warmUp(clients, report);
         report(`measuring for ${options.seconds} s`);
         const result = await clients.run(options.seconds * 1000);
-        return buildOutput(options, result, { addresses: target.addresses, failures: clients.refusals });
+        return buildOutput(options, result, { addresses: target.addresses, failures: clients.refusals.toJson() });
       } finally {
         clients.close();
       }
