@@ -53,7 +53,7 @@ export class IssuanceLoad {
       });
       if (outcome.kind === 'applied') {
         this.#latencies.add(performance.now() - sentMs);
-        this.#ledger.recordAcknowledged(outcome.data.serial_number, outcome.data.certificate);
+        this.#ledger.recordAcknowledged(outcome.data.serial_number, outcome.data.certificate, sentMs);
         continue;
       }
       this.#ledger[outcome.kind] += 1;

@@ -5,7 +5,7 @@ import type { CertificateLedger } from '@lockstep/test/faults/chaos/ledger';
 export interface KillRound {
   readonly leaderBefore: string;
   readonly leaderAfter: string;
-  /** Time from the kill to the next acknowledged write, or undefined on timeout. */
+  /** Time from the kill until a write sent after it is acknowledged, or undefined on timeout. */
   readonly writeGapMs: number | undefined;
   /** Whether the killed node caught up from a snapshot. */
   readonly installedSnapshot: boolean;
@@ -37,7 +37,7 @@ export async function killLeader(
   const killedMs = performance.now();
   report(`killed ${leader.name}, the leader, with SIGKILL after ${ledger.certificates.size} certificates`);
   // In-flight writes that were committed can still be acknowledged. New writes need a new leader.
-  const wrote = await waitUntil(failoverTimeoutMs, () => ledger.sinceKill > 0);
+  const wrote = await waitUntil(failoverTimeoutMs, () => ledger.latestSentMs > killedMs);
   const writeGapMs = wrote ? performance.now() - killedMs : undefined;
   const after = await cluster.waitForLeader();
   report(

@@ -59,6 +59,7 @@ async function main(): Promise<void> {
   console.log(
     `${seconds.toFixed(1)} s: three voters with TLS; on each a pod logged in and got a secret, a certificate and a database user`,
   );
+  assert.deepEqual([...machines.killAt], [], 'every kill step must appear in a log');
   await checkDrift(machines, token);
   assert(values.kills || seconds < targetSeconds, `bootstrap must take less than ${targetSeconds} s`);
   console.log('1 passed, 0 failed');

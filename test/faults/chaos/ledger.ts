@@ -6,10 +6,13 @@ export class CertificateLedger {
   unknown: number = 0;
   /** Number of certificates acknowledged since the last kill. */
   sinceKill: number = 0;
+  /** Latest send time (`performance.now()`) of an acknowledged request, if the load reports send times. */
+  latestSentMs: number = 0;
   #lastAcknowledgedMs = performance.now();
   #longestGapMs = 0;
 
-  recordAcknowledged(serial: string, certificate: string): void {
+  recordAcknowledged(serial: string, certificate: string, sentMs: number = 0): void {
+    this.latestSentMs = Math.max(this.latestSentMs, sentMs);
     this.certificates.set(serial, certificate);
     this.sinceKill += 1;
     const now = performance.now();

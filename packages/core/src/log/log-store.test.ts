@@ -200,17 +200,18 @@ describe.each([
     expect(stored.appliedMembershipIndex).toBe(6);
   });
 
-  test('a saved membership survives compaction to an earlier index', async () => {
+  test('a saved membership survives compaction to an earlier index, and a later snapshot replaces it', async () => {
     const disk = await newDisk();
     const { store } = await disk.open();
     const four = membershipWithLearner;
     await writeBatches(store, createBatch({ entries: createEntries(1, 9), hardState: createHardState(1, 0, 9) }));
     await saveMembership(store, four, 7);
     await compactLog(store, createSnapshotMeta(5, 1));
-    const { stored, store: reopened } = await (await disk.crash()).open();
+    const crashed = await disk.crash();
+    const { stored, store: reopened } = await crashed.open();
     expect([stored.membership, stored.appliedMembershipIndex]).toEqual([four, 7]);
     await compactLog(reopened, createSnapshotMeta(8, 1, four));
-    expect((await (await disk.crash()).open()).stored.appliedMembershipIndex).toBe(7);
+    expect((await (await crashed.crash()).open()).stored.appliedMembershipIndex).toBe(8);
   });
 
   test('invokes callbacks asynchronously and in order', async () => {

@@ -32,7 +32,7 @@ const getProgressState = (cluster: TestCluster, node: number): string | undefine
 describe('ignores a snapshot', () => {
   function offerSnapshot(message: Message, commit = 2): TestCluster {
     const cluster = new TestCluster([]);
-    const hardState = { term: Term(1), vote: NodeId(0), commit: LogIndex(commit) };
+    const hardState = { term: Term(2), vote: NodeId(0), commit: LogIndex(commit) };
     cluster.add(2, { membership: createMembership([1, 2, 3]), log: createLogEntries(1, 1, 1), hardState });
     cluster.raft(2).step(message);
     cluster.settle();
@@ -69,8 +69,9 @@ describe('ignores a snapshot', () => {
   });
 
   test('of an earlier term', () => {
-    const cluster = offerSnapshot({ ...snapshot(9, 1), term: Term(0) });
+    const cluster = offerSnapshot({ ...snapshot(9, 1), term: Term(1) });
     expect(cluster.raft(2).commit).toBe(2);
+    expect(offerSnapshot({ ...snapshot(9, 1), term: Term(2) }).raft(2).commit).toBe(9);
   });
 });
 
