@@ -2,7 +2,6 @@ import type { AuthReply, Call, Expectation, LoginGrant, MountView } from '@locks
 import { isAddressInCidrs, toHostCidr } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
-import type { TokenKind } from '@lockstep/contract/token-terms';
 import { calculateTtl } from '@lockstep/contract/ttl';
 import { generateBatchId, sealBatchToken } from './batch-token.ts';
 import { generateAccessor, generateToken } from './generate-token.ts';
@@ -45,13 +44,7 @@ export function issueLoginToken(of: {
   const { login, mount, now, random } = of;
   const { terms } = login;
   requireAllowedAddress(login, of.address);
-  const makesBatch = resolveTokenType(mount, terms.kind) === 'batch';
-  // Batch tokens are not stored, so their uses cannot be counted.
-  if (makesBatch && terms.numUses > 0)
-    throw new LockstepError(
-      'failed-precondition',
-      'batch tokens cannot enforce token_num_uses: remove the limit or change token_type',
-    );
+  const makesBatch = resolveTokenType(mount, terms) === 'batch';
   const token = generateToken(random);
   const ttl = calculateTtl(mount, { ...getTtlBounds(login), ageSeconds: 0 });
   if (ttl.seconds === 0)
@@ -107,10 +100,17 @@ function requireAllowedAddress({ terms, allowsAnyLoginAddress }: LoginGrant, add
  */
 function resolveTokenType(
   { tokenKind = 'default' }: Pick<MountView, 'tokenKind'>,
-  roleKind: TokenKind,
+  { kind: roleKind, numUses }: LoginGrant['terms'],
 ): 'service' | 'batch' {
   const decisive = tokenKind === 'service' || tokenKind === 'batch' || roleKind === 'default' ? tokenKind : roleKind;
-  return decisive === 'batch' || decisive === 'default-batch' ? 'batch' : 'service';
+  if (decisive !== 'batch' && decisive !== 'default-batch') return 'service';
+  // Batch tokens are not stored, so their uses cannot be counted.
+  if (numUses > 0)
+    throw new LockstepError(
+      'failed-precondition',
+      'batch tokens cannot enforce token_num_uses: remove the limit or change token_type',
+    );
+  return 'batch';
 }
 
 /** Returns a login's TTL bounds for `calculateTtl`. The role's maximum TTL applies only to non-periodic tokens. */
