@@ -76,6 +76,11 @@ export const tidyExceptions: readonly TidyException[] = [
     path: 'packages/server/src/listeners/http/list-verb.ts',
     because: 'a Node stream must extend Duplex',
   },
+  {
+    rule: 'inheritance',
+    path: 'packages/engine-database/src/test-servers/server-container.fixture.ts',
+    because: 'only a subclass of GenericContainer can publish a port on loopback alone',
+  },
 ];
 
 /** Files that are executed or loaded directly, so the unused-file check ignores them. */
