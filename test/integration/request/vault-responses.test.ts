@@ -46,7 +46,7 @@ it.each<[string, object]>([
   ['sys/policies/detailed/acl?list=true', { key_info: { 'team/a': { policy }, teams: { policy } } }],
   ['sys/config/auditing/request-headers/X-A', { 'X-A': { hmac: true } }],
   ['sys/config/state/sanitized', { storage: { type: 'raft' }, api_addr: expect.stringMatching(/^http/) }],
-  ['sys/describe-host', { host: { hostname: hostname() }, disk: [{ free: expect.any(Number) }] }],
+  ['sys/host-info', { host: { hostname: hostname() }, disk: [{ free: expect.any(Number) }] }],
   ['sys/mounts', { 'old/': { type: 'kv' }, 'named/': { type: 'transit' } }],
   ['auth/ldap/groups/ci/cd', { policies: ['teams'] }],
 ])('GET %s returns data only to authorized clients', async (path, data) => {

@@ -7,7 +7,7 @@ import type { ListenerConfig } from './config.ts';
 import { getClusterName, type NodeContext } from './node-context.ts';
 import { requireCapability } from '../request/require-capability.ts';
 
-/** Serves `sys/describe-host` with the Vault fields that Node.js can measure. */
+/** Serves `sys/host-info` with the Vault fields that Node.js can measure. */
 export async function handleHostInfo(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['read']);
   const [nowMs, processors, total, available] = [node.wallMs(), cpus(), totalmem(), freemem()];

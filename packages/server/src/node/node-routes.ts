@@ -41,7 +41,7 @@ const routes: { readonly [operationAndPath: string]: NodeRoute } = {
   'write sys/storage/raft/snapshot-force': handleForcedSnapshotRestore,
   'read sys/leader': (node) => createFlatResponse(200, getLeaderStatus(node)),
   'read sys/metrics': handleMetrics,
-  'read sys/describe-host': handleHostInfo,
+  'read sys/host-info': handleHostInfo,
   'read sys/config/state/sanitized': handleSanitizedConfig,
 };
 

@@ -49,7 +49,7 @@ const rows: readonly Row[] = [
   ]),
   ['write', 'rotate/root', 'Replace the root key of a cluster without shares', 'sudo'],
   ['read', 'key-status', 'Read the version and installation time of the active encryption key', 'token'],
-  ['read', 'describe-host', "Read this node's processors, memory and data disk", 'token'],
+  ['read', 'host-info', "Read this node's processors, memory and data disk", 'token'],
   ['read', 'config/state/sanitized', "Read this node's configuration, without secrets", 'token'],
   ['read', 'seals', 'List the configured seals', 'token'],
   ['write', 'seals/:name', 'Add a seal', 'sudo'],
