@@ -21,6 +21,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
     'packages/cli/src/bootstrap/first-start.test.ts',
     'packages/cli/src/shamir-cluster.test.ts',
     'packages/cli/src/snapshots/temporary-node.test.ts',
+    'test/integration/advisories',
     'test/integration/cluster',
     'test/integration/dev-cluster',
     'test/integration/disk/disk-corruption.test.ts',

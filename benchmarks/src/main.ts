@@ -7,7 +7,7 @@ import { BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args
 const usage = `usage: npm run bench -- NAME [options]
 
 ${[...new Set(Object.values(benchmarks))].map(({ usage: text }) => text).join('\n')}
-  --json FILE       (every benchmark) write the result there, too
+  --json FILE       (every benchmark) also write the result to FILE
 `;
 
 function fail(message: string): never {

@@ -125,7 +125,7 @@ function summarize(
     machine: describeMachine(),
     load_average: loadavg().map(roundToTenths),
     what_is_measured:
-      'a follower is killed, comes back after so many entries of which its leader has compacted most, and is close behind again while the leader orders writes of 64 callers all the time',
+      'a killed follower restarts after the leader has compacted most of the missed entries, and catches up while 64 clients keep writing',
     caught_up_after_ms: Math.round(seen.ms),
     snapshots_installed: snapshots,
     snapshots_taken: (seen.after?.snapshotsTaken ?? 0) - seen.before.snapshotsTaken,

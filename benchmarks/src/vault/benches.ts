@@ -25,19 +25,19 @@ const commonOptions = ['seconds', 'connections', 'rate', 'transport', 'nodes', '
 
 const usage = `  ${scenarios.join(' | ')}
               throughput and latency: from real processes on this machine with TLS and audit on, or from any
-              address that speaks Vault's API. pki-issue has the server make P-256 keys; mixed is half reads, and some of each but transit
+              address that speaks Vault's API. pki-issue generates P-256 keys on the server; mixed is half reads, and has no transit
     --seconds 20      how long to measure, after warming up
     --connections 64  concurrent clients, one connection each (gRPC clients share one per node)
     --rate N          an open loop: N requests a second, sent when they are due; a latency counts from then.
                       Without it the loop is closed: each client sends its next request when the last one has ended
-    --transport http       transport: http or grpc
-    --nodes 3         how many nodes
+    --transport http  http or grpc
+    --nodes 3         number of nodes
     --kill-leader     kill the leader halfway through and report client recovery times
     --disk-delay MS   delay added to each fsync: 1 simulates a fast network disk, 10 a slow one
     --profile         report each process's CPU time by category; reduces throughput
     --address URLS    measure a running cluster, given as comma-separated node URLs. Its token is in
                       VAULT_TOKEN, and --ca-file names its CA certificate. Kubernetes logins need it on this machine
-    --against-nodes N instead: what a request costs the leader, compared with a cluster of N nodes
+    --against-nodes N compare the leader's CPU time per request with that of a cluster of N nodes
     --rounds 3        with --against-nodes: number of rounds; the median is reported
     --html FILE       write an HTML report with plots
 `;

@@ -11,14 +11,14 @@ const usage = `usage: npm run test:system -- chaos [--minutes M] [--seed N] [--n
        npm run test:system -- chaos database [--kills N] [--seed N] [--keep]
        npm run test:system -- chaos services [--services N] [--per-second N] [--seed N] [--keep]
 
-  --minutes 3   how long faults go on; every kind comes once before any comes again
-  --seed N      chooses faults, nodes and instants; without it a fresh one, which is printed
-  --nodes 3     how many nodes
+  --minutes 3   duration of fault injection; every kind of fault occurs once before any repeats
+  --seed N      seed for the faults and their timing; default: random, and printed
+  --nodes 3     number of nodes
   --only TEXT   only faults whose names contain it
   --sabotage NAME
-                run a build that is wrong on purpose, and must be found out: ${Object.keys(sabotageModules).join(', ')}
-  --keep        leave the cluster's folder for a look at its logs
-  --json FILE   write what the run showed there, too
+                inject a bug that the run must detect: ${Object.keys(sabotageModules).join(', ')}
+  --keep        keep the cluster's directory and logs
+  --json FILE   also write the result to FILE
 `;
 
 function fail(message: string): never {

@@ -4,10 +4,10 @@ import { runAccountChaos } from './run-account-chaos.ts';
 
 const usage = `usage: npm run test:system -- chaos database [--kills N] [--seed N] [--keep]
 
-  --kills 20    how often a node or a database is killed or halted, mostly the leader, while services get accounts of a
+  --kills 20    number of times to kill or pause a node (usually the leader) or a database, while clients lease users of a
                 real PostgreSQL, and of MariaDB and Redis where they are installed
-  --seed N      chooses nodes and instants; without it a fresh one, which is printed
-  --keep        leave the cluster's folder for a look at its logs
+  --seed N      seed for the choice of nodes and timing; default: random, and printed
+  --keep        keep the cluster's directory and logs
 `;
 
 /** `npm run test:system -- chaos database`: answers the exit code. */

@@ -8,8 +8,8 @@ import { type FuzzOutcome, runFuzz } from './run-fuzz.ts';
 const usage = `usage: npm run test:system -- fuzz [--seconds 20] [--nodes 3] [--seed N] [--turn N] [--expensive]
 
   --seconds 20   how long to send malformed requests; generated expensive ones take a third as long
-  --nodes 3      how many nodes
-  --seed N       chooses what is sent; without it a fresh one, which is printed
+  --nodes 3      number of nodes
+  --seed N       seed for the requests; default: random, and printed
   --turn N       send only that exchange of the seed
   --expensive    send only the valid but expensive requests
 `;

@@ -12,7 +12,7 @@ export const leaseGrants: GrantFactories = {
       revoke: (admin) => requestOrThrow(admin, ['write', 'sys/leases/revoke', { lease_id }]),
     };
   },
-  'wrapped answer taken out': async (client) => {
+  'response unwrapped': async (client) => {
     const outcome = await client.request('read', probePath, undefined, { wrapSeconds: 3_600 });
     if (outcome.kind !== 'applied' || outcome.wrapped === undefined) throw new Error(`${probePath} was not wrapped`);
     const { token } = outcome.wrapped;

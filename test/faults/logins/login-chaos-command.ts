@@ -4,10 +4,10 @@ import { runLoginChaos } from './run-login-chaos.ts';
 
 const usage = `usage: npm run test:system -- chaos services [--services N] [--per-second N] [--seed N] [--keep]
 
-  --services 3000   how many log in, renew, expire and are revoked while nodes are killed and halted, mostly the leader
-  --per-second 50   how many of them begin in a second
-  --seed N          chooses what they do, nodes and instants; without it a fresh one, which is printed
-  --keep            leave the cluster's folder for a look at its logs
+  --services 3000   number of clients whose tokens are issued, renewed and revoked while nodes are killed or paused
+  --per-second 50   number of clients that start each second
+  --seed N          seed for the requests and faults; default: random, and printed
+  --keep            keep the cluster's directory and logs
 `;
 
 /** `npm run test:system -- chaos services`: answers the exit code. */

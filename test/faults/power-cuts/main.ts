@@ -8,13 +8,13 @@ import { runPowerCuts } from './run-power-cuts.ts';
 const usage = `usage: npm run test:system -- power-cuts [--cuts N] [--seed N] [--nodes 3] [--sabotage no-fsync|late-fsync] [--keep]
                              [--json FILE]
 
-  --cuts 100    how often the power goes, under load
-  --seed N      chooses the instants, and what of the unsynced is dropped; without it a fresh one, which is printed
-  --nodes 3     how many nodes
+  --cuts 100    number of simulated power cuts under load
+  --seed N      seed for the timing and the loss of unsynced data; default: random, and printed
+  --nodes 3     number of nodes
   --sabotage no-fsync|late-fsync
-                run a build of the node that never syncs its log, or only after the answer: the cuts must tell
-  --keep        leave the cluster's folder for a look at it
-  --json FILE   write what the run showed there, too
+                skip the log's fsync, or delay it until after the response; the run must then fail
+  --keep        keep the cluster's directory and logs
+  --json FILE   also write the result to FILE
 
 Needs Linux and a C compiler (cc): syncs are watched by a library that is preloaded into the nodes.
 `;

@@ -5,8 +5,8 @@ import { runRevocationTrials } from './run-trials.ts';
 
 const usage = `usage: npm run test:system -- revocation [--trials N] [--seed N] [--sabotage stale-reads]
 
-  --trials 1000   how often a token, a login, a lease, a group, a role or a policy is taken away
-  --seed N        chooses nodes and instants; without it a fresh one, which is printed
+  --trials 1000   number of revocations of a token, login, lease, group, role or policy
+  --seed N        seed for the choice of nodes and timing; default: random, and printed
   --sabotage stale-reads
                   run a build of the node that reads without asking the leader: the trials must fail
 `;

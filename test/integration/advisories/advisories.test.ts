@@ -19,7 +19,8 @@ const directory = mkdtempSync(join(tmpdir(), 'lockstep-advisories-'));
 let cluster: DevCluster;
 
 beforeAll(async () => {
-  const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: false };
+  // No case depends on TLS, and each of the thousands of requests would need a handshake.
+  const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
   cluster = await DevCluster.start(choice, { report: () => undefined });
   const { requestOk: must } = createAdvisoryTarget(cluster, await cluster.waitForLeader());
   for (const type of ['approle', 'userpass']) await must('POST', `sys/auth/${type}`, { type });

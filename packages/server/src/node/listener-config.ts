@@ -106,7 +106,7 @@ function loadTls(given: Settings, { file, isDev }: ListenerContext): ListenerCon
 
 function resolveAdvertised(given: { readonly address: Address; readonly advertise?: Address | undefined }): string {
   if (given.advertise === undefined && ['0.0.0.0', '::'].includes(given.address.host))
-    reject(['advertise'], 'must say at which host:port others reach this node');
+    reject(['advertise'], 'must be the host:port at which other nodes and clients reach this node');
   return formatAddress(given.advertise ?? given.address);
 }
 

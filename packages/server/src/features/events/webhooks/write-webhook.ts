@@ -25,7 +25,7 @@ interface Values {
 
 export const webhookFields: FieldSpecs<Values> = {
   name: textField({ description: 'The name of the webhook', required: true, max: limits.nameLengthMax }),
-  url: textField({ description: 'Where events are posted: https, or http to a loopback address' }),
+  url: textField({ description: 'Webhook URL: HTTPS, or HTTP to a loopback address' }),
   secret: textField({ description: 'The signing key: whsec_ and 24 to 64 bytes in base64. Never returned' }),
   event_types: textField({ description: 'The event types to send; * matches any text', max: eventTypesLengthMax }),
   path: textField({ description: 'Send only events at or below this path', max: pathLengthMax }),
