@@ -42,7 +42,7 @@ test('the example configuration is valid', () => {
   const file = join(cluster.directory, 'page.json');
   writeFileSync(file, json);
   const start = readStartConfig(file);
-  expect(start).toMatchObject({ kind: 'kept', config: { advertised: { peer: 'node-1.example.com:8201' } } });
+  expect(start).toMatchObject({ kind: 'dynamic', config: { advertised: { peer: 'node-1.example.com:8201' } } });
 });
 
 test('every command of docs/operations/membership.md and docs/operations/upgrade.md works', {

@@ -238,9 +238,9 @@ test('prints the lease of a leased secret', async () => {
 test.each([
   [true, 0, /ok      create\n          CREATE ROLE x\n\nDynamic credentials work/],
   [false, 2, /FAILED  create\n          CREATE ROLE x\n        → permission denied\n\nDynamic credentials do not work/],
-])('database try reports success=%s', async (fits, code, out) => {
-  const step = { step: 'create', error: fits ? '' : 'permission denied', statements: ['CREATE ROLE x\n;\n'] };
-  respond = () => reply({ fits, steps: [step] });
+])('database try reports success=%s', async (success, code, out) => {
+  const step = { step: 'create', error: success ? '' : 'permission denied', statements: ['CREATE ROLE x\n;\n'] };
+  respond = () => reply({ success, steps: [step] });
   const result = await lockstep('database try postgresql app');
   expect(result).toMatchObject({ code, out: expect.stringMatching(out) });
   expect(result.last).toMatchObject({ operation: 'write', path: 'database/try/postgresql/app' });

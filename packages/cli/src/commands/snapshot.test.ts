@@ -82,7 +82,7 @@ const serveBytes = (data: Uint8Array, declared = data.length): Handler => {
   };
 };
 
-test('keep saves to a directory, prunes old snapshots and leaves other files', async () => {
+test('backup saves to a directory, prunes old snapshots and leaves other files', async () => {
   const old = ['lockstep-20250101T000000Z.snapshot', 'lockstep-20250102T000000Z.snapshot'];
   for (const name of [...old, 'mine.snapshot']) writeFileSync(join(folder, name), '');
   const { code, out } = await lockstep(
@@ -97,7 +97,7 @@ test('keep saves to a directory, prunes old snapshots and leaves other files', a
   ]);
 });
 
-test('keep preserves the new snapshot despite future-dated ones, and unrelated partial files', async () => {
+test('backup preserves the new snapshot despite future-dated ones, and unrelated partial files', async () => {
   const others = ['lockstep-29990101T000000Z.snapshot', 'lockstep-linux.tar.gz.part'];
   for (const name of others) {
     writeFileSync(join(folder, name), '');
@@ -131,7 +131,7 @@ async function checkBucketBackup(settings: { readonly [name: string]: string }, 
   }
 }
 
-test('prove restores a snapshot into a temporary node', async () => {
+test('snapshot test restores a snapshot into a temporary node', async () => {
   const real = await openRealNode();
   const { body } = await real.call('GET', 'sys/seal-status');
   expect(body['sealed']).toBe(false);
