@@ -1,4 +1,4 @@
-/** The kinds of TypeScript token that can be blanked. */
+/** The kinds of TypeScript token that can be replaced with spaces. */
 type Token = 'comment' | 'string' | 'regex';
 
 /**

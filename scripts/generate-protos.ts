@@ -1,4 +1,4 @@
-// Generates TypeScript types and `@lockstep/contract/wire` tables from the protos of the persistent formats.
+// Generates TypeScript types and binary codecs from the .proto files that define the stored data formats.
 import { writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import protobuf from 'protobufjs';
@@ -73,7 +73,7 @@ export function generateModule(scope: protobuf.Namespace): string {
   return [header, ...imports, '', ...blocks].join('\n');
 }
 
-/** Orders messages so that each table follows the tables that it embeds. */
+/** Orders protobuf messages so that each comes after the messages that it embeds. */
 function sortMessages(scope: protobuf.Namespace): readonly protobuf.Type[] {
   const sorted = new Set<protobuf.Type>();
   const visit = (node: protobuf.ReflectionObject | null, ancestors: readonly protobuf.Type[]): void => {
@@ -87,7 +87,10 @@ function sortMessages(scope: protobuf.Namespace): readonly protobuf.Type[] {
   return [...sorted];
 }
 
-/** Fields are encoded in declaration order, so reordering them in a proto changes the stored bytes. */
+/**
+ * Renders a protobuf message's TypeScript interface and codec. Fields are encoded in declaration order, so reordering
+ * them changes the stored bytes.
+ */
 function renderMessage(type: protobuf.Type, addImport: AddImport): string {
   const fields = type.fieldsArray.map((field) => {
     const name = snakeCaseMessages.has(type.fullName) ? field.name : camelCase(field.name);
@@ -124,7 +127,9 @@ ${facts.map(({ row }) => row).join('')}});
 `;
 }
 
-/** Returns the call that constructs the field, and the field's TypeScript type. */
+/**
+ * Returns the source code of a protobuf field's codec definition, such as `text(1)`, and the field's TypeScript type.
+ */
 function describeField(field: protobuf.Field, addImport: AddImport): readonly [string, string] {
   const { id, repeated, resolvedType } = field;
   const isOptional = field.options?.['proto3_optional'] === true;

@@ -65,7 +65,8 @@ export function runStep(step: CommandStep): Promise<StepResult> {
       resolve(result);
     };
     child.on('error', (error) => settle({ kind: 'not-started', reason: error.message }));
-    // `exit`, not `close`: a grandchild that holds the pipe open must not keep the step alive.
+    // Wait for `exit` rather than `close`, which would be delayed by any grandchild process that keeps the output pipe
+    // open.
     child.on('exit', (code) => {
       setImmediate(() =>
         settle(

@@ -8,7 +8,7 @@ import { allowedSkips, suitePaths, testFilesOf } from './test-suites.ts';
 import type { UnitTestCounts } from './unit-tests.ts';
 
 const root = join(import.meta.dirname, '..');
-/** A run that takes longer is assumed to hang. */
+/** Timeout for the whole test run, after which it is assumed to hang. */
 const testsTimeoutMs = 25 * 60_000;
 const checkTimeoutMs = 3 * 60_000;
 
@@ -95,7 +95,7 @@ function printSkips(lines: readonly string[]): void {
   }
 }
 
-/** Exits with 2 if an option or a suite is unknown. */
+/** Parses the command line. Exits with code 2 if an option or a suite is unknown. */
 function parseCommandLine(): { readonly hasChecks: boolean; readonly runnerArgs: readonly string[] } {
   try {
     const { values, positionals } = parseArgs({

@@ -37,7 +37,10 @@ function indent(text: string, linesMax: number): string {
   return lines.slice(0, linesMax).join('\n');
 }
 
-/** Formats a skipped test. Without a note, the text after a colon in its name is the reason. */
+/**
+ * Formats a skipped test as `name: reason`. If `note` is missing, a name that contains a colon is assumed to include
+ * the reason.
+ */
 function formatSkip(name: string, note: string | undefined): string {
   return note === undefined && name.includes(': ') ? name : `${name}: ${note ?? 'no reason given'}`;
 }

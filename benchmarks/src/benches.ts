@@ -17,7 +17,7 @@ export interface Benchmark {
   readonly options: readonly string[];
   /** Options without a value. */
   readonly flags?: readonly string[];
-  /** Allowed positional arguments after the benchmark name. The given one is available as the option `word`. */
+  /** Values allowed as the positional argument after the benchmark name, such as `bao` in `against bao`. */
   readonly positionals?: readonly string[];
   readonly run: (args: BenchmarkArgs, report: (line: string) => void) => Promise<object>;
 }

@@ -32,7 +32,8 @@ test('includes queueing delay behind a slow response in open-loop latencies', as
     },
   });
   expect(counts.applied + unsent).toBe(100);
-  // A closed loop would have recorded only one slow request in a hundred (coordinated omission).
+  // A generator that waits for each response before sending the next would have recorded only one slow request in a
+  // hundred (coordinated omission).
   expect(latencies.quantile(0.7)).toBeGreaterThan(5);
 });
 

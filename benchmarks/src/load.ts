@@ -5,10 +5,13 @@ import { Histogram } from '@lockstep/test/support/histogram';
 export type LoadOutcome = 'applied' | 'refused' | 'unknown';
 
 export interface LoadResult {
-  /** Latencies of acknowledged requests, plus the waiting time of unsent ones. */
+  /**
+   * Latencies of successful requests. Requests that were scheduled but never sent count with the time they spent
+   * waiting.
+   */
   readonly latencies: Histogram;
   readonly counts: { readonly [outcome in LoadOutcome]: number };
-  /** Number of open-loop requests that were due but never sent because no worker was free. */
+  /** Number of requests in a fixed-rate run that were scheduled but never sent, because no worker was free. */
   readonly unsent: number;
   readonly elapsedMs: number;
   /** The longest time between two acknowledged requests, from the start of the load to its end. */

@@ -7,7 +7,7 @@ import { wrapDevPostgresql } from '@lockstep/test/faults/database/external-datab
 
 /** Pause between account requests, so that they do not slow down the certificate load. */
 const thinkTimeMs = 250;
-/** Short enough that unrenewed users expire before the certificates are verified. */
+/** Lease TTL of the database users, short enough that some expire before the demo's final checks. */
 const shortTtlSeconds = 3;
 
 export interface DatabaseUsers {

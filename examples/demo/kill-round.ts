@@ -17,8 +17,8 @@ const pollIntervalMs = 5;
 /** Minimum writes to acknowledge before the killed node is restarted. */
 const acknowledgedAfterKillMin = 500;
 /**
- * Catch-up timeout. After twenty kills, a snapshot of 100,000 certificates must be created, sent and installed under
- * full load.
+ * Maximum time for the restarted node to catch up. In a long demo, this includes transferring a snapshot of 100,000
+ * certificates under load.
  */
 const catchUpTimeoutMs = 60_000;
 

@@ -6,7 +6,10 @@ import { listFilesByExtension, listImports, isTestFile, repositoryRoot, parseSou
 import { listInstalledPackages, readManifest, type DependencyVersions, writeManifest } from './manifests.ts';
 
 const pnpm = ['--yes', '--prefer-offline', 'pnpm@12.21.0'];
-/** `lockstep plugin new` copies an example from these packages and points editors at their types. */
+/**
+ * Packages shipped with their TypeScript sources, which `lockstep plugin new` needs for its example and for editor type
+ * checking.
+ */
 const withTypes = ['packages/contract', 'packages/database-plugin'];
 
 /**
@@ -50,7 +53,8 @@ function installDependencies(workspace: string, isMinimal: boolean): void {
   });
   for (const file of manifests) cpSync(join(repositoryRoot, file), join(workspace, file));
   const install = ['install', '--prod', '--frozen-lockfile', '--ignore-scripts', '--prefer-offline'];
-  // Copies, not hard links: manifests are edited afterwards, and pnpm's store must not change.
+  // Make pnpm copy files instead of hard-linking them, so that editing the installed package.json files does not alter
+  // its shared store.
   const layout = ['--config.node-linker=hoisted', '--config.package-import-method=copy'];
   execFileSync('npx', [...pnpm, ...install, ...layout, ...(isMinimal ? ['--no-optional'] : [])], {
     cwd: workspace,
@@ -95,7 +99,7 @@ function toJavaScript(path: string, text: string): string {
 function adaptManifest(folder: string, isMinimal: boolean): void {
   const manifest = readManifest(folder);
   const { name, version, license, type, description, scripts } = manifest;
-  // Drop protobufjs's postinstall script, which only prints advice. `allowBuilds` disables it in a checkout too.
+  // Remove protobufjs's postinstall script, which only prints advice.
   if (name === 'protobufjs') writeManifest(folder, { ...manifest, scripts: { ...scripts, postinstall: undefined } });
   if (!name.startsWith('@lockstep/')) return;
   writeManifest(folder, {

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Starts Lockstep on the Node of the archive, or on an installed Node, or on the Node that npm installed with the package.
-# Early releases of Node 24 and 25 lack the raw key formats that key imports need.
+# Starts Lockstep with the first supported Node.js found: bundled in the release archive, on the PATH, or installed by
+# npm.
+# Early Node 24 releases and Node 25 are not supported, because they cannot import cryptographic keys in raw formats.
 here=$(dirname "$(readlink -f "$0")")/..
 export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
 for node in "$here/node/bin/node" node "$here"/node_modules/node-linux-*/bin/node; do

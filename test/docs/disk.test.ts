@@ -12,7 +12,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
-// Runs the commands of docs/operations/disk.md on a node whose disk is almost full until its ballast file is deleted.
+// Runs the commands of docs/operations/disk.md on a node with an almost full disk. Deleting the ballast file, which
+// reserves space for emergencies, frees the disk.
 const MiB = 1024 * 1024;
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-docs-'));
 const readyTimeoutMs = 60_000;

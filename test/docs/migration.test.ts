@@ -75,7 +75,8 @@ test('the commands of docs/operations/migration.md do not disrupt a running appl
     VAULT_TOKEN: source.rootToken,
     LOCKSTEP_TOKEN: node.rootToken,
   };
-  // Stop the application before the last commands, which roll back the switch and then stop accepting its token.
+  // Stop the application before the page's last commands, which route traffic back to the source Vault and then stop
+  // accepting that Vault's tokens.
   const [migration = '', after = ''] = script.split(/^(?=lockstep write -force)/m);
   const run = async (commands: string): Promise<string> => {
     const shellWrapper = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';

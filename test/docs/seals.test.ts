@@ -25,7 +25,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 }, timeoutMs);
 
-/** Ann's public key, as `gpg --export ann | base64` gives it. */
+/** PGP public key of the test user Ann, in the format of `gpg --export ann | base64`. */
 const annsKey =
   'xjMEayp7bRYJKwYBBAHaRw8BAQdAFVkslgy1vSFQfIrMbkDtsoT7Y7eYjaQunUYJCMlQFeTNA2FubsLAEwQTFgoAhQWCayp7bQML' +
   'CQcJELFDVsYluL0HRRQAAAAAABwAIHNhbHRAbm90YXRpb25zLm9wZW5wZ3Bqcy5vcmdC/1q16thOiRGno59azFIKPnnTir8sg3DH' +

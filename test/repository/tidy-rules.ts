@@ -41,7 +41,7 @@ const isDeterministic = (path: string): boolean =>
 /** Files that may pass an encoded key or certificate to a library. */
 const keyParsers = [
   /^packages\/x509\/src\/(untrusted|stored)-key\.ts$/,
-  // Calls checkPgpKey first.
+  // This file validates each PGP key with `checkPgpKey` before parsing it.
   /^packages\/seal\/src\/pgp-keys\.ts$/,
   // These packages do not run in a node.
   /^packages\/(cli|dev-cluster)\//,
@@ -63,7 +63,10 @@ function findAll(file: SourceFile, text: 'bare' | 'code' | 'text', pattern: RegE
 interface SearchRule {
   readonly name: string;
   readonly because: string;
-  /** `bare` has neither comments nor strings, `code` no comments. */
+  /**
+   * Form of the source to search: `text` is the whole file, `code` omits comments, and `bare` omits comments and
+   * strings.
+   */
   readonly in: 'bare' | 'code' | 'text';
   readonly pattern: RegExp;
   readonly where?: (path: string) => boolean;

@@ -23,11 +23,11 @@ export function healAndConverge(cluster: SimulatedCluster): void {
   links.reconnectAll();
   const members = listMembers(cluster).map(({ id }) => id);
   for (const node of nodes) {
-    // Restart a joining node whose contacts have all been removed, so that it gets a current list.
+    // Restart a joining node if all the peers it knows have been removed, so that it gets the current member list.
     if (node.isJoining && isStranded(node, members) && node.consensus?.status().membership.voters.length === 0)
       node.crash();
-    // A removed node may keep running without disrupting the cluster. Retire it only if its removal was acknowledged;
-    // otherwise its peers may need it to learn of the change.
+    // Shut down some removed nodes and leave the rest running, which must not disrupt the cluster. A node whose removal
+    // was not acknowledged stays up, because its peers may need it to learn of the change.
     if (cluster.operators.isRemovalAcknowledged(node.id) && random.chance(0.5)) node.retire();
     else node.heal();
   }

@@ -67,7 +67,8 @@ export function checkHistory<Input, Output, State>(
     step: (state, { input, output }) => model.step(state, input, output),
     keyOf: model.keyOf,
     isPast: (state, { input, output }) => isPast?.(state, input, output) ?? false,
-    // Observed writes are resolved first, so the remaining unconditional writes are interchangeable.
+    // Unconditional writes whose outcome is still unknown here were never read, so their relative order does not
+    // matter.
     isInterchangeable: ({ input }) => unique?.getToken(input) !== undefined && unique.isUnconditional(input),
   };
   const byKey = Map.groupBy(history, (operation) => operation.key);
@@ -81,7 +82,10 @@ export function checkHistory<Input, Output, State>(
   return { keys: byKey.size, operations: history.length, unknown, violations, undecided };
 }
 
-/** Marks unknown writes that another operation observed as completed by the time the first observer returned. */
+/**
+ * Marks a write with an unknown outcome as completed if a read returned its value. Its completion time is when the
+ * first such read returned.
+ */
 function resolveObservedWrites<Input, Output>(
   operations: readonly ClientOperation<Input, Output>[],
   unique: UniqueWrites<Input, Output>,

@@ -82,10 +82,7 @@ export function instrumentLogStore(store: LogStore, { id, checker, effect, role 
   };
 }
 
-/**
- * Adds crash points around state machine calls from the driver loop. Calls from the network or disk would add no new
- * crash states.
- */
+/** Wraps a state machine so that the simulator can crash the node before or after each apply and snapshot call. */
 export function instrumentStateMachine(machine: StateMachine, { effect }: InstrumentationHooks): StateMachine {
   const withCrashPoints = (name: string, call: () => void): void => {
     effect(name);

@@ -25,13 +25,16 @@ export const savedStatesMax = 3;
 /** Maximum retries of a write with an unknown outcome. */
 export const retriesMax = 8;
 
-/** Maximum seeds tried per mutant. */
+/** Maximum random seeds simulated to detect one mutant (a deliberately injected bug). */
 export const mutantSeedsMax = 500;
 
-/** Minimum number of the 30 listed mutants that must be detected. */
+/** Minimum number of the 30 scored mutants (deliberately injected bugs) that the simulator must detect. */
 export const mutantScoreMin = 28;
 
-/** Simulated seconds per seed for a mutant. Most fail early, so many short runs work better than a few long ones. */
+/**
+ * Simulated seconds per seed in mutation tests. Most injected bugs show up early, so many short runs work better than a
+ * few long ones.
+ */
 export const mutantSeconds = 20;
 
 /** Interval between progress reports. */

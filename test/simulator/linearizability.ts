@@ -117,8 +117,9 @@ class Search<Operation, State> {
   }
 
   /**
-   * Returns the operations called before any unplaced one returned, with known outcomes first. Returns none if one of
-   * them has become impossible.
+   * Returns the operations that may come next in the sequential order: those that started before any remaining
+   * operation finished. Known outcomes come first. Returns an empty list if one can no longer succeed, which makes the
+   * search backtrack.
    */
   #candidates(state: State): readonly number[] {
     const completed: number[] = [];

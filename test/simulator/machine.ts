@@ -51,7 +51,10 @@ export interface StateMachineOptions {
   readonly onRestored: (entry: CommittedEntry, state: KeyValueState) => void;
 }
 
-/** Fake sealer that checks only the encryption context, since all unsealed nodes share the same keys. */
+/**
+ * Fake encryption for peer messages. It checks only the associated data, since all unsealed nodes share the same
+ * encryption keys.
+ */
 const memberSealer: PeerMessageSealer = {
   mac: (message) => message,
   seal: (context, plaintext) => Buffer.concat([context, plaintext]),

@@ -9,8 +9,8 @@ import type { SimulationTrace } from './trace.ts';
 const lateMsMax = 2_000;
 
 /**
- * Selects the faults that apply to a frame. Only Raft frames are duplicated or reordered; driver messages rely on
- * stream ordering.
+ * Kind of simulated network frame. `raft` frames may be duplicated or reordered. `driver` frames, such as forwarded
+ * proposals, are delivered in order.
  */
 export type FrameKind = 'raft' | 'driver';
 

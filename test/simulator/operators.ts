@@ -120,7 +120,7 @@ export class SimulatedOperators {
     this.#requestChange(target, { steps: [step('remove', random.pick(isVoter ? voters : learners))], members: [] });
   }
 
-  /** Replaces one or two voters with learners through joint consensus. */
+  /** Promotes one or two learners and removes or demotes as many voters, in one joint consensus change. */
   #replace(target: SimulatedNode, { voters, learners }: VotingConfig): void {
     const { random } = this.#options;
     const count = Math.min(1 + random.below(2), learners.length, voters.length);

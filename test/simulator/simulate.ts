@@ -99,7 +99,7 @@ export class SimulatedCluster {
     this.trace = new SimulationTrace(options.watch);
     this.random = new SeededRandom(options.seed);
     this.swarm = options.swarm ?? getSwarmConfig(options);
-    // Skip the first fork, which `getSwarmConfig` uses.
+    // Discard the first child random generator, because `getFaultAndLoadConfig` derives the same one from the seed.
     this.random.fork();
     const { scheduler, trace, swarm } = this;
     // The shortest election timeout, minus 1 ms for turn latency and rounding.
@@ -193,7 +193,7 @@ export class SimulatedCluster {
     this.#checkHistory();
   }
 
-  /** Starts a joining node with the existing nodes as its contacts. */
+  /** Starts a new node that knows the existing nodes' addresses and waits to be added to the cluster. */
   newNode(): SimulatedNode {
     return this.#startJoiningNode(NodeId(this.nodes.length + 1));
   }

@@ -68,7 +68,7 @@ export class SimulatedNode {
     return `node-${this.id}`;
   }
 
-  /** The nodes in this node's membership, or its startup contacts while the membership is empty. */
+  /** IDs of the cluster members that this node knows, or of its configured peers if it has not joined yet. */
   get knownPeers(): readonly NodeId[] {
     const { voters, votersOutgoing, learners } = this.consensus?.status().membership ?? emptyMembership;
     return voters.length > 0 ? [...voters, ...votersOutgoing, ...learners] : this.#contacts.map(({ node }) => node);

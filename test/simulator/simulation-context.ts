@@ -35,9 +35,12 @@ export interface SimulationContext {
 
 export interface SimulatedNodeOptions {
   readonly context: SimulationContext;
-  /** Returns the node's contacts at each start. They are used until the node has a membership. */
+  /**
+   * Returns the peers that the node is configured with at each start. It uses them until it learns the cluster
+   * membership.
+   */
   readonly members: () => readonly BootstrapMember[];
   readonly isJoining: boolean;
-  /** Incarnation ID of the node's disk. */
+  /** Random ID of the node's disk, which lets peers detect that the disk was replaced. */
   readonly incarnation: number;
 }

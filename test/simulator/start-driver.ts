@@ -37,7 +37,10 @@ export interface SimulatedDriverOptions {
   readonly hooks: InstrumentationHooks;
   readonly wallOffsetMs: () => number;
   readonly freeSpace: () => DiskLevel;
-  /** Durable high-water marks of the peers, preserved across restarts. */
+  /**
+   * Highest log position that each peer has reported as durable. Preserved across restarts to detect a peer that lost
+   * data.
+   */
   readonly highWaterMarks: Map<NodeId, HighWaterMark>;
   /** Runs a callback in the node's process, subject to pauses and crashes. */
   readonly dispatch: (kind: ProcessEventKind, callback: () => void) => void;

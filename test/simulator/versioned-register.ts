@@ -78,7 +78,10 @@ export type RegisterOutput =
   | { readonly kind: 'written'; readonly version: number }
   | { readonly kind: 'mismatch' };
 
-/** The versioned register model for `checkHistory`. Every write to a key must have a unique, non-empty value. */
+/**
+ * The versioned register model for `checkHistoryLinearizability`. Every write to a register must have a unique,
+ * non-empty value.
+ */
 export const uniqueValueRegisterModel: ObjectModel<RegisterInput, RegisterOutput, RegisterState> = {
   initial: versionedRegisterModel.initial,
   keyOf: versionedRegisterModel.keyOf,

@@ -8,7 +8,7 @@ import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 const readyTimeoutMs = 30_000;
 const pollIntervalMs = 20;
 
-/** A real OpenBao on loopback, in memory. */
+/** An OpenBao dev server that listens on loopback and stores its data in memory. */
 export interface OldVault {
   readonly address: string;
   readonly rootToken: string;

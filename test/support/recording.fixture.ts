@@ -24,7 +24,10 @@ import type { RecordedRequest } from './recorded-node.fixture.ts';
 // - snapshot.snap: a Raft snapshot at one of those entries
 // - <id>.saved: the saved snapshot that the log restores (since v2)
 
-/** Keys and expected results for a log written by an earlier version. Recordings are never modified. */
+/**
+ * Seal key, root token and expected results for replaying a Raft log written by an earlier release. Recordings are
+ * never modified.
+ */
 export interface Recording {
   readonly clusterId: string;
   /** Hex-encoded static seal key, used only for this recording. */
@@ -122,8 +125,8 @@ export async function decodeLogTransactions(
 }
 
 /**
- * Returns the distinct fact types as `<engine kind> <fact number>`. A mount's engine is taken from the fact that
- * enabled it.
+ * Returns the distinct types of facts (state changes) in the transactions, each as `<engine kind> <protobuf field
+ * number>`.
  */
 export function collectFactKinds(transactions: readonly Transaction[]): ReadonlySet<string> {
   const engines = new Map<string, string>();

@@ -16,7 +16,7 @@ export interface AccountBenchOptions {
 }
 
 const warmUpMs = 5_000;
-/** Long enough that no lease expires during the run, so that revocation is not measured. */
+/** Lease TTL, long enough that no lease expires during the run, so that revocation is not measured. */
 const ttlSeconds = 3_600;
 
 /** Measures how many leased PostgreSQL accounts per second a local three-node cluster issues. */

@@ -8,7 +8,7 @@ export interface ProcessTime {
   readonly shares: CpuShares;
 }
 
-/** Returns CPU microseconds per certificate, by process and category. Omits values that round to zero. */
+/** Returns CPU microseconds per request, by process and category. Omits values that round to zero. */
 export function computeCpuBreakdown(
   processes: readonly ProcessTime[],
   certificates: number,

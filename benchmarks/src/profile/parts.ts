@@ -34,7 +34,7 @@ interface Rule {
   /** Substring of the module's URL. */
   readonly urlFragment: string;
   readonly category: ProfileCategory;
-  /** Calling categories that keep the time spent in this shared library. */
+  /** If the caller belongs to one of these categories, the time is attributed to the caller's category instead. */
   readonly unlessCalledBy?: readonly ProfileCategory[];
 }
 
@@ -86,7 +86,10 @@ const rules: readonly Rule[] = [
   { urlFragment: 'node:_http', category: 'http listener', unlessCalledBy: ['client'] },
 ];
 
-/** Returns the category of a frame's self time, or undefined if neither the frame nor its callers have one. */
+/**
+ * Returns the category to which a stack frame's CPU time is attributed, or undefined if no rule matches the frame or
+ * its callers.
+ */
 export function categorizeFrame(
   frame: Runtime.CallFrame,
   callerCategory: ProfileCategory | undefined,

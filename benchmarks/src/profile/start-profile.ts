@@ -1,7 +1,7 @@
 import { Session } from 'node:inspector';
 import type { Profiler } from 'node:inspector';
 
-/** Sampling interval: resolves a function with 1% of the time in a 20 s run, at little overhead. */
+/** Profiler sampling interval, short enough to measure a function that takes 1% of a 20 s run. */
 const sampleEveryMicroseconds = 500;
 
 export type StopProfile = () => Profiler.Profile;

@@ -3,7 +3,7 @@ import type { Profiler } from 'node:inspector';
 import { join } from 'node:path';
 import { startProfile } from './start-profile.ts';
 
-/** Timeout for a profile file. A 20 s profile is a few megabytes, which a busy node writes within a second. */
+/** Maximum time to wait for a node to write its CPU profile, which normally takes less than a second. */
 const writeTimeoutMs = 30_000;
 const pollIntervalMs = 20;
 

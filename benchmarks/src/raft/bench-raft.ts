@@ -63,7 +63,7 @@ async function runRounds(
   return results;
 }
 
-/** Builds one round's phases around the current leader, which may change between rounds. */
+/** Builds the measurements for one round. Looks up the leader again, because it may change between rounds. */
 async function buildPhases(options: {
   readonly cluster: RaftCluster;
   readonly bytes: number;

@@ -24,7 +24,7 @@ const inFlightChoices = [1, 64, 256] as const;
 /** Rounds that reach less than this fraction of the requested rate are discarded. */
 const rateShareMin = 0.95;
 const snapshotBytes = 1024 * 1024;
-/** Warm-up per cluster. V8 keeps optimizing for about this long, and longest in a large, slow cluster. */
+/** Warm-up time per cluster, which lets V8 finish optimizing hot code before the measurement starts. */
 const jitWarmUpMs = 10_000;
 
 interface NamedLoad {
@@ -119,7 +119,8 @@ function summarize(options: RaftClusterSizeOptions, results: ReadonlyMap<string,
     load_average: loadavg().map(roundToTenths),
     figures,
     targets: openLoopLoads.map((load) => ratioAt(load, compareRatioToTarget)),
-    // These rates differ between clusters. The slower one has colder caches and more fixed overhead per commit.
+    // With fixed concurrency, the two clusters reach different throughputs, so these CPU ratios are not compared with
+    // the target.
     each_at_its_own_speed: closedLoopLoads.map((load) => ratioAt(load, summarizeRatios)),
   };
 }

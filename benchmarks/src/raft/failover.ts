@@ -23,7 +23,10 @@ const jitterMs = 300;
 /** Recovery time after which the benchmark fails. */
 const recoveryMsMax = 30_000;
 const recoveryPollMs = 50;
-/** Transactions that each survivor must apply to count as recovered. Exceeds the number in flight at the kill. */
+/**
+ * Number of transactions that each surviving node must apply to count as recovered. It exceeds the number in flight
+ * when the leader is killed, so that it includes new writes.
+ */
 const appliedAgainMin = 10 * inFlightPerNode;
 const diskMs = 1_000;
 const snapshotBytes = 1024 * 1024;

@@ -34,7 +34,7 @@ export interface PhaseResult extends DiskRate {
   readonly unknown: number;
   /** CPU time per operation on the leader and on the average follower. */
   readonly cpu_microseconds: { readonly leader: number; readonly follower: number };
-  /** Operations per log entry, or 0 for reads. `per_leader_sync` is the same per leader fsync. */
+  /** Average number of writes batched into one log entry, or 0 when measuring reads. */
   readonly per_entry: number;
   readonly per_leader_sync: number;
   readonly other_busy_cores: number;

@@ -9,7 +9,7 @@ export type BenchCommand =
   /** Stops the load and returns its statistics. */
   | { readonly kind: 'end-load' }
   | { readonly kind: 'usage' }
-  /** Appends `count` control entries as fast as the leader accepts them. */
+  /** Fills the Raft log with `count` unbatched entries, as fast as the leader accepts them. */
   | { readonly kind: 'control-entries'; readonly count: number; readonly bytes: number }
   | { readonly kind: 'stop' };
 

@@ -29,7 +29,10 @@ const kinds: readonly WritePattern[] = [
   { entries: 512, bytes: 256 },
   { entries: 1, bytes: 16 * 1024 },
 ];
-/** Write pattern for which the default layout must save at least `gainMin` of the naive layout's CPU time. */
+/**
+ * The write pattern used for the pass/fail check: the default log layout must use less CPU than the baseline, by at
+ * least the fraction `gainMin`.
+ */
 const targetKind = formatPattern({ entries: 64, bytes: 256 });
 const gainMin = 0.3;
 

@@ -4,7 +4,7 @@ import type { LogStore } from '@lockstep/core/log/log-store';
 import type { Entry, PersistBatch } from '@lockstep/core/raft/types';
 import { Histogram } from '@lockstep/test/support/histogram';
 
-/** Entries between compactions, and entries retained, as in the Raft driver. */
+/** Number of entries written between log compactions, as in production. */
 const compactionEntries = 10_000;
 const tailEntries = 5_000;
 
@@ -38,7 +38,7 @@ export class LogUnderLoad {
   }
 
   async writeFor(ms: number, kind: WritePattern): Promise<WriteCost> {
-    // Ciphertext doesn't compress.
+    // Use random bytes, because real log entries are encrypted and so do not compress.
     const payload = randomBytes(kind.bytes);
     const histogram = new Histogram();
     const startedAt = this.#last;

@@ -85,7 +85,7 @@ interface Comparison {
   readonly results: readonly (readonly LoadResult[])[];
 }
 
-/** Shorter than the warm-up of a single measurement, because each round also warms the cluster. */
+/** Warm-up time per cluster. It can be short, because the repeated measurement rounds also warm up the cluster. */
 const warmUpMs = 5_000;
 
 async function compare(

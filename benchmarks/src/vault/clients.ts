@@ -11,7 +11,7 @@ export interface LoadShape {
   /** Number of concurrent clients. HTTP clients have one connection each, and gRPC clients share one per node. */
   readonly connections: number;
   readonly transport: Transport;
-  /** Request rate for an open loop, or undefined for a closed loop. */
+  /** Fixed request rate. If undefined, each client sends its next request when the previous one completes. */
   readonly perSecond?: number | undefined;
 }
 

@@ -2,7 +2,7 @@ import { Histogram, roundToHundredths } from '@lockstep/test/support/histogram';
 import type { LoadResult } from '../load.ts';
 import { type PlotLine, renderSvgPlot, escapeXml } from './plot.ts';
 
-/** Plot data for one load. */
+/** Plot data for one load test. */
 export interface LoadSeries {
   readonly name: string;
   /** Time slices of all rounds, in chronological order. */
@@ -36,7 +36,7 @@ export function buildLoadSeries(name: string, rounds: readonly LoadResult[]): Lo
   return { name, slices, latencies };
 }
 
-/** Quantiles to plot, denser in the tail. */
+/** Latency quantiles to plot, with more points near 1 to show tail latency. */
 const quantiles = [0, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.995, 0.999, 0.9995, 0.9999] as const;
 const tableQuantiles = [0.5, 0.9, 0.99, 0.999] as const;
 

@@ -15,7 +15,7 @@ export const scenarios = [
 ] as const;
 export type Scenario = (typeof scenarios)[number];
 
-/** Builds the `n`th request of a load. */
+/** Builds the `n`th request of a load test. */
 export type RequestFactory = (n: number) => VaultRequest;
 
 /** Number of distinct KV paths to read, and to write. */
@@ -38,8 +38,7 @@ path "${namePrefix}-transit/*" { capabilities = ["update"] }
 path "${namePrefix}-kv/data/*" { capabilities = ["create", "read", "update"] }`;
 
 /**
- * Creates the resources for all scenarios and returns a lookup of their request factories. `reviews` serves Kubernetes
- * logins.
+ * Creates the mounts, roles and secrets for all scenarios. Returns a function that gives a scenario's request factory.
  */
 export async function setUpScenarios(
   admin: AdminClient,

@@ -4,19 +4,19 @@ import type { AuditHasher } from './fingerprint.ts';
 import { dataDepthMax, valuesPerLineMax } from './limits.ts';
 
 /**
- * Serializes `data` as JSON, replacing every string and byte array with its fingerprint (HMAC). Keys, numbers and
- * booleans are unchanged. After `valuesPerLineMax` values, each remaining array or object becomes a single fingerprint
- * of its JSON.
+ * Serializes `data` as JSON, replacing every string and byte array with its fingerprint (HMAC). Property names, numbers
+ * and booleans are unchanged. After `hashedValuesPerLineMax` values, each remaining array or object becomes a single
+ * fingerprint of its JSON.
  *
- * @throws {LockstepError} `too-large` if the data is circular or nested deeper than `dataDepthMax`.
+ * @throws {LockstepError} `too-large` if the data is circular or nested deeper than `auditDataDepthMax`.
  */
 export function fingerprintValues(fingerprints: AuditHasher, data: Json | undefined): string {
   return new DataWriter(fingerprints).write(data, 0);
 }
 
 /**
- * Returns JSON with one fingerprint of the serialized data and its length. Throws `too-large` if the data is circular
- * or too deep.
+ * Returns a JSON object with the fingerprint (HMAC) and the length of the serialized data. Throws `too-large` if the
+ * data is circular or nested too deeply.
  */
 export function fingerprintWholeObject(fingerprints: AuditHasher, data: JsonObject): string {
   const json = stringify(data);

@@ -56,7 +56,9 @@ export class AuditBroker {
     }
   }
 
-  /** Returns the hash chain head of each device that has written a line. */
+  /**
+   * Returns the sequence number and hash of each device's latest audit line. Omits devices that have written nothing.
+   */
   heads(): readonly (AuditChainHead & { readonly device: string })[] {
     return this.#devices.flatMap(({ name, trail }) =>
       trail.head === undefined ? [] : [{ ...trail.head, device: name }],

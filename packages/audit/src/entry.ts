@@ -34,7 +34,7 @@ export interface AuditedRequest {
 export interface AuditedHeader {
   readonly name: string;
   readonly values: readonly string[];
-  /** Whether the header values are logged as fingerprints. */
+  /** Whether the header values are logged as HMACs instead of plain text. */
   readonly isHashed: boolean;
 }
 
@@ -124,7 +124,7 @@ export function formatAuditResponse(
   return `"response":{${members.join(',')}}`;
 }
 
-/** Fingerprints the tokens in a path or error message, and truncates it if the client is unauthenticated. */
+/** Replaces tokens in a path or error message with their HMACs. Truncates the text if the client is unauthenticated. */
 function sanitizeText(fingerprints: AuditHasher, text: string, isUnauthenticated: boolean): string {
   const sanitized = fingerprintTokens(fingerprints, text);
   if (!isUnauthenticated || sanitized.length <= unauthenticatedTextLengthMax) return sanitized;

@@ -8,7 +8,7 @@ const tokenPattern = /(?<![\w.-])(?:hv[sbr]\.[\w-]{20,}|[sbr]\.[A-Za-z0-9]{24}(?
  */
 const tokenPathPattern = /(?<=auth\/token\/(?:lookup|renew|revoke|revoke-orphan)\/)[^"\s]+/g;
 
-/** Replaces every token in a path or error message with its fingerprint. */
+/** Replaces every token in a path or error message with its fingerprint (HMAC). */
 export function fingerprintTokens(fingerprints: AuditHasher, text: string): string {
   const hashToken = (token: string): string => fingerprints.hashBytes(Buffer.from(token));
   // Most paths contain no token, and a substring check is cheaper than a regular expression.

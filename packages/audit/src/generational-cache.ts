@@ -1,6 +1,6 @@
 /**
- * An approximate LRU cache that retains between `generationSize` keys and twice as many. It uses two generations
- * because repeatedly evicting a Map's oldest key is slow: each lookup skips all deleted slots.
+ * An approximate LRU cache that retains between `generationSize` entries and twice as many. When the newer of its two
+ * maps is full, the older one is discarded. This is faster than evicting a Map's oldest entries one by one.
  */
 export class GenerationalCache<V> {
   readonly #generationSize: number;

@@ -5,19 +5,19 @@ const MiB = 1024 * KiB;
 export const dataDepthMax = 72;
 
 /**
- * Maximum values per line that are fingerprinted individually (about 2 µs each). The rest are fingerprinted in bulk.
+ * Maximum values per audit line that get their own HMAC (about 2 µs each). Further arrays and objects are hashed whole.
  */
 export const valuesPerLineMax = 2000;
 
 /** Maximum logged characters of an unauthenticated request's path or error. Longer than any real path. */
 export const unauthenticatedTextLengthMax = 256;
 
-/** Maximum characters per audit line. Fits a 1.5 MiB request in which every key needs escaping. */
+/** Maximum characters per audit line. Fits a 1.5 MiB request in which every JSON property name needs escaping. */
 export const lineCharsMax: number = 12 * MiB;
 
 /**
- * Entries in each of the two generations of the fingerprint cache, for repeated values such as issuer certificates and
- * accessors.
+ * Size of the cache of HMACs for repeated values, such as issuer certificates and accessors. The cache retains up to
+ * twice this many entries.
  */
 export const fingerprintCacheSize = 512;
 
@@ -25,11 +25,12 @@ export const fingerprintCacheSize = 512;
 export const cachedValueCharsMax: number = 8 * KiB;
 
 /**
- * Entries in each of the two generations of fingerprints seen only once. They are not secret and take 80 bytes each.
+ * Size of the set of HMACs seen only once, which is used to detect repeated values worth caching. The set retains up to
+ * twice this many entries, of 80 bytes each.
  */
 export const fingerprintCandidateCacheSize = 4096;
 
-/** Maximum pending lines per sink, two per concurrent request. Further requests are rejected. */
+/** Maximum audit lines waiting to be written to one device. Each request needs two. Further requests are rejected. */
 export const waitingLinesMax = 40_000;
 
 /** Maximum characters queued for one file. Beyond this, the disk is assumed stalled and requests are rejected. */
@@ -60,16 +61,19 @@ export const unauthenticatedSummaryIntervalMs = 1_000;
 export const unauthenticatedAddressesMax = 20;
 
 /**
- * Maximum requests (a few hundred bytes each) that a query tracks while looking for their responses. Equals a node's
- * concurrency limit.
+ * Maximum request lines that an audit log query keeps in memory while looking for their response lines. Equals a node's
+ * limit on concurrent requests.
  */
 export const unmatchedRequestsMax = 20_000;
 
-/** Block size for searching a file backwards: about 10,000 lines, or 50 ms of work in small steps. */
+/** Size of the blocks in which an audit file is searched, newest first. One block holds about 10,000 lines. */
 export const searchBlockBytes: number = 8 * MiB;
 /** Maximum bytes searched per page, about one second of work. A compressed file is always searched in full. */
 export const searchedBytesMax: number = 64 * MiB;
-/** Maximum lines scanned past a block to find a request's response: a few seconds at peak load. */
+/**
+ * Maximum lines that a search reads past the end of a block to find a request's response line. Covers a few seconds of
+ * logging at peak load.
+ */
 export const responseLookaheadLines = 20_000;
 
 /** Delay before a failed rotation is retried. */
@@ -77,18 +81,20 @@ export const rotationRetryMs = 10_000;
 
 /** Minimum configurable rotation size. Smaller sizes would produce too many files to list. */
 export const rotationBytesMin: number = MiB;
-/** Default rotation size. Compression reduces a file to about a tenth. */
+/** Default size at which an audit file is rotated. Compression then reduces it to about a tenth. */
 export const rotationBytes: number = 256 * MiB;
 /** Minimum configurable rotation age. Hourly files are granular enough for searches. */
 export const rotationAgeMinMs = 3_600_000;
 
-/** Maximum characters queued for one network device: two seconds at peak load. */
+/** Maximum characters queued for a network device or standard output: two seconds of audit lines at peak load. */
 export const queuedCharsMax: number = 16 * MiB;
 /** Delay before a failed network device is retried, because each attempt can take the full timeout. */
 export const deviceBackoffMs = 1_000;
 /** Vault's default for `write_timeout`. */
 export const writeTimeoutSeconds = 2;
-/** Maximum `write_timeout`. A value above `sinkDeadlineMs` would have no effect. */
+/**
+ * Maximum `write_timeout`. A longer one would have no effect, because every write fails after `sinkWriteDeadlineMs`.
+ */
 export const writeTimeoutSecondsMax = 5;
 /** Maximum lines per socket write. */
 export const socketBatchLinesMax = 1_000;

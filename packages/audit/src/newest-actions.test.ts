@@ -43,7 +43,8 @@ async function listRequestIds(query: Partial<AuditPageQuery> = {}): Promise<read
 test('lists each request once, newest first, across rotated and compressed files', async () => {
   const trail = await openTrail(20_000);
   const expected: string[] = [];
-  // With twenty concurrent requests, page and file boundaries fall between a request and its response.
+  // Twenty concurrent requests interleave their lines, so some requests and their responses end up in different pages
+  // or files.
   for (let round = 0; round < 20; round++) {
     const names = Array.from({ length: 20 }, (_, n) => `${round}-${n}`);
     wallMs += 1000;

@@ -15,15 +15,15 @@ export interface AuditPageQuery extends AuditQuery {
 }
 
 /**
- * One page of audit query results. An action is ordered by its response line, or by its request line if it has no
- * response.
+ * One page of audit query results. Requests are ordered by their response line, or by their request line if they have
+ * no response.
  */
 export interface AuditActionsPage {
   /** Matching actions, newest first. */
   readonly actions: readonly AuditedAction[];
   /**
-   * Cursor for the next page, or undefined at the end. A short or empty page has one if the search reached its byte
-   * limit.
+   * Cursor for the next page, or undefined at the end of the log. Even a short or empty page has a cursor if the search
+   * stopped at its byte limit.
    */
   readonly next: string | undefined;
 }

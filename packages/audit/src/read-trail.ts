@@ -123,8 +123,8 @@ async function isGzip(file: string): Promise<boolean> {
 }
 
 /**
- * Sorts one node's audit files in write order, ignoring their names. Files of the same run are ordered by sequence
- * number, because the clock can go backwards.
+ * Sorts one node's audit files in write order, ignoring their names. Files of the same hash chain are ordered by
+ * sequence number, because the clock can go backwards.
  */
 export async function sortFilesOldestFirst(files: readonly string[]): Promise<readonly string[]> {
   const firstLinks = await Promise.all(files.map(async (file) => ({ file, ...(await readFirstChainLink(file)) })));
@@ -142,7 +142,10 @@ export async function sortFilesOldestFirst(files: readonly string[]): Promise<re
     .map(({ file }) => file);
 }
 
-/** Returns the chain link of the file's first valid line, or a placeholder that sorts last. */
+/**
+ * Returns the hash chain fields of the file's first valid line. If there is none, returns a placeholder that sorts
+ * last.
+ */
 export async function readFirstChainLink(file: string): Promise<Pick<HashChainLink, 'run' | 'sequence' | 'time'>> {
   for await (const { text, fault } of readAuditLines(file)) {
     const link = fault === undefined ? parseChainLink(text) : undefined;

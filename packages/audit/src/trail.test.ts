@@ -204,7 +204,7 @@ describe('hash chain', () => {
     for (let n = 0; n < 4; n++) record();
     for (const [index, outcome] of (['resolve', 'reject', 'reject', 'resolve'] as const).entries())
       await settle(index, outcome);
-    // This line declares lines 2 and 3 lost, and its own write then fails.
+    // The next audit line reports lines 2 and 3 as lost, but fails to be written too.
     record();
     await settle(4, 'reject');
     record();

@@ -40,7 +40,10 @@ interface PendingLine {
   readonly sequence: number;
   readonly hash: string;
   readonly timeMs: number;
-  /** Lost ranges declared in this line. They are declared again if its write fails. */
+  /**
+   * Sequence numbers of earlier failed writes that this line reports. If this line also fails, a later line reports
+   * them.
+   */
   readonly lost: readonly LostRange[];
   readonly deadlineMs: number;
   readonly resolve: () => void;
@@ -77,8 +80,8 @@ export class AuditTrail {
    * Appends a line and resolves when the sink accepts it. Lines are written in call order.
    *
    * @param members - JSON members, without braces.
-   * @throws {LockstepError} If the write fails or exceeds `sinkDeadlineMs`: `unavailable` for a request line, because
-   * nothing has happened yet, or `internal` for a response line, because the request may have been applied.
+   * @throws {LockstepError} If the write fails or exceeds `sinkWriteDeadlineMs`: `unavailable` for a request line,
+   * because nothing has happened yet, or `internal` for a response line, because the request may have been applied.
    */
   record(type: AuditLineType, members: string): Promise<void> {
     if (this.#isClosed || this.#waiting.size >= waitingLinesMax)
@@ -134,7 +137,7 @@ export class AuditTrail {
     sink.write(`${prefix}${line}`).then(
       () => {
         const { sequence, hash: lineHash, timeMs } = waiting;
-        // Advance the head even if the line already timed out, because it was written.
+        // Record this line as the newest in the hash chain even if its write timed out, because it did reach the sink.
         if (sequence > (this.#head?.sequence ?? 0))
           this.#head = { run: this.#options.run, sequence, hash: lineHash, timeMs };
         if (this.#waiting.delete(waiting)) waiting.resolve();

@@ -15,7 +15,7 @@ export interface VerifiedRun {
   readonly run: string;
   readonly firstSequence: number;
   readonly lastSequence: number;
-  /** Number of lines declared lost by a later line because the sink did not accept them. */
+  /** Number of lines that the device failed to write, as reported by later lines. */
   readonly lost: number;
 }
 
@@ -32,9 +32,12 @@ export interface RecordedChainHead {
 export interface AuditTrailReport {
   readonly lines: number;
   readonly runs: readonly VerifiedRun[];
-  /** The node and device that wrote the files. Check this, because another node's files also pass verification. */
+  /**
+   * The node and device that wrote the files. Callers should compare it with the expected node, because any node's
+   * files pass verification.
+   */
   readonly of?: Pick<RecordedChainHead, 'node' | 'device'> | undefined;
-  /** The first `problemsListedMax` problems found. */
+  /** The first `verificationProblemsListedMax` problems found. */
   readonly problems: readonly AuditTrailProblem[];
   readonly problemCount: number;
 }
@@ -42,21 +45,22 @@ export interface AuditTrailReport {
 interface RunState {
   readonly firstSequence: number;
   readonly begun: LineLocation & { readonly time: string };
-  /** Whether the run's lines have a prefix. A device prefixes either all of its lines or none. */
+  /** Whether the lines of this hash chain have a text prefix. A device prefixes either all of its lines or none. */
   readonly hasPrefix: boolean;
   lastSequence: number;
   lastHash: string;
   lost: number;
-  /** Missing sequence ranges that no later line has declared lost. */
+  /** Ranges of missing sequence numbers that no later line has reported as failed writes. */
   readonly gaps: { from: number; to: number; readonly at: LineLocation }[];
 }
 
 /**
- * Verifies the hash chain of audit files: no line may be missing, modified or out of order within a run. Deletion of
- * the oldest files cannot be detected.
+ * Verifies the hash chains of audit files: no line may be missing, modified or out of order. Deletion of the oldest
+ * files cannot be detected.
  *
  * @param files - Audit files of one device, oldest first.
- * @param heads - Chain heads recorded by the cluster. Required to detect a truncated or fully rewritten log.
+ * @param heads - The latest line of each chain, as recorded by the cluster. Required to detect a truncated or fully
+ * rewritten log.
  * @throws {LockstepError} `unavailable` if a file cannot be read.
  */
 export async function verifyAuditTrail(
@@ -102,7 +106,7 @@ class Verifier {
     if (state === undefined) {
       if (link.sequence === 1 && link.previous !== initialChainHash)
         this.#addProblem(at, 'is the first line of its run, but has a previous hash');
-      // Only the oldest file may start mid-run, because retention deletes its predecessors.
+      // Only the oldest file may start in the middle of a hash chain, because the retention policy deletes older files.
       const isValidStart = link.sequence === 1 || this.#runs.size === 0;
       const begun: RunState = {
         firstSequence: isValidStart ? link.sequence : 1,
@@ -142,8 +146,8 @@ class Verifier {
   }
 
   /**
-   * Checks that the files contain every chain head recorded for their device since the oldest file. Returns that
-   * device.
+   * Checks that each hash chain in the files reaches the last line that the cluster recorded for it. Returns the node
+   * and device that wrote the files.
    */
   #requireHeads(heads: readonly RecordedChainHead[]): Pick<RecordedChainHead, 'node' | 'device'> | undefined {
     const deviceKey = ({ node, device }: RecordedChainHead): string => `${node} ${device}`;
@@ -163,14 +167,14 @@ class Verifier {
       .flatMap((run) => found.filter((head) => head.run === run))
       .map(deviceKey);
     const known = heads.filter((head) => deviceKey(head) === device);
-    // Skip earlier runs, whose files retention may have deleted.
+    // Skip hash chains that predate the given files, because the retention policy may have deleted them.
     const first = known.findIndex(({ run }) => this.#runs.has(run));
     for (const head of known.slice(first)) this.#requireHead(head);
     this.#requireOneDevice(heads, { device: known[0], until: known.at(-1)?.time ?? '' });
     return known[0];
   }
 
-  /** Reports runs from other devices or of unknown origin, which an attacker could insert to fake requests. */
+  /** Reports hash chains from other devices or of unknown origin, which an attacker could insert to fake requests. */
   #requireOneDevice(
     heads: readonly RecordedChainHead[],
     { device, until }: { readonly device: RecordedChainHead | undefined; readonly until: string },
@@ -206,7 +210,7 @@ class Verifier {
   }
 }
 
-/** Removes a range of lines declared lost from the run's gaps. */
+/** Removes lines that were reported as failed writes from the hash chain's unexplained gaps. */
 function excludeLostRange(state: RunState, [from, to]: readonly [number, number]): void {
   for (const gap of state.gaps.splice(0)) {
     const [first, last] = [Math.max(from, gap.from), Math.min(to, gap.to)];

@@ -137,7 +137,7 @@ Examples:
   lockstep kv put secret/app/db user=app password=@password.txt
   lockstep pki issue web common_name=a.example.com`;
 
-/** Builds `operator`, which offers commands under the names that Vault uses. */
+/** Builds the `lockstep operator` command, which offers commands under the names that Vault uses. */
 function operatorCommand(commands: readonly Command[]): Command {
   const operator = command('operator', 'Vault-compatible names for init, unseal, seal, snapshots and autopilot', []);
   for (const cmd of commands) if (cmd.name() !== 'status') operator.addCommand(cmd);

@@ -124,7 +124,7 @@ function classifyError(error: ServiceError, address: string): AttemptResult<neve
 
 function classifyByStatus(error: ServiceError, address: string): AttemptResult<never> {
   switch (error.code) {
-    // grpc-js on the other side gives this before any handler has run.
+    // The gRPC server returns UNIMPLEMENTED before any handler runs, so the request had no effect.
     case status.UNIMPLEMENTED:
       return { kind: 'refused', code: 'unsupported-operation', message: error.details };
     case status.RESOURCE_EXHAUSTED:
@@ -136,7 +136,10 @@ function classifyByStatus(error: ServiceError, address: string): AttemptResult<n
   }
 }
 
-/** grpc-js reports oversized requests and responses alike. Only the limit in the message shows which side rejected it. */
+/**
+ * Returns whether a size error refers to the request. grpc-js uses the same message for oversized responses, so the
+ * limit quoted in the message is compared with this client's own.
+ */
 function isRequestTooLarge({ details }: ServiceError): boolean {
   const [, limit] = /Received message larger than max \(\d+ vs\.? (\d+)\)/.exec(details) ?? [];
   return limit !== undefined && Number(limit) !== replyBytesMax;

@@ -116,7 +116,8 @@ function parseResponse<Data>(
       getInvalidField(headers),
     );
   const isEnveloped = parsed.request_id !== undefined;
-  // sys/health reports the node's state in its status. Any other such response may come from a proxy.
+  // sys/health uses non-2xx statuses to report the node's state. On other paths, such a status without Vault's JSON
+  // envelope is a failure, possibly from a proxy.
   if (status >= 300 && !isEnveloped && !(isJson && path === 'sys/health'))
     return toFailedAttempt(statusToErrorCode(status), [`${address.text} returned status ${status}`], {});
   return {

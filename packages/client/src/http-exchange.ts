@@ -85,7 +85,7 @@ export function sendHttpRequest({ address, agent }: HttpNode, request: HttpReque
   });
 }
 
-/** Buffers a response body of up to `replyBytesMax` bytes and passes the result to `end`. */
+/** Buffers a response body of up to `responseBytesMax` bytes and passes the result to `end`. */
 export function readResponseBody(response: IncomingMessage, end: (result: HttpExchange) => void): void {
   const chunks: Buffer[] = [];
   let size = 0;

@@ -2,7 +2,7 @@
 export const deadlineMsDefault = 10_000;
 /** Default attempt limit per request: about five attempts per node in a three-node cluster, to ride out an election. */
 export const attemptsMaxDefault = 16;
-/** Initial delay after every address has been tried. Doubles each round, up to `backoffMsMax`. */
+/** Delay before retrying a request once every address has failed. Doubles each round, up to `requestBackoffMsMax`. */
 export const backoffMsInitial = 50;
 export const backoffMsMax = 1_000;
 /** How long to wait for a connection before the next address is tried. */

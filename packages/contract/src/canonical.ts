@@ -1,5 +1,6 @@
-// A handler may treat two spellings as one value only if the field declares it. Otherwise a client could choose the
-// spelling that a policy does not mention. The server's canonical-routes.test.ts checks the route tables for this.
+// Helpers that declare equivalent forms of a request field, such as `Admin` and `admin`. The ACL must know about each
+// equivalence, or a client could bypass a policy by using a form that it does not list. The server's
+// canonical-routes.test.ts checks all routes for this.
 import type { FieldSpec } from './fields.ts';
 
 const lowerCase = (text: string): string => text.toLowerCase();
@@ -22,8 +23,8 @@ export function caseInsensitiveField<T>(spec: FieldSpec<T>): FieldSpec<T> {
 }
 
 /**
- * Declares equivalent spellings. The handler gets the client's spelling, and the ACL must allow both that and the
- * canonical form.
+ * Declares that a field's values are equivalent if `canonical` maps them to the same string. The handler receives the
+ * value as sent, and the ACL must allow both that value and its canonical form.
  *
  * @param canonical - Must not throw: it also receives invalid input, and patterns from policies.
  */

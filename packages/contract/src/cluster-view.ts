@@ -4,8 +4,11 @@ import type { Rollback } from './rollback.ts';
 export interface ClusterView {
   /** Returns the cluster's HTTP base URL, without a trailing slash. Every node returns the same member's address. */
   readonly address: () => string;
-  /** Returns the last restore or recovery, or `noRollback`. */
+  /**
+   * Returns when a snapshot restore or disaster recovery last rolled the cluster's state back, or `noRollback` if none
+   * has.
+   */
   readonly rollback: () => Rollback;
-  /** Looks up an auth mount by accessor. The lookup adds no precondition to the decision. */
+  /** Looks up an auth mount by accessor. The result is not checked again at commit time. */
   readonly loginMount: (accessor: string) => { readonly path: string; readonly kind: string } | undefined;
 }

@@ -1,4 +1,4 @@
-/** Decodes a counter: eight big-endian bytes, the format of the `below` expectation. A missing value is 0. */
+/** Decodes a counter stored as eight big-endian bytes. A missing value is 0. */
 export function readCounter(value: Uint8Array | undefined): number {
   if (value === undefined) return 0;
   const view = new DataView(value.buffer, value.byteOffset, value.byteLength);

@@ -33,7 +33,10 @@ export function parseDuration(field: string, raw: unknown): number {
   return Math.floor(seconds);
 }
 
-/** Returns the seconds in a duration, without rounding or range checks, or undefined if it is empty or malformed. */
+/**
+ * Converts a duration such as `90` or `"1h30m"` to seconds, without rounding or range checks. Returns undefined if it
+ * is empty or malformed.
+ */
 export function tryParseDuration(raw: unknown): number | undefined {
   if (typeof raw === 'number') return raw;
   return typeof raw === 'string' ? parseSeconds(raw) : undefined;

@@ -11,7 +11,10 @@ export interface EngineEvent {
    */
   readonly dataPath?: string;
   readonly metadata?: { readonly [name: string]: string };
-  /** Metadata known only at apply time. Maps each metadata name to a property of the last fact's apply result. */
+  /**
+   * Event metadata that is known only after the write is applied, such as a new version number. Maps each metadata name
+   * to a property of the object that `apply` returns for the last fact.
+   */
   readonly fromResult?: { readonly [name: string]: string };
 }
 

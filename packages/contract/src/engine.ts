@@ -24,7 +24,10 @@ export type Operation = 'read' | 'write' | 'patch' | 'delete' | 'list' | 'scan';
 /** A permission that an ACL policy can grant on a path. */
 export type Capability = 'create' | 'read' | 'update' | 'patch' | 'delete' | 'list' | 'scan' | 'subscribe' | 'sudo';
 
-/** A precondition checked at apply. If it fails, the transaction has no effect and the handler runs again. */
+/**
+ * A precondition on stored state, checked when the transaction is applied. If it fails, the transaction has no effect
+ * and the handler runs again.
+ */
 export type Expectation =
   | { readonly kind: 'unchanged'; readonly key: string; readonly version: number }
   | { readonly kind: 'absent'; readonly key: string }
@@ -38,7 +41,8 @@ export interface ObservedValue {
 }
 
 /**
- * Reads a value that a decision depends on. The precondition refers to this read, even if the handler awaits later.
+ * Reads a stored value, and returns it with a precondition that it is still unchanged when the handler's writes are
+ * applied.
  *
  * @example
  * const role = observe(call.state, `role/${name}`);
@@ -50,8 +54,8 @@ export function observe(state: Pick<ReadableState, 'get' | 'version'>, key: stri
 }
 
 /**
- * Returns the precondition that `key` is unchanged at apply. In a handler it refers to the first read of the key: see
- * `trackReadVersions`.
+ * Returns a precondition that the value stored at `key` has not changed between the handler's first read of it and the
+ * commit. See `trackReadVersions`.
  */
 export function expectUnchanged(state: Pick<ReadableState, 'version'>, key: string): Expectation {
   return { kind: 'unchanged', key, version: state.version(key) };
@@ -106,13 +110,14 @@ export interface Decision<Fact> {
   /** Events sent to subscribers once the facts are applied; see `withEvent`. */
   readonly events?: readonly EngineEvent[];
   /**
-   * The reply, or a function that builds it from apply's result for each fact. With a function, `data` must be exactly
-   * the first fact's result, because a retry with the same idempotency key returns that.
+   * The reply, or a function that builds it from the values that `apply` returned for the facts. Such a function must
+   * use the first value as `data`, unchanged, because a retry with the same idempotency key receives that value.
    */
   readonly reply: Reply | ((results: readonly (JsonObject | undefined)[]) => Reply);
   /**
-   * Changes an external system. Runs at most once, after the facts and the lease (`call.lease`) are recorded. Its
-   * decision is recorded too, and its reply replaces this one. If it throws, the lease ends immediately.
+   * Callback that changes an external system, for example by creating a database user. It runs at most once, after the
+   * facts and the lease (`call.lease`) are committed. The facts that it returns are committed too, and its reply goes
+   * to the client. If it throws, the lease ends immediately.
    */
   readonly effect?: (call: Call) => Promise<Decision<Fact>>;
   /** An error to return after the facts are recorded, such as a failed login that counts toward a lockout. */
@@ -121,9 +126,15 @@ export interface Decision<Fact> {
   readonly login?: LoginGrant;
   /** Requests a lease. The host creates it and adds it to the reply. */
   readonly lease?: LeaseGrant;
-  /** The reply has a secret that the log omits. It is not stored, so retries with the idempotency key are refused. */
+  /**
+   * True if the reply contains a secret that is not written to the Raft log. The reply cannot be replayed, so a retry
+   * with the same idempotency key is rejected.
+   */
   readonly isSecret?: boolean;
-  /** The credential is not stored. A retry could neither return nor revoke it, so idempotency keys are refused. */
+  /**
+   * True if the issued credential is not stored, as with a batch token. A retry could neither return nor revoke it, so
+   * requests with an idempotency key are rejected.
+   */
   readonly isUntracked?: boolean;
 }
 
@@ -144,7 +155,10 @@ export interface LoginGrant {
   readonly alias: { readonly name: string; readonly metadata: { readonly [key: string]: string } } | undefined;
   /** The client's group names, according to this auth method. */
   readonly groups: readonly string[];
-  /** Allows the login from outside `terms.boundCidrs`, which the host otherwise denies. The token is still bound. */
+  /**
+   * Allows logging in from an address outside `terms.boundCidrs`. The issued token can still be used only from within
+   * those CIDR blocks.
+   */
   readonly allowsAnyLoginAddress?: boolean;
   readonly displayName: string;
   /** Metadata that appears in token lookups and the audit log. */
@@ -174,7 +188,10 @@ export interface Caller {
   readonly displayName: string;
   readonly policies: readonly string[];
   readonly isRoot: boolean;
-  /** Whether the caller has `sudo` on the requested path, for routes that allow such callers more. */
+  /**
+   * Whether the caller has the `sudo` capability on the requested path. Some routes use it to permit privileged
+   * options.
+   */
   readonly hasSudo: boolean;
   /** The caller's entity id, or empty if the token has no entity. */
   readonly entityId: string;
@@ -204,7 +221,7 @@ export type MountResource = object & {
 /** The context passed to a handler: state, time, randomness, the caller and access to external systems. */
 export interface Call {
   readonly state: ReadableState;
-  /** The leader's time at this request's read index. */
+  /** The current time for this request, taken from the Raft leader's clock. */
   readonly now: TimeMs;
   readonly random: (size: number) => Buffer;
   readonly mount: MountView;
@@ -212,18 +229,21 @@ export interface Call {
   readonly caller: Caller | undefined;
   /** The caller's token as it was presented, for replies that repeat it. */
   readonly presentedToken: Secret | undefined;
-  /** The cluster's active fact version. A handler must not record newer facts. */
+  /**
+   * The version of the fact format that the cluster currently writes. A handler must not use fact types or fields
+   * introduced in a later version.
+   */
   readonly factVersion: number;
   /**
-   * Apply results of the original request, set on an idempotent retry of a `supersede` route. The handler must revoke
-   * the original credential and issue a new one.
+   * The values that `apply` returned for an earlier request with the same idempotency key. Set only for routes with
+   * `onRepeat: 'supersede'`, whose handler must revoke the earlier credential and issue a new one.
    */
   readonly supersedes: readonly (JsonObject | undefined)[] | undefined;
   /** The request's origin. Undefined for internal calls, such as lease expiry or scheduled work. */
   readonly from: CallOrigin | undefined;
   /** The raw request body, for routes that accept non-JSON bodies. */
   readonly body: Uint8Array | undefined;
-  /** The lease created by the decision. Set only while its effect runs. */
+  /** The lease created for this request. Set only inside the `Decision.effect` callback. */
   readonly lease: { readonly id: string; readonly expiresMs: TimeMs } | undefined;
   /** Aborts at the request's deadline or when the client disconnects. Pass it to every external call. */
   readonly signal: AbortSignal;
@@ -291,7 +311,9 @@ export interface Route<Fact> {
   readonly takesBody: boolean;
   /** Allowed when disks are almost full, because it frees space or must take effect immediately. */
   readonly allowedWhenDiskFull: boolean;
-  /** Only points the caller to another path. Omitted from the API documentation. */
+  /**
+   * True if the route exists only to tell callers the correct path. Such routes are omitted from the API documentation.
+   */
   readonly isPathHint: boolean;
   readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
@@ -307,7 +329,7 @@ export interface RouteDefinition<Fact, S extends Fields> {
   readonly isPublic?: boolean;
   readonly onRepeat?: 'replay' | 'supersede';
   readonly takesBody?: boolean;
-  /** Set this for revocations. It defaults to true for deletes. */
+  /** Allows the request even if disks are almost full. Set it for revocations; it defaults to true for deletes. */
   readonly allowedWhenDiskFull?: boolean;
   readonly isPathHint?: boolean;
   readonly handle: (call: Call, fields: FieldValues<S>) => Decision<Fact> | Promise<Decision<Fact>>;
@@ -369,7 +391,10 @@ export interface EngineSpec<Fact> {
   readonly description: string;
   readonly facts: Codec<Fact>;
   readonly routes: readonly Route<Fact>[];
-  /** Set if facts depend on the mount's options. The handler then runs again if the mounts change during a write. */
+  /**
+   * True if the engine's writes depend on the mount's options. A handler is then run again if the mount table changes
+   * before its write commits.
+   */
   readonly dependsOnOptions?: boolean;
   /**
    * Applies one fact to the state. Must be deterministic, because every node runs it and must reach the same state. The
@@ -377,8 +402,9 @@ export interface EngineSpec<Fact> {
    */
   readonly apply: (state: WritableState, fact: Fact, at: AppliedAt) => JsonObject | undefined;
   /**
-   * Renews a lease or login; the decision's `lease` or `login` has the new terms. A refusal revokes nothing. Must be
-   * idempotent: it may extend the external credential, by at least as long, before the host records the renewal.
+   * Renews a lease or login token, and returns the new settings in the decision's `lease` or `login`. Rejecting a
+   * renewal does not revoke the credential. Must be idempotent, because it runs before the renewal is committed. If it
+   * extends a credential in an external system, that credential must last at least as long as the renewed lease.
    */
   readonly renew?: (
     call: Call,
@@ -390,13 +416,19 @@ export interface EngineSpec<Fact> {
    */
   readonly revoke?: (call: Call, credential: IssuedCredential) => Promise<Decision<Fact>>;
   readonly gauges?: readonly EngineGauge[];
-  /** The engine has `revoke` but changes only its own state, so effects and due work continue after a restore. */
+  /**
+   * True if the engine never changes external systems, even though it implements `revoke`. Its effects and scheduled
+   * jobs are then not paused after a snapshot restore.
+   */
   readonly isSelfContained?: boolean;
-  /** Names the external system that a job calls, if any. A hung system delays only the jobs with its name. */
+  /**
+   * Returns the name of the external system that a background job calls, if any. Jobs are grouped by this name, so that
+   * one unresponsive system does not delay jobs for others.
+   */
   readonly externalSystem?: (job: ScheduledJob, state: ReadableState) => string | undefined;
   /**
-   * Runs work scheduled by `state.wake(key, atMs)`, on the leader, at least once. Applying the decision clears the
-   * schedule, unless its facts set it again. If it throws, it is retried with backoff.
+   * Handles a timer set with `state.wake(key, atMs)`. Runs on the leader, at least once, and is retried with backoff if
+   * it throws. The timer is cleared when the returned decision is applied, unless that sets it again.
    */
   readonly due?: (call: Call, key: string) => Promise<Decision<Fact>>;
 }

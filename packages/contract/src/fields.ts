@@ -5,7 +5,10 @@ import type { Json, JsonObject } from './json.ts';
 /** The type of a request field, as listed in the API reference. */
 export type FieldType = 'string' | 'integer' | 'boolean' | 'duration' | 'list' | 'map' | 'object' | 'bytes' | 'body';
 
-/** One field of a route. Validation, error messages, the HTTP and gRPC forms and the reference derive from it. */
+/**
+ * Declaration of one request field. It drives validation, error messages, HTTP and gRPC decoding, and the API
+ * reference.
+ */
 export interface FieldSpec<T> {
   readonly type: FieldType;
   readonly description: string;
@@ -14,15 +17,21 @@ export interface FieldSpec<T> {
   readonly initial: T;
   /** Treats an empty string as a value, for example to clear a list. Otherwise it means that the field is unset. */
   readonly takesEmpty?: boolean;
-  /** Maps all spellings of a value, or of a list's element, to one. The ACL compares this form: see canonical.ts. */
+  /**
+   * Normalizes a value or list element, for example to lower case. ACL checks compare the normalized form; see
+   * canonical.ts.
+   */
   readonly canonical?: (text: string) => string;
-  /** If true, `parse` returns the client's spelling instead of the canonical form. */
+  /** If true, `parse` returns the value as the client sent it instead of its canonical form. */
   readonly keepsSpelling?: boolean;
   /** The field that this one is another name for. A policy's constraints on either name apply to both. */
   readonly aliasOf?: string;
   /** A string that the handler splits at commas. The ACL checks each element. */
   readonly isCommaSeparated?: boolean;
-  /** For a list of requests: the fields that its items have besides the route's own. The ACL checks each item. */
+  /**
+   * For a batch field, whose items are requests themselves: the fields that an item accepts in addition to the route's.
+   * The ACL checks each item.
+   */
   readonly itemFields?: Fields;
   /** Validates and converts a raw value. Throws `invalid-input`, naming the field and the rule. */
   readonly parse: (name: string, raw: unknown) => T;

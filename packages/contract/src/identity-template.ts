@@ -9,7 +9,10 @@ export interface TemplateIdentity {
   readonly entity: TemplateEntity | undefined;
   /** All groups that the entity belongs to, directly or transitively. */
   readonly groups: readonly TemplateGroup[];
-  /** Set if the identity is incomplete. A `deny` rule that needs a missing value then fails closed. */
+  /**
+   * True if some identity attributes are unknown. A templated `deny` rule that needs one of them then applies to every
+   * path that it could match.
+   */
   readonly isPartial?: boolean;
 }
 
@@ -70,7 +73,10 @@ export function parseTemplate(text: string, fail: (rule: string) => never): Iden
   return parts;
 }
 
-/** Charges each lookup to the work budget, because a short placeholder can expand to a long value. */
+/**
+ * Counts each placeholder lookup against the request's CPU budget, because a short placeholder can expand to a long
+ * value.
+ */
 function withWorkCharge(lookup: IdentityLookup): IdentityLookup {
   return (identity) => {
     const value = lookup(identity);

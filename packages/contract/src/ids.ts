@@ -7,7 +7,7 @@ export type LogIndex = Branded<number, 'LogIndex'>;
 export type Term = Branded<number, 'Term'>;
 /** A node's permanent id: 53 random bits, never reused. 0 means "no node". */
 export type NodeId = Branded<number, 'NodeId'>;
-/** Milliseconds since the Unix epoch, by the log's clock. */
+/** Milliseconds since the Unix epoch, on the cluster clock that timestamps Raft log entries. */
 export type TimeMs = Branded<number, 'TimeMs'>;
 /** A mount's permanent id. It does not change when the mount moves to another path. */
 export type MountId = Branded<string, 'MountId'>;

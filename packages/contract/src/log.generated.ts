@@ -40,10 +40,13 @@ export const factRecordCodec: wire.MessageCodec<FactRecord> = wire.message({
   fact: wire.bytes(3),
 });
 
-/** The outcome to store under an idempotency key. */
+/** The outcome of a request, to be stored under its idempotency key. */
 export interface IdempotencyRequest {
   readonly key: string;
-  /** Response as JSON. Absent if it contained a secret or is the result of the first fact. */
+  /**
+   * Response to replay on a retry, as JSON. Absent if it contained a secret, or if the result of applying the first
+   * fact is the response.
+   */
   readonly reply: string | undefined;
   /** Version of the idempotency record that this request replaces, or 0 for the first request. */
   readonly supersedesVersion: number;
@@ -64,8 +67,8 @@ export interface Transaction {
   /** Idempotency record. Absent if the request had no idempotency key. */
   readonly idempotency: IdempotencyRequest | undefined;
   /**
-   * Log index of the last restore when the handler ran, or 0. The transaction is invalid after another restore, because
-   * the same keys and versions may then refer to different data.
+   * Log index of the last snapshot restore when the request was handled, or 0. A later restore invalidates the
+   * transaction, because the same storage keys and versions may then refer to different data.
    */
   readonly restoredIndex: number;
 }
@@ -82,7 +85,10 @@ export interface Restore {
   readonly savedId: string;
   /** Log timestamp of the restore request, in Unix milliseconds. A lower bound for later timestamps. */
   readonly timeMs: number;
-  /** Offset added to log indexes to get value versions, so that new versions never collide with those in the snapshot. */
+  /**
+   * Offset added to a log index to get the version of values written at that index. It keeps new versions from
+   * colliding with those in the snapshot.
+   */
   readonly versionOffset: number;
 }
 export const restoreCodec: wire.MessageCodec<Restore> = wire.message({
@@ -93,7 +99,7 @@ export const restoreCodec: wire.MessageCodec<Restore> = wire.message({
 
 /** A forced recovery that an operator ran on a stopped node after permanent loss of quorum. */
 export interface Recovery {
-  /** New membership epoch. */
+  /** New membership epoch, which counts the cluster's forced recoveries. */
   readonly epoch: number;
   /** ID of the surviving node. */
   readonly node: number;
@@ -128,8 +134,8 @@ export interface ControlEntry {
   /** An encoded SealConfiguration. */
   readonly seal: Uint8Array;
   /**
-   * Encrypted EntryBody with the bootstrap transactions, bound to index 0 and term 0. Empty in all later control
-   * entries.
+   * Encrypted EntryBody with the transactions that initialize the cluster, authenticated as index 0 and term 0. Set
+   * only in the first ControlEntry.
    */
   readonly bootstrap: Uint8Array;
   /**
@@ -137,7 +143,10 @@ export interface ControlEntry {
    * configuration.
    */
   readonly restore: Restore | undefined;
-  /** A forced recovery, appended by the surviving node to its own log. If set, all other fields are empty. */
+  /**
+   * A forced recovery from quorum loss, which the surviving node appends to its own log. If set, all other fields are
+   * empty.
+   */
   readonly recovery: Recovery | undefined;
 }
 export const controlEntryCodec: wire.MessageCodec<ControlEntry> = wire.message({
@@ -147,9 +156,12 @@ export const controlEntryCodec: wire.MessageCodec<ControlEntry> = wire.message({
   recovery: wire.embed(4, recoveryCodec),
 });
 
-/** The root key, wrapped by one seal. Any one seal opens the cluster and its snapshots. Field numbers match SealConfiguration. */
+/**
+ * The root key, encrypted by one seal. Any one seal is enough to unseal the cluster and decrypt its snapshots. Field
+ * numbers match SealConfiguration.
+ */
 export interface WrappedRootKey {
-  /** Unique within the cluster. */
+  /** Name of the seal, unique within the cluster. */
   readonly name: string;
   /** `shamir`, or the kind of an auto seal. */
   readonly kind: string;
@@ -205,7 +217,7 @@ export interface SealConfiguration {
   readonly otherSeals: readonly WrappedRootKey[];
   /** Automatic keyring rotation settings. The defaults apply if unset. */
   readonly rotation: KeyRotation | undefined;
-  /** Last log index at the time that the newest key version was created. */
+  /** Last log index at the time that the keyring's newest encryption key was created. */
   readonly keyFromIndex: number;
   /**
    * New root key, encrypted with the previous keyring so that unsealed nodes can adopt it. Set only if this change
@@ -245,7 +257,7 @@ export const envelopedRootKeyCodec: wire.MessageCodec<EnvelopedRootKey> = wire.m
   sealedRootKey: wire.bytes(3),
 });
 
-/** The header of a saved snapshot, readable without a key. */
+/** The unencrypted header of a saved snapshot. */
 export interface SavedSnapshot {
   /** ID of the source cluster. */
   readonly clusterId: string;
@@ -306,9 +318,9 @@ export const appliedIndexCodec: wire.MessageCodec<AppliedIndex> = wire.message({
   index: wire.uint(1),
 });
 
-/** The current control entry. */
+/** The ControlEntry in effect: the unencrypted log entry that holds the seal configuration. */
 export interface ControlRecord {
-  /** Log index of the control entry. */
+  /** Raft log index of the ControlEntry in `data`. */
   readonly index: number;
   /** An encoded ControlEntry. */
   readonly data: Uint8Array;
@@ -329,7 +341,10 @@ export interface InstalledSnapshot {
   readonly learners: readonly number[];
   readonly learnersNext: readonly number[];
   readonly autoLeave: boolean;
-  /** Member details, as encoded by core/raft. Empty in records written by earlier versions. */
+  /**
+   * Names, addresses and other details of the cluster members, as encoded by core/raft. Empty in records written by
+   * earlier versions.
+   */
   readonly roster: Uint8Array;
 }
 export const installedSnapshotCodec: wire.MessageCodec<InstalledSnapshot> = wire.message({
@@ -360,7 +375,7 @@ export const restoredCodec: wire.MessageCodec<Restored> = wire.message({
   versionOffset: wire.uint(4),
 });
 
-/** A keyed digest over every key, version and value, as of the applied index. */
+/** A keyed checksum of the whole state (every storage key, version and value) at the given log index. */
 export interface StateDigest {
   readonly digest: Uint8Array;
   readonly index: number;
@@ -374,7 +389,7 @@ export interface SnapshotHeader {
   readonly clusterId: string;
   /** Index of the last entry included in the snapshot. */
   readonly applied: number;
-  /** Log index of the current ControlEntry, which the next field contains. Both are unset if there is none. */
+  /** Log index of the ControlEntry (seal configuration) in `control`. Both fields are unset if there is no such entry. */
   readonly controlIndex: number;
   readonly control: Uint8Array | undefined;
   readonly restored: Restored | undefined;
@@ -390,13 +405,16 @@ export const snapshotHeaderCodec: wire.MessageCodec<SnapshotHeader> = wire.messa
   digest: wire.optionalBytes(6),
 });
 
-/** The outcome stored under an idempotency key, in the host's state. */
+/** The stored outcome of a request with an idempotency key, used to respond to retries. */
 export interface IdempotencyRecord {
   /** Log timestamp of the request, in Unix milliseconds. */
   readonly atMs: number;
   /** JSON array with the result of each fact, or null for facts without a result. */
   readonly results: string;
-  /** Response as JSON. Absent if it contained a secret or is the result of the first fact. */
+  /**
+   * Response to replay on a retry, as JSON. Absent if it contained a secret, or if the first element of `results` is
+   * the response.
+   */
   readonly reply: string | undefined;
   readonly isFromResult: boolean;
 }
@@ -415,12 +433,15 @@ export const recoveriesCodec: wire.MessageCodec<Recoveries> = wire.message({
   recoveries: wire.repeatedEmbed(1, recoveryCodec),
 });
 
-/** The last forced recovery, stored in the host's state. Since fact version 4. */
+/** State record of the last forced recovery from quorum loss. Requires fact version 4. */
 export interface LastRecovery {
   /** Index and log time of the recovery entry. */
   readonly index: number;
   readonly timeMs: number;
-  /** Index and log time of the restore that preceded it, or zeros. The record is ignored after any other restore. */
+  /**
+   * Log index and time of the last snapshot restore before the recovery, or zeros. A later restore makes this record
+   * obsolete.
+   */
   readonly restoredIndex: number;
   readonly restoredMs: number;
 }

@@ -55,7 +55,7 @@ export class MemoryState {
     return result;
   }
 
-  /** Returns the keys that are due at `nowMs`, earliest first. */
+  /** Returns the keys whose timers (set with `wake`) have expired at `nowMs`, earliest first. */
   due(nowMs: number): readonly string[] {
     const due = [...this.#schedule].filter(([, atMs]) => atMs <= nowMs);
     return due.sort(([a, aMs], [b, bMs]) => aMs - bMs || (a < b ? -1 : 1)).map(([key]) => key);

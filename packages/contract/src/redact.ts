@@ -1,5 +1,8 @@
 const marker = '[secret]';
-/** Shorter secrets occur in ordinary words, so they match only as whole words. */
+/**
+ * Minimum length at which a secret is redacted anywhere in a text. Shorter secrets could occur inside ordinary words,
+ * so they match only as whole words.
+ */
 const distinctiveLengthMin = 10;
 const alphanumeric = /[a-z0-9]/i;
 
@@ -30,7 +33,7 @@ export function redact(text: string, secrets: readonly unknown[]): string {
 /** Redacts an error in place, so that it keeps its class and code. Removes its cause, which may hold a whole request. */
 export function redactError(error: unknown, secrets: readonly unknown[]): unknown {
   if (!(error instanceof Error)) return error;
-  // A DOMException's message cannot be assigned.
+  // Use `defineProperty`, because the `message` of a DOMException is read-only.
   for (const property of ['stack', 'message'] as const)
     Reflect.defineProperty(error, property, { value: redact(error[property] ?? '', secrets), configurable: true });
   Reflect.deleteProperty(error, 'cause');

@@ -1,13 +1,15 @@
 import type { ReadableState } from './state.ts';
 
 /**
- * The last point at which the cluster may have lost acknowledged writes: a snapshot restore or a forced recovery. Any use of a limited-use
- * credential may be among those writes, so credentials from before that point count as spent.
+ * The most recent snapshot restore or forced recovery. Either may discard acknowledged writes, including recorded uses
+ * of a limited-use credential, so older limited-use credentials are treated as used up.
  */
 export interface Rollback {
-  /** Index of the log entry. */
+  /** Index of the Raft log entry that recorded the rollback. */
   readonly index: number;
-  /** Log time, in milliseconds since the Unix epoch. No later request has an earlier time. */
+  /**
+   * Time of the rollback, in milliseconds since the Unix epoch. Every later request has this timestamp or a later one.
+   */
   readonly timeMs: number;
   /** Values written before the rollback have at most this version, and later values a higher one. */
   readonly version: number;
@@ -16,7 +18,10 @@ export interface Rollback {
 /** The value for a cluster that was never restored or recovered. */
 export const noRollback: Rollback = { index: 0, timeMs: 0, version: 0 };
 
-/** Reports whether the value at `key` exists and was last written before the last rollback. Check this before spending a single-use record. */
+/**
+ * Reports whether the value at `key` exists and was written before the last snapshot restore or recovery. A single-use
+ * record that old may already have been used.
+ */
 export function predatesRollback(
   call: { readonly state: ReadableState; readonly cluster: { readonly rollback: () => Rollback } },
   key: string,

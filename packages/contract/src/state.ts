@@ -5,7 +5,7 @@ export interface ReadableState {
    * cached by identity (see `memoizeParser`). Callers must not modify it.
    */
   readonly get: (key: string) => Uint8Array | undefined;
-  /** Returns the log index of the last write to `key`, or 0 if it is absent. `unchanged` expectations compare this. */
+  /** Returns the log index of the last write to `key`, or 0 if it is absent. Used to detect conflicting writes. */
   readonly version: (key: string) => number;
   /** Lists up to `limit` keys with `prefix` in byte order, starting at `from` (inclusive). Not available in apply. */
   readonly keys: (range: KeyRange) => Promise<readonly string[]>;
@@ -24,13 +24,13 @@ export interface WritableState {
   readonly put: (key: string, value: Uint8Array) => void;
   readonly delete: (key: string) => void;
   /**
-   * Schedules the engine's `due` handler for `key` at log time `atMs`, replacing any earlier schedule for that key.
-   * Undefined cancels it. The key does not have to exist in the state.
+   * Sets a timer that calls the engine's `due` handler with `key` at `atMs` (epoch milliseconds), replacing any earlier
+   * timer for that key. Pass undefined to cancel it. No value has to be stored at the key.
    */
   readonly wake: (key: string, atMs: number | undefined) => void;
 }
 
-/** A zero-length value for index and marker keys. */
+/** A zero-length value, for storage keys whose presence alone carries the information, such as index entries. */
 export const emptyValue: Uint8Array = new Uint8Array(0);
 
 /**
@@ -51,8 +51,8 @@ export function memoizeParser<T extends object>(parse: (bytes: Uint8Array) => T)
 }
 
 /**
- * Wraps the state for one request and records each key's version at its first read. Expectations then refer to the
- * values that the handler used, even if another request changes them while it awaits.
+ * Wraps the state for one request and records each key's version at its first read. The conflict check at commit then
+ * uses the versions that the handler saw, even if another request writes while it awaits.
  */
 export function trackReadVersions(state: ReadableState): ReadableState {
   const versions = new Map<string, number>();

@@ -41,7 +41,7 @@ export const defaultTokenTerms: TokenTerms = {
   bindsToAddress: false,
 };
 
-/** Vault's `token_*` fields. Spread them into a role's fields and pass the values to {@link updateTokenTerms}. */
+/** Vault's `token_*` fields. Spread them into a role's fields and pass the values to {@link updateTokenSettings}. */
 export const tokenTermFields: {
   readonly token_policies: FieldSpec<readonly string[] | undefined>;
   readonly token_ttl: FieldSpec<number | undefined>;
@@ -79,7 +79,7 @@ export const tokenTermFields: {
  *
  * @throws {LockstepError} `invalid-input` if the settings are malformed, conflict, or include the `root` policy.
  * @example
- * const terms = updateTokenTerms(role?.terms ?? defaultTokenTerms, fields);
+ * const settings = updateTokenSettings(role?.terms ?? defaultTokenSettings, fields);
  */
 export function updateTokenTerms(current: TokenTerms, given: FieldValues<typeof tokenTermFields>): TokenTerms {
   const terms: TokenTerms = {
@@ -122,7 +122,7 @@ export function formatTokenTerms(terms: TokenTerms): JsonObject {
   };
 }
 
-/** Converts stored token settings to {@link TokenTerms}. Returns the defaults if none are stored. */
+/** Converts stored token settings to {@link TokenSettings}. Returns the defaults if none are stored. */
 export function restoreTokenTerms(stored: StoredTokenTerms | undefined): TokenTerms {
   if (stored === undefined) return defaultTokenTerms;
   return { ...stored, kind: parseTokenKind(stored.kind) };

@@ -80,7 +80,7 @@ export interface EngineHarness {
   readonly leases: () => readonly HarnessLease[];
   readonly renew: (lease: HarnessLease, incrementSeconds?: number) => Promise<LeaseGrant | undefined>;
   readonly revoke: (lease: HarnessLease) => Promise<void>;
-  /** Runs the `due` handler once for each due key, and returns those keys. */
+  /** Runs the engine's `due` handler once for each expired timer, and returns the keys of those timers. */
   readonly runDue: () => Promise<readonly string[]>;
   readonly advance: (ms: number) => void;
   /** Advances the clock by 1 ms, and behaves as if the current state had just been restored or recovered. */
@@ -323,5 +323,5 @@ function throwPolicyNotFound(): never {
   throw new LockstepError('not-found', 'policy does not exist');
 }
 
-/** The same as a node's default request deadline. */
+/** Timeout of each call in the harness, equal to a node's default request deadline. */
 const defaultDeadlineMs = 30_000;

@@ -1,4 +1,5 @@
-// Codecs in protobuf's wire format (proto3), written as tables. The tables of persistent formats are generated.
+// Protobuf (proto3) codecs, each declared as a map from property names to fields. Codecs for stored data are generated
+// from .proto files.
 import { Secret } from './secret.ts';
 
 /** A protobuf field: its number and its encoding. */
@@ -7,7 +8,7 @@ export interface Field<T> {
   readonly wireType: 0 | 2;
   readonly isRepeated: boolean;
   readonly initial: () => T;
-  /** Writes tag and value; writes nothing for proto3's default. */
+  /** Writes the field's tag and value. Writes nothing if the value is the proto3 default. */
   readonly write: (writer: WireWriter, value: T) => void;
   /** Returns the field's new value (repeated fields append to `before`). */
   readonly read: (reader: WireReader, wireType: number, before: T) => T;
@@ -364,7 +365,7 @@ export function message<S extends MessageShape>(shape: S): MessageCodec<MessageV
 }
 
 type FactTable = { readonly [name: string]: readonly [number, MessageCodec<never> | AnyMessage] };
-// oxlint-disable-next-line typescript/no-explicit-any -- as above: `FactOf` restores the type of each variant.
+// oxlint-disable-next-line typescript/no-explicit-any -- as above: `FactUnion` restores the type of each variant.
 type AnyMessage = MessageCodec<any>;
 /** The discriminated union for a fact table. Each variant has its message's fields, and its name as `type`. */
 export type FactOf<T extends FactTable> = {

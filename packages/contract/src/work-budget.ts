@@ -1,12 +1,16 @@
-// Bounds the work of one request on the event loop. Limits on single inputs cannot do that, because costs multiply:
-// paths by rules, names by patterns. Primitives that run in such loops charge their cost here, whatever their caller.
-// Costs are estimates computed from input sizes, so the outcome does not depend on the node's load.
+// Limits the CPU time that one request may use on the event loop. Size limits on individual inputs are not enough,
+// because costs multiply, as when every name is matched against every pattern. Expensive functions therefore report
+// their cost with `chargeWork`. Costs are estimated from input sizes, so the outcome does not depend on the node's
+// load.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LockstepError } from './errors.ts';
 
-/** Maximum estimated CPU time between two yield points. Well below the election timeout. */
+/**
+ * Maximum estimated CPU time that a request may use without yielding to the event loop. Well below the Raft election
+ * timeout.
+ */
 export const stepNanosecondsMax = 100_000_000;
-/** Maximum estimated CPU time of one request, over all its steps. */
+/** Maximum total estimated CPU time of one request. */
 export const totalNanosecondsMax = 5_000_000_000;
 /** How long `mapYielding` runs before it yields. */
 const yieldAfterMs = 5;
@@ -23,10 +27,10 @@ interface Budget {
 const current = new AsyncLocalStorage<Budget | undefined>();
 
 /**
- * Runs `work` with a new budget.
+ * Runs `work` with a fresh CPU budget.
  *
- * @throws {LockstepError} `invalid-input` if the budget was exceeded, even if `work` caught that error. An interrupted
- * check can therefore never count as passed.
+ * @throws {LockstepError} `invalid-input` if the budget was exceeded, even if `work` caught that error. A security
+ * check that was cut short can therefore never count as passed.
  */
 export async function withWorkBudget<T>(work: () => T | Promise<T>): Promise<T> {
   const budget = openBudget();
@@ -72,7 +76,10 @@ export function chargeWork(activity: string, nanoseconds: number): void {
   if (budget.exceeded !== undefined) throw budget.exceeded;
 }
 
-/** Maps `items` in order, and yields to the event loop every few milliseconds. Each item starts a new step of the budget. */
+/**
+ * Maps `items` in order, yielding to the event loop every few milliseconds. The limit on uninterrupted CPU time applies
+ * to each item separately.
+ */
 export async function mapYielding<T, R>(items: Iterable<T>, map: (item: T) => R | Promise<R>): Promise<readonly R[]> {
   const budget = current.getStore() ?? openBudget();
   const results: R[] = [];

@@ -1,7 +1,7 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** Maximum size of a transaction: a 1 MiB KV value (OpenBao's limit), plus 50% for its index and other facts. */
+/** Maximum size of a transaction: a 1 MiB KV value (OpenBao's limit), plus 50% for its metadata and related changes. */
 export const transactionBytesMax: number = 1.5 * MiB;
 
 /** Maximum plaintext size of an entry. The encrypted entry fits a peer frame, and its fsync takes under 20 ms. */
@@ -10,7 +10,7 @@ export const entryBytesMax: number = 2 * MiB;
 /** Maximum transactions per entry. Keeps apply under about 10 ms, so that heartbeats are not delayed. */
 export const transactionsPerEntryMax = 1024;
 
-/** Maximum queued transactions: a few seconds at the highest measured rate. */
+/** Maximum number of queued transactions. This is a few seconds of writes at the highest measured throughput. */
 export const proposalsWaitingMax = 16_384;
 
 /** Maximum total size of queued transactions. It is small because they are held in memory as plaintext. */
@@ -25,9 +25,7 @@ export const readsWaitingMax = 65_536;
 /** Maximum in-flight ReadIndex rounds per node. More rounds would add heartbeats without reducing latency. */
 export const readRoundsMax = 4;
 
-/**
- * Maximum peer read requests waiting for a new leader's first commit. Each peer sends `readRoundsMax`, plus retries.
- */
+/** Maximum number of followers' read requests that a new leader queues until it commits its first entry. */
 export const peerReadsWaitingMax = 1024;
 
 /** Maximum incoming messages per loop iteration. The excess is dropped, and Raft retransmits as needed. */
@@ -45,7 +43,10 @@ export const catchUpBytesMax: number = 4 * MiB;
 /** Applied entries between two compactions (etcd: 10,000 to 100,000; hashicorp/raft: 8,192). */
 export const compactionEntries = 10_000;
 
-/** Applied bytes between two compactions: keeps the log database near this size plus its tail. */
+/**
+ * Bytes of entries applied between two log compactions. The log stays near this size, plus the entries retained for
+ * slow followers.
+ */
 export const compactionBytes: number = 64 * MiB;
 
 /** Entries retained after compaction, so that a briefly disconnected follower needs no snapshot (etcd: 5,000). */
@@ -91,13 +92,19 @@ export const clockReadingTtlMs = 60_000;
 /** Maximum offset of the leader's clock from the voters' median before it transfers leadership. */
 export const leaderClockSkewMsMax = 60_000;
 
-/** Interval between free-space checks. At 100 MB/s, the error is less than half the lowest threshold. */
+/**
+ * Interval between checks of free disk space. Even at 100 MB/s, the data written between two checks is less than half
+ * the lowest free-space threshold.
+ */
 export const freeSpaceCheckMs = 1_000;
 
-/** Factor by which free space must exceed a threshold before the disk level recovers. */
+/** Factor by which free space must exceed a threshold before the low-space or disk-full condition is cleared. */
 export const diskLevelHysteresisFactor = 1.1;
 
-/** Fraction of `stopBytes` below which only essential writes are stored. Reserves space for LevelDB's compactions. */
+/**
+ * Fraction of the disk-full threshold (`stopBytes`) below which only essential writes, such as votes, are stored. The
+ * remaining space is reserved for LevelDB's compactions.
+ */
 export const diskExhaustedRatio = 0.25;
 
 /** Interval between a node's status reports to its peers. */
@@ -121,7 +128,10 @@ export const promotionLagEntriesMax = 1_000;
 /** Interval between snapshot requests by a node with a corrupt state. Taking a snapshot needs several seconds. */
 export const stateRefetchIntervalMs = 3_000;
 
-/** State checkpoints retained per peer. They span several seconds, so that two nodes have an index in common. */
+/**
+ * Number of recent state digests retained per peer. They span several seconds, so that two nodes can compare digests at
+ * the same log index.
+ */
 export const peerCheckpointsRetained = 16;
 
 /**
@@ -147,7 +157,10 @@ export const autopilotApprovalTimeoutMs = 30_000;
 /** Delay after a failed autopilot step, so that it is not retried on every evaluation. */
 export const autopilotRetryMs = 10_000;
 
-/** Minimum interval between forgery log lines per node. Forgeries can arrive thousands of times per second. */
+/**
+ * Minimum interval between log lines about forged messages from one node. Such messages can arrive thousands of times
+ * per second.
+ */
 export const forgeryLogIntervalMs = 10_000;
 
 /**

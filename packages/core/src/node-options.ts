@@ -31,8 +31,8 @@ export interface NodeOptions {
   /** Initial voters of a new log, including this node. A stored membership takes precedence. */
   readonly members: readonly BootstrapMember[];
   /**
-   * Whether this node joins an existing cluster. If so, `members` are only contacts until a snapshot supplies the
-   * membership.
+   * Whether this node joins an existing cluster. If so, `members` only lists nodes to connect to until a snapshot
+   * supplies the membership.
    */
   readonly isJoining?: boolean;
   /** Random disk id, generated when the disk was initialized. The leader records it in the membership. */
@@ -54,18 +54,27 @@ export interface NodeOptions {
   readonly lease?: LeaderLeaseOptions;
   /** Returns the free disk space. If omitted, space is unlimited. */
   readonly diskSpace?: () => DiskSpace;
-  /** Persistent store for the peers' high-water marks. If omitted, they are lost on restart. */
+  /**
+   * Persists the highest term and commit index reported by each peer, to detect disk rollbacks. If omitted, these are
+   * lost on restart.
+   */
   readonly memory?: HighWaterMarkStore;
-  /** Quarantine reason that an earlier process passed to `onQuarantine`. If set, the node stays out of service. */
+  /**
+   * Reason why the node was taken out of service before this restart (see `onQuarantine`). If set, the node stays out
+   * of service.
+   */
   readonly quarantine?: string;
   /**
-   * Called when a rollback of the local disk is proven. The caller must persist `reason` and pass it as `quarantine` on
-   * every later start.
+   * Called when an authenticated peer shows that the local disk was rolled back to an older copy. To keep the node out
+   * of service, the caller must persist `reason` and pass it as `quarantine` on every later start.
    */
   readonly onQuarantine?: (reason: string) => void;
   /** Enables automatic promotion and removal of members while this node is the leader. */
   readonly autopilot?: AutopilotHost;
-  /** Handles `Consensus.callLeaderHost` requests on the leader. Must call `done` once and must not throw. */
+  /**
+   * Handles application-level requests that nodes send to the leader with `Consensus.callLeaderHost`. Must call `done`
+   * once and must not throw.
+   */
   readonly onHostAsked?: (request: Uint8Array, done: (response: Uint8Array) => void) => void;
   /** Schedules a loop iteration after pending I/O. Defaults to `setImmediate`. */
   readonly schedule?: (turn: () => void) => void;

@@ -29,7 +29,10 @@ export interface Consensus {
     done: (outcome: ProposeOutcome) => void,
     options?: { readonly allowedWhenDiskFull: boolean },
   ) => void;
-  /** Submits an unencrypted control entry to the leader. Outcomes are the same as for `propose`. */
+  /**
+   * Submits an unencrypted log entry for a cluster-level operation, such as initialization. Outcomes are the same as
+   * for `propose`.
+   */
   readonly proposeControl: (data: Uint8Array, done: (outcome: ProposeOutcome) => void) => void;
   /**
    * Obtains a read index from a quorum; concurrent calls are batched. Once `index` is applied locally, the state
@@ -40,8 +43,8 @@ export interface Consensus {
   readonly stateSynced: (index: LogIndex) => void;
   readonly status: () => NodeStatus;
   /**
-   * Returns the reason why this node is quarantined, if it is. A quarantined node does not vote, acknowledge or
-   * respond.
+   * Returns the reason why this node was taken out of service after a disk rollback, or undefined if it was not. Such a
+   * node does not vote, acknowledge entries or respond.
    */
   readonly quarantine: () => string | undefined;
   /** Returns this node's status in the cluster. Only a `member` may become leader. */
@@ -63,8 +66,8 @@ export interface Consensus {
   /** Fetches the leader's autopilot state. Refused if the leader has no autopilot or cannot read its configuration. */
   readonly autopilot: (done: (outcome: AutopilotOutcome) => void) => void;
   /**
-   * Sends an opaque request to the leader's host, encrypted in transit. The leader may be this node. Calls `done` once
-   * with the response, `refused` (not delivered) or `unknown` (the response was lost).
+   * Sends an opaque request, encrypted in transit, to the application layer on the leader, which may be this node.
+   * Calls `done` once with the response, `refused` (not delivered) or `unknown` (the response was lost).
    */
   readonly callLeaderHost: (request: Uint8Array, done: (outcome: HostRequestOutcome) => void) => void;
   /**
@@ -141,9 +144,12 @@ export interface EntryEncoder {
  * stored on disk.
  */
 export interface PeerMessageSealer {
-  /** For that place only: `open` is given the same again. With the `first` key version, a member that has missed key rotations can open it. */
+  /**
+   * Encrypts a message with `position` as associated data, which must also be passed to `open`. Pass `first` to use the
+   * first key version, so that a member that has missed key rotations can decrypt the message.
+   */
   readonly seal: (position: Uint8Array, plaintext: Uint8Array, keyVersion?: 'first') => Uint8Array;
-  /** Decrypts a message, or returns undefined if authentication fails for this `position`. */
+  /** Decrypts a message with `position` as associated data. Returns undefined if authentication fails. */
   readonly open: (position: Uint8Array, sealed: Uint8Array) => Uint8Array | undefined;
   /** Computes a MAC that is the same on every unsealed member, including one that has missed key rotations. */
   readonly mac: (message: Uint8Array) => Uint8Array;
@@ -164,10 +170,11 @@ export interface StateMachine {
    */
   readonly isAuthentic: (entry: CommittedEntry) => boolean;
   /**
-   * Returns whether a control entry bootstraps a cluster that has no keys yet. Any member may propose such an entry.
+   * Returns whether an unencrypted log entry initializes a new cluster. No encryption keys exist at that point, so any
+   * member may propose it.
    */
   readonly isBootstrapEntry: (control: Uint8Array) => boolean;
-  /** Returns the last applied log time, so that a new leader never issues an earlier timestamp. */
+  /** Returns the timestamp of the last applied entry, so that a new leader never issues an earlier one. */
   readonly lastTimeMs: () => number;
   /**
    * Applies committed, locally durable entries, in order and once per process. Returns false while sealed; the driver
@@ -175,8 +182,8 @@ export interface StateMachine {
    */
   readonly apply: (entries: readonly CommittedEntry[]) => boolean;
   /**
-   * Handles a control entry at commit, even while sealed. `apply` receives the same entry later. Entries may repeat
-   * after a restart, so the implementation must track its own position.
+   * Handles a committed control entry (an unencrypted cluster-level operation), even while sealed. `apply` receives the
+   * same entry later. Entries may repeat after a restart, so the implementation must track its own position.
    */
   readonly control: (entry: CommittedEntry) => void;
   /** Returns the applied index stored in the state database at startup. */

@@ -276,8 +276,8 @@ export class TestNodes {
         wallMs: () => 1_000_000 + time.nowMs + (this.aheadMs.get(id) ?? 0),
         setTimer: (ms, run) => time.after(ms, run),
       },
-      // Small ranges give each node a distinct election timeout. Large ranges are for ids, which must differ across
-      // restarts.
+      // Fake randomness: a call with a small range picks an election timeout, which must differ between nodes. A call
+      // with a large range generates an ID, which must differ across restarts.
       random: (below) => (below > 1_000_000 ? ++this.#randomCounter : (id * 3) % below),
       diskSpace: () => this.diskSpaces.get(id) ?? ampleSpace,
       onQuarantine: (reason) => events.push(`must be kept: ${reason}`),

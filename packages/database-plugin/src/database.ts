@@ -90,8 +90,8 @@ export interface Database {
   /** Drops an account. Succeeds if it does not exist. */
   readonly dropUser: (user: DropUserParams, signal: AbortSignal) => Promise<void>;
   /**
-   * Lists at least all usernames that contain 20 consecutive letters or digits. Without this method, orphaned accounts
-   * (those without a lease) are not cleaned up.
+   * Lists usernames. Names without 20 consecutive letters or digits may be omitted, because Lockstep recognizes its own
+   * accounts by such a sequence. Without this method, orphaned accounts (those without a lease) are not cleaned up.
    */
   readonly listUsers?: (signal: AbortSignal) => Promise<readonly string[]>;
   /** Returns whether the username and password can log in. Rejects if this cannot be determined. */
@@ -124,9 +124,9 @@ export interface DatabaseKind {
   readonly usernameTemplate: string;
   readonly usernameLengthMax: number;
   /**
-   * Validates the details and returns a `Database` that connects on first use. The caller must close it.
+   * Validates the details and returns a `Database` that connects on first use. The caller must close it. The optional
+   * logger receives each statement sent to the database.
    *
-   * @param logStatement - Receives each statement sent to the database.
    * @throws {LockstepError} `invalid-input`, naming the field, if the details are invalid.
    */
   readonly open: (details: ConnectionDetails, logStatement?: StatementLogger) => Database;

@@ -28,9 +28,12 @@ export const backoffResetAfterMs = 60_000;
 export const processesMax = 16;
 /** Maximum size of a gRPC response from a Vault plugin. The largest field used is a username. */
 export const responseBytesMax: number = 1024 * 1024;
-/** Maximum plugin output per `outputWindowMs`. Discarding more would waste the node's CPU, so the plugin is killed. */
+/**
+ * Maximum bytes that a plugin may print per `pluginOutputWindowMs`. A plugin that prints more is killed, because
+ * reading its output wastes the node's CPU.
+ */
 export const outputBytesMax: number = 16 * 1024 * 1024;
-/** Length of the time window to which `outputBytesMax` applies. */
+/** Length of the time window over which a plugin's stdout and stderr output is limited. */
 export const outputWindowMs = 10_000;
 /** Maximum stderr lines retained to explain why a plugin exited. */
 export const stderrLinesMax = 20;

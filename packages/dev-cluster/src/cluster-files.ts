@@ -43,7 +43,7 @@ export async function openClusterFiles(settings: DevClusterConfig): Promise<Clus
   if (existsSync(summary)) return readSummary(summary, settings);
   mkdirSync(settings.directory, { recursive: true, mode: 0o700 });
   const files = await createFiles(settings);
-  // Write the summary last and atomically, because its presence marks the directory as complete.
+  // Write cluster.json last and atomically, because its presence marks the directory as complete.
   writeFileSync(`${summary}.new`, JSON.stringify(files, null, 2), { mode: 0o600, flush: true });
   renameSync(`${summary}.new`, summary);
   return files;

@@ -12,7 +12,7 @@ export interface DevOptions {
   readonly basePort: number;
   /** Plain HTTP on loopback instead of TLS. */
   readonly plainHttp: boolean;
-  /** Start a PostgreSQL too, and configure `database/` for it. */
+  /** Whether to also start a PostgreSQL server and configure the `database/` mount for it. */
   readonly hasPostgresql: boolean;
   /** File that receives the cluster's addresses and tokens as JSON. */
   readonly jsonFile: string | undefined;

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 
 /**
- * Locks a development cluster's directory, replacing any stale lock. Without the lock, the nodes of another process
- * would respond in place of ours, which could not open their files.
+ * Locks a development cluster's directory, replacing any stale lock. Without the lock, a second process would mistake
+ * the first one's running nodes for its own.
  *
  * @returns A function that releases the lock.
  * @throws {LockstepError} `failed-precondition` if a running process holds the lock.

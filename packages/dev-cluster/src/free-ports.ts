@@ -9,8 +9,8 @@ const basePorts = { least: 10_000, ranges: 10, width: 2_000, ofOneCluster: 100 }
 let offset = randomInt(basePorts.width - basePorts.ofOneCluster);
 
 /**
- * Returns the next base port. Each test worker has its own range, because a port looks free while its node starts or
- * restarts.
+ * Returns the first port for a new test cluster. Each test worker has its own range, so that it cannot take a port that
+ * is briefly free while another worker's node restarts.
  */
 export function nextBasePort(): number {
   const { least: min, ranges, width, ofOneCluster: perCluster } = basePorts;

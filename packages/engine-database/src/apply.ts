@@ -52,7 +52,8 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
     case 'staticRotationPostponed':
       return updateStaticRole(state, at, fact.role, (before) => ({ ...before, rotateAtMs: fact.rotateAtMs }));
     case 'markerKeyGenerated':
-      // Never replace the key: usernames marked with the old one would no longer be recognized.
+      // Never replace the HMAC key that tags generated usernames, or existing accounts would no longer be recognized as
+      // this mount's.
       if (state.get(ownershipMarkKey) === undefined) state.put(ownershipMarkKey, fact.key);
       return undefined;
     case 'userLeased':
@@ -61,7 +62,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
     case 'userRenamed':
       if (state.get(userKey(fact.username)) === undefined) return undefined;
       state.put(userKey(fact.username), Buffer.from(fact.actualUsername));
-      // Index the plugin-assigned name too, so that the orphan sweep does not drop the account.
+      // Record the plugin-assigned name as leased too, so that the cleanup of orphaned accounts does not drop it.
       state.put(userKey(fact.actualUsername), emptyValue);
       return undefined;
     case 'userDropped':
@@ -74,7 +75,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
         state.wake(sweepPrefix + fact.connection, at.timeMs + sweepIntervalMs);
       return undefined;
     case 'orphansFound':
-      // This fact changes no state. An effect drops the orphaned accounts.
+      // This fact changes no state. The orphaned accounts are dropped after it commits.
       return undefined;
     default:
       return fact satisfies never;
@@ -103,7 +104,10 @@ function putStaticRole(state: WritableState, changed: StaticRole, at: AppliedAt)
   scheduleRotation(state, key, { isUnfinished: changed.next !== undefined, rotateAtMs: changed.rotateAtMs, at });
 }
 
-/** Schedules the next rotation, or an early retry of an unfinished one in case its request has failed. */
+/**
+ * Schedules the next rotation. If a rotation is unfinished, schedules a retry soon instead, in case the request that
+ * started it fails.
+ */
 function scheduleRotation(
   state: WritableState,
   key: string,

@@ -44,7 +44,7 @@ const tryRoute: Route<DatabaseFact> = route({
   handle: tryRole,
 });
 
-/** Runs scheduled work: due rotations, unfinished rotations and orphan sweeps. */
+/** Runs a scheduled job: a credential rotation, or a scan for accounts that have no lease. */
 async function runScheduledJob(call: Call, key: string): Promise<Decision<DatabaseFact>> {
   if (key.startsWith(staticRolePrefix)) return rotateStaticRoleIfDue(call, key.slice(staticRolePrefix.length));
   if (key.startsWith(sweepPrefix)) return sweepOrphanedAccounts(call, parseSweepConnectionName(key));

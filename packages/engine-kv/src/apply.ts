@@ -82,7 +82,8 @@ function writeSecret(
   return formatVersionMetadata(version, settings);
 }
 
-// Uses the KV v2 storage layout, so that upgrading a mount only changes its options.
+// Writes an unversioned secret as version 1 in the KV v2 storage layout, so that upgrading the mount to KV v2 moves no
+// data.
 function writeOnlyVersion(
   state: WritableState,
   written: { readonly path: string; readonly data: Uint8Array },

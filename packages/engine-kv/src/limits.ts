@@ -14,7 +14,7 @@ export const secretKeysMax = 10_000;
 export const secretKeyBytesMax = 512;
 /** Number of versions retained if neither the mount nor the secret sets `max_versions`, as in Vault. */
 export const retainedVersionsDefault = 10;
-/** Upper limit of `max_versions`. Every write rewrites the whole version list, and apply prunes it in one step. */
+/** Upper limit of `max_versions`. It bounds the cost of a write, which rewrites the secret's whole version list. */
 export const retainedVersionsMax = 1000;
 /** Maximum number of versions that one request can delete, undelete or destroy. */
 export const versionsPerRequestMax: number = retainedVersionsMax;
@@ -28,7 +28,7 @@ export const customMetadataValueBytesMax = 512;
 export const listKeysMax = 20_000;
 /** Maximum total size of the names in a scan response, so that it fits in one gRPC message. */
 export const scannedBytesMax: number = 3 * MiB;
-/** Number of keys per range read while listing. A folder costs at most one read, regardless of its size. */
+/** Number of storage keys fetched per range read while listing secrets. */
 export const listPageKeys = 256;
 
 /** Maximum keys in a detailed list response. Each has up to several kilobytes of metadata. */

@@ -38,8 +38,8 @@ export function isDeletedOrDestroyed(version: SecretVersion, nowMs: number): boo
 }
 
 /**
- * Returns the precondition that a new secret is still absent at apply. It stops a caller with only the `create`
- * capability from overwriting a secret that was created concurrently.
+ * If the secret does not exist, returns a precondition that it is still absent when the write is applied. This stops a
+ * caller with only the `create` capability from overwriting a secret that was created concurrently.
  */
 export function expectAbsentIfNew(state: PointState, path: string): readonly Expectation[] {
   return readMetadata(state, path) === undefined ? [{ kind: 'absent', key: metadataKey(path) }] : [];

@@ -51,7 +51,7 @@ function formatCustomMetadata(settings: SecretSettings): JsonObject | null {
   return Object.fromEntries(settings.customMetadata.map(({ key, value }) => [key, value]));
 }
 
-/** Formats a time as RFC 3339. It does not read the clock, so it is safe to use in apply. */
+/** Formats milliseconds since the Unix epoch as an RFC 3339 timestamp. */
 function formatTimestamp(ms: number): string {
   return new Date(ms).toISOString();
 }

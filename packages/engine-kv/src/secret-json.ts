@@ -33,7 +33,10 @@ function stringifySorted(value: Json | undefined, depth: number, count: { keys: 
   return `{${joinMembers(members)}}`;
 }
 
-/** Concatenation is lazy in V8, whereas `join` would copy a nested value once for each level above it. */
+/**
+ * Joins strings with commas. Uses concatenation, which V8 performs lazily; `join` would copy a nested value again at
+ * every nesting level.
+ */
 function joinMembers(members: readonly string[]): string {
   return members.reduce((joined, member, at) => (at === 0 ? member : `${joined},${member}`), '');
 }

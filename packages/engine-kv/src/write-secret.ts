@@ -16,8 +16,8 @@ export interface WriteRequest {
 }
 
 /**
- * Writes a new version. Apply assigns its number, so concurrent updates do not conflict. With `options.cas`, the write
- * succeeds only if that is still the current version (0 if none exists).
+ * Writes a new version of a secret. The version number is assigned when the write is applied, so concurrent writes do
+ * not conflict. If `options.cas` is set, it must equal the current version (0 if none exists).
  */
 export function writeSecret(call: Call, request: WriteRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
@@ -33,7 +33,7 @@ export function patchSecret(call: Call, request: WriteRequest): Decision<KvFact>
   encodeSecret(patch);
   const before = findVersion(call, { path, version: 0, replyName: undefined });
   const data = encodeSecret(mergePatch(before.data, patch));
-  // Even without cas, the patched version must still be the latest at apply.
+  // Even without check-and-set, the version that was patched must still be the latest when the write is applied.
   const expects = [
     ...requireCas(call, path, parseCas(request.options)),
     expectUnchanged(call.state, metadataKey(path)),
@@ -63,8 +63,8 @@ function parseCas(options: JsonObject): number | undefined {
 }
 
 /**
- * Checks a write's check-and-set value against the settings and the current version. Returns the preconditions that
- * keep this check valid until apply.
+ * Checks a write's check-and-set value against the settings and the current version. Returns preconditions that fail
+ * the write if either changes before it is applied.
  */
 function requireCas(call: Call, path: string, cas: number | undefined): readonly Expectation[] {
   const { state } = call;

@@ -11,7 +11,8 @@ import { type Certificate, certificateCodec } from './facts.generated.ts';
 export function applyCertificateIssued(state: WritableState, happened: CertificateIssued): JsonObject {
   const { serial, issuerId, notAfterSeconds, role, names } = happened;
   putCertificate(state, serial, { ...happened, revokedAtMs: undefined, revocation: 0 });
-  // An idempotent retry uses this result to find the certificate that it supersedes.
+  // If the request is retried with the same idempotency key, this serial number identifies the certificate that the
+  // retry replaces.
   const result = { issued: serial };
   if (role === '') return result;
   state.put(key.inventoryKey(issuerId, role, { notAfterSeconds, serial }), emptyValue);
@@ -21,7 +22,8 @@ export function applyCertificateIssued(state: WritableState, happened: Certifica
 }
 
 /**
- * Stores a certificate. One without a role, such as one that predates the inventory, also gets an expiry index entry.
+ * Stores a certificate. A certificate without a role is not in the per-role index, so it is added to a separate expiry
+ * index.
  */
 export function putCertificate(state: WritableState, serial: string, certificate: Certificate): void {
   state.put(key.certificateKey(serial), certificateCodec.encode(certificate));

@@ -1,4 +1,5 @@
-// Canonical forms of request values, for the ACL. Invalid input is rejected later, by the handlers.
+// Normalizes request values so that ACL parameter rules match every equivalent spelling. The handlers reject invalid
+// input later.
 import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
 import { parseName } from '@lockstep/x509/hostnames';
 

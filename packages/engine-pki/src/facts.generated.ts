@@ -49,7 +49,7 @@ export interface Role {
   readonly not_after_bound: string;
   readonly use_pss: boolean;
   readonly not_before: string;
-  /** `permit`, `duration` or `forbid`. Empty in older roles, where it means `permit`. */
+  /** Restriction on a requested `not_before` time: `permit`, `duration` or `forbid`. Empty means `permit`. */
   readonly not_before_bound: string;
   readonly generate_lease: boolean;
   readonly allowed_domains_template: boolean;
@@ -126,7 +126,10 @@ export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
   name: wire.text(1),
 });
 
-/** If `is_templated` is set, the URLs may contain `{{issuer_id}}`, `{{cluster_path}}` and `{{cluster_aia_path}}`. */
+/**
+ * CA, CRL and OCSP URLs to embed in certificates. If `is_templated` is set, they may contain `{{issuer_id}}`,
+ * `{{cluster_path}}` and `{{cluster_aia_path}}`.
+ */
 export interface StoredUrls {
   readonly issuingCertificates: readonly string[];
   readonly crlDistributionPoints: readonly string[];
@@ -144,15 +147,18 @@ export const storedUrlsCodec: wire.MessageCodec<StoredUrls> = wire.message({
 
 export interface Issuer {
   readonly name: string;
-  /** Empty if the mount does not have the key. Such an issuer is used only in chains. */
+  /**
+   * ID of the issuer's private key. Empty if the mount lacks that key, in which case the issuer is used only to build
+   * chains.
+   */
   readonly keyId: string;
   /** DER-encoded certificate. */
   readonly certificate: Uint8Array;
   /** The issuer's ancestors in this mount, nearest first, in DER. Empty for a root. */
   readonly chain: readonly Uint8Array[];
-  /** `err`, `truncate` or `permit`. Applies to a leaf that would outlive the issuer. */
+  /** Action if a leaf certificate would outlive the issuer: `err`, `truncate` or `permit`. */
   readonly leafNotAfterBehavior: string;
-  /** Overrides the mount's URLs if any is set. */
+  /** Issuer-specific CA, CRL and OCSP URLs. If any is set, they replace the mount's URLs. */
   readonly urls: StoredUrls | undefined;
   readonly mayIssue: boolean;
   readonly mayNotSignCrls: boolean;
@@ -183,7 +189,7 @@ export interface CaKey {
   /** Key type: rsa, ec or ed25519. */
   readonly type: string;
   readonly bits: number;
-  /** The private key. The state and the log are encrypted below the apply layer. */
+  /** PKCS #8 private key, protected by the encryption of the log and state. */
   readonly pkcs8: Uint8Array;
 }
 export const caKeyCodec: wire.MessageCodec<CaKey> = wire.message({
@@ -268,7 +274,7 @@ export const urlsConfiguredCodec: wire.MessageCodec<UrlsConfigured> = wire.messa
   urls: wire.embed(1, storedUrlsCodec),
 });
 
-/** The remaining CRL and OCSP settings of `config/crl`. */
+/** CRL and OCSP settings of `config/crl`, other than the CRL lifetime. */
 export interface CrlSettings {
   readonly isDisabled: boolean;
   readonly isOcspDisabled: boolean;
@@ -293,7 +299,7 @@ export const crlSettingsCodec: wire.MessageCodec<CrlSettings> = wire.message({
 
 export interface CrlConfigured {
   readonly expirySeconds: number;
-  /** Absent in older facts. */
+  /** Additional CRL and OCSP settings. Absent in facts written by earlier versions. */
   readonly settings: CrlSettings | undefined;
 }
 export const crlConfiguredCodec: wire.MessageCodec<CrlConfigured> = wire.message({
@@ -430,7 +436,7 @@ export interface TidyRun {
   readonly options: TidyOptions | undefined;
   readonly startedMs: number;
   readonly finishedMs: number | undefined;
-  /** The state key at which the next page starts. */
+  /** Storage key at which the tidy operation continues. */
   readonly next: string;
   readonly certificatesDeleted: number;
   readonly revokedDeleted: number;
@@ -466,15 +472,15 @@ export interface AcmeConfig {
   readonly allowedRoles: readonly string[];
   /** Allows roles to add extended key usages other than server authentication. */
   readonly allowsRoleExtKeyUsage: boolean;
-  /** The policy of the directory without a role: `sign-verbatim`, `forbid` or `role:<name>`. */
+  /** Issuance policy for ACME requests that name no role: `sign-verbatim`, `forbid` or `role:<name>`. */
   readonly defaultPolicy: string;
-  /** `host:port`. Empty selects the node's resolver. */
+  /** DNS server for challenge validation, as `host:port`. If empty, the node's resolver is used. */
   readonly dnsResolver: string;
-  /** `not-required`, `new-account-required` or `always-required`. */
+  /** External account binding policy: `not-required`, `new-account-required` or `always-required`. */
   readonly eabPolicy: string;
   /** Networks that challenge validation may connect to. Empty allows all but this host and link-local addresses. */
   readonly challengeNetworks: readonly string[];
-  /** Lets every node verify the nonces of other nodes. */
+  /** Secret key that authenticates ACME nonces, so that any node can verify a nonce issued by another. */
   readonly nonceKey: Uint8Array;
 }
 export const acmeConfigCodec: wire.MessageCodec<AcmeConfig> = wire.message({
@@ -501,7 +507,7 @@ export const acmeConfiguredCodec: wire.MessageCodec<AcmeConfigured> = wire.messa
 export interface AcmeBinding {
   readonly key: Uint8Array;
   readonly createdMs: number;
-  /** The directory's path, relative to the mount. */
+  /** Path of the ACME directory, relative to the mount. */
   readonly directory: string;
 }
 export const acmeBindingCodec: wire.MessageCodec<AcmeBinding> = wire.message({
@@ -560,9 +566,9 @@ export const acmeAccountChangedCodec: wire.MessageCodec<AcmeAccountChanged> = wi
 
 export interface AcmeOrder {
   readonly accountId: string;
-  /** In request order, such as `dns:a.example.com` and `ip:10.0.0.1`. */
+  /** Requested identifiers in their original order, such as `dns:a.example.com` and `ip:10.0.0.1`. */
   readonly identifiers: readonly string[];
-  /** One for each identifier. */
+  /** IDs of the order's authorizations, one per identifier. */
   readonly authorizationIds: readonly string[];
   readonly expiresMs: number;
   /** The certificate's serial number, once it is issued. */
@@ -594,13 +600,13 @@ export const acmeOrderChangedCodec: wire.MessageCodec<AcmeOrderChanged> = wire.m
 
 export interface AcmeAuthorization {
   readonly accountId: string;
-  /** Excludes the `*.` of a wildcard. */
+  /** The ACME identifier to validate, without the `*.` of a wildcard. */
   readonly identifier: string;
   readonly isWildcard: boolean;
   /** Authorization status: pending, valid, invalid or deactivated. */
   readonly status: string;
   readonly expiresMs: number;
-  /** Shared by all challenge types. */
+  /** ACME challenge token, shared by all challenge types. */
   readonly token: string;
   /** The challenge type that the client selected, or empty. */
   readonly challenge: string;
@@ -706,18 +712,18 @@ export const acmeAccountsDeletedCodec: wire.MessageCodec<AcmeAccountsDeleted> = 
 
 /** Settings and position of the scan for expiring certificates. Used both in the log and in the state. */
 export interface ExpiryScan {
-  /** How long before expiry events are sent. 0 turns them off. */
+  /** Time before a certificate expires at which a warning event is published, or 0 to disable these events. */
   readonly certificateNoticeSeconds: number;
   readonly issuerNoticeSeconds: number;
   /** Roles whose certificates are scanned. Empty for all roles. */
   readonly roles: readonly string[];
-  /** The current pass covers certificates that expire in [from, until). */
+  /** The current scan covers certificates that expire in [from_seconds, until_seconds). */
   readonly fromSeconds: number;
   readonly untilSeconds: number;
-  /** The inventory key at which the pass continues. Empty between passes. */
+  /** Storage key in the certificate index at which the current scan continues. Empty between scans. */
   readonly cursor: string;
   readonly issuersDueMs: number;
-  /** The time of the next step. 0 when both kinds of event are off. */
+  /** Time at which the expiry scan next runs, or 0 if both certificate and issuer expiry events are disabled. */
   readonly dueMs: number;
 }
 export const expiryScanCodec: wire.MessageCodec<ExpiryScan> = wire.message({
@@ -811,7 +817,10 @@ export interface Certificate {
   readonly revokedAtMs: number | undefined;
   /** Sequence number among the issuer's revocations, starting at 1. */
   readonly revocation: number;
-  /** The issuing role, or `-` for none. Empty in records that predate the inventory, which does not list them. */
+  /**
+   * Role that issued the certificate, or `-` for none. Empty in records from earlier versions, which certificate
+   * searches omit.
+   */
   readonly role: string;
   /** The common name and alternative names, for inventory searches. */
   readonly names: readonly string[];

@@ -1,4 +1,4 @@
-// Subsets of the generated union of facts.
+// Named subsets of `PkiFact`, the union of the PKI engine's replicated state changes.
 import type { PkiFact } from './facts.generated.ts';
 
 /** A change to the mount's issuers or CA keys. */

@@ -1,4 +1,4 @@
-// The layout of a mount's keyspace. Serials are lower-case hex; index keys have empty values.
+// Storage keys of a PKI mount. Serial numbers are lower-case hex, and index entries have empty values.
 
 export const roleKey = (name: string): string => `role/${name}`;
 export const rolePrefix = 'role/';
@@ -7,28 +7,28 @@ export const celRolePrefix = 'cel-role/';
 
 export const issuerKey = (id: string): string => `issuer/${id}`;
 export const issuerPrefix = 'issuer/';
-/** Maps an issuer's name to its ID. */
+/** Returns the storage key that maps an issuer's name to its ID. */
 export const issuerNameKey = (name: string): string => `issuer-name/${name}`;
 export const caKeyStateKey = (id: string): string => `${caKeyPrefix}${id}`;
 export const caKeyPrefix = 'key/';
 
 /**
- * Counter incremented whenever an issuer or key is added or deleted. Decisions that read all of them use it to detect
- * conflicts.
+ * Storage key of a counter that is incremented whenever an issuer or CA key is added or deleted. Writes use it to
+ * detect concurrent changes to either set.
  */
 export const caVersionKey = 'authorities';
 
-/** Stores the default issuer's ID. */
+/** Storage key of the default issuer's ID. */
 export const defaultIssuerKey = 'config/default-issuer';
-/** Stores the default key's ID. */
+/** Storage key of the default CA key's ID. */
 export const defaultKeyIdKey = 'config/default-key';
-/** Key that exists while `default_follows_latest_issuer` is enabled. */
+/** Storage key that exists only while `default_follows_latest_issuer` is enabled. */
 export const followsLatestIssuerKey = 'config/follows-latest';
 export const clusterKey = 'config/cluster';
 export const autoTidyKey = 'config/auto-tidy';
-/** Stores the current or latest tidy run. Also identifies the scheduled tidy job. */
+/** Storage key of the latest tidy operation's status. It also identifies the scheduled tidy job. */
 export const tidyKey = 'tidy';
-/** Stores the state of the expiry scan. Also identifies its scheduled job. */
+/** Storage key of the progress of the scan for expiring certificates. It also identifies the scan's scheduled job. */
 export const expiryScanKey = 'expiry-scan';
 export const urlsKey = 'config/urls';
 export const crlConfigKey = 'config/crl';
@@ -36,15 +36,12 @@ export const crlConfigKey = 'config/crl';
 export const certificateKey = (serial: string): string => `cert/${serial}`;
 export const certificatePrefix = 'cert/';
 
-/** Expiry index for certificates that predate the inventory index. */
+/** Returns the expiry index key of a certificate that was stored without a role, as older versions did. */
 export const legacyExpiryKey = (notAfterSeconds: number, serial: string): string =>
   `${legacyExpiryPrefix}${padNumber(notAfterSeconds)}/${serial}`;
 export const legacyExpiryPrefix = 'due/';
 
-/**
- * Prefix of the inventory, an index of certificates by issuer, role and expiry. Scans seek from one issuer and role
- * pair to the next.
- */
+/** Storage prefix of the inventory, an index of certificates by issuer, role and expiry time. */
 export const inventoryPrefix = 'by/';
 export const inventoryGroupPrefix = (issuerId: string, role: string): string =>
   `${inventoryPrefix}${issuerId}/${role}/`;
@@ -81,12 +78,12 @@ export function encodeIndexName(name: string): string {
 }
 const indexNameLengthMax = 256;
 
-/** Stores the number of certificates that expire in a given hour, for the expiry metric. */
+/** Returns the storage key that counts the certificates expiring in a given hour, for the expiry metric. */
 export const expiryCounterKey = (notAfterSeconds: number): string =>
   `${expiryCounterPrefix}${padNumber(Math.floor(notAfterSeconds / 3600))}`;
 export const expiryCounterPrefix = 'expiring/';
 
-/** Stores the number of revocations of an issuer. */
+/** Returns the storage key that counts the certificates revoked under an issuer. */
 export const revocationCountKey = (issuerId: string): string => `revocations/${issuerId}`;
 export const revokedPrefix = 'revoked/';
 export const issuerRevocationsPrefix = (issuerId: string): string => `${revokedPrefix}${issuerId}/`;

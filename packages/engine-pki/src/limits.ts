@@ -55,7 +55,10 @@ export const crlPageSize = 1_000;
  * minute.
  */
 export const crlEpochSeconds = 60;
-/** Minimum CRL lifetime. It spans several epochs, so that a CRL is not stale when it is built. */
+/**
+ * Minimum CRL lifetime. CRL timestamps are rounded down to the minute, so a much shorter CRL could be stale when it is
+ * built.
+ */
 export const crlExpirySecondsMin: number = 5 * crlEpochSeconds;
 
 /** Maximum URLs of each kind in a certificate. */
@@ -100,9 +103,9 @@ export const celVariablesMax = 64;
 /** Time limit for a CEL program. Typical programs take a few milliseconds. */
 export const celMillisecondsMax = 1_000;
 
-/** Interval between scans for certificates that entered the notice period. Each scan writes at least one log entry. */
+/** Interval between scans for certificates that are about to expire. Each scan writes at least one Raft log entry. */
 export const expiryPassIntervalMs = 60_000;
-/** Maximum inventory keys read per expiry scan step. Together with the step interval, it bounds the event rate. */
+/** Maximum certificate index entries that the expiry scan reads per batch. This bounds the rate of expiry events. */
 export const expiryStepKeysMax = 256;
 export const expiryStepIntervalMs = 500;
 /** Maximum roles in the expiry event filter, which is recorded with every scan step. */

@@ -196,7 +196,8 @@ const passwords: readonly Route<SshFact>[] = [
     summary: 'Verify and consume a one-time password',
     fields: { otp: textField({ description: 'One-time password to verify', default: '' }) },
     isPublic: true,
-    // Replaying the first response would accept a one-time password twice.
+    // Run a retried request again instead of replaying its cached response, which would accept a one-time password
+    // twice.
     onRepeat: 'supersede',
     handle: verifyOtp,
   }),

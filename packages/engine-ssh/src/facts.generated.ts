@@ -143,7 +143,7 @@ export const zeroAddressRolesSetCodec: wire.MessageCodec<ZeroAddressRolesSet> = 
   roles: wire.repeatedText(1),
 });
 
-/** Only a hash of the password is stored. The password is long and random. */
+/** Records a one-time password by its hash. The password is long and random, and is never stored itself. */
 export interface OtpGenerated {
   readonly ip: string;
   readonly username: string;
@@ -189,7 +189,7 @@ export const sshFacts: wire.Codec<SshFact> = wire.facts({
 
 export interface Issuer {
   readonly id: string;
-  /** May be empty. */
+  /** Optional name of the issuer. */
   readonly name: string;
   readonly pkcs8: Uint8Array;
   /** The public key line that SSH servers trust, as generated or submitted. */
@@ -217,7 +217,7 @@ export interface Role {
   /** `ca` or `otp`. Determines which other fields apply. */
   readonly keyType: string;
   readonly defaultUser: string;
-  /** Comma-separated, as submitted. */
+  /** Comma-separated list of allowed usernames, as the client submitted it. */
   readonly allowedUsers: string;
   readonly allowedDomains: string;
   readonly allowedCriticalOptions: string;
@@ -233,7 +233,7 @@ export interface Role {
   readonly keyIdFormat: string;
   readonly allowedKeyLengths: readonly KeyLengths[];
   readonly algorithmSigner: string;
-  /** 0 selects the mount's default. */
+  /** Default TTL, or 0 to use the mount's default. */
   readonly ttlSeconds: number;
   readonly maxTtlSeconds: number;
   readonly notBeforeSeconds: number;

@@ -1,6 +1,6 @@
-// State keys of an SSH mount. Names come last in each key, so their characters cannot make a key ambiguous.
+// Storage keys of an SSH mount. Names come last in each key, so their characters cannot make a key ambiguous.
 
-/** State key of the record that holds all issuers and the default issuer's ID. */
+/** Storage key of the record that holds all issuers and the default issuer's ID. */
 export const issuersKey = 'issuers';
 export const zeroAddressKey = 'zero-address';
 
@@ -10,7 +10,7 @@ export function roleKey(name: string): string {
   return `${rolePrefix}${name}`;
 }
 
-/** Returns the state key of a one-time password, given the password's hash. */
+/** Returns the storage key of a one-time password, given the password's hash. */
 export function passwordKey(hash: string): string {
   return `password/${hash}`;
 }

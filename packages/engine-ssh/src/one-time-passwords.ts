@@ -64,7 +64,7 @@ function roleAllowsAddress(call: Call, name: string, role: Role, ip: string): bo
 
 /** Verifies and consumes a one-time password. SSH servers call this during login. */
 export function verifyOtp(call: Call, asked: { readonly otp: string }): Decision<SshFact> {
-  // `vault-ssh-helper -verify-only` checks its configuration this way.
+  // `vault-ssh-helper -verify-only` sends this fixed value to test its connection to the server.
   if (asked.otp === 'verify-echo-request') return { reply: { data: { message: 'verify-echo-response' } } };
   const otpHash = hashOtp(asked.otp);
   const record = readPassword(call.state, otpHash);

@@ -18,7 +18,8 @@ export function resolveRoleForCaller({ caller }: Call, role: Role): Role {
 }
 
 function expandRoleTemplates(role: Role, identity: TemplateIdentity): Role {
-  // Users can often influence their own name or metadata. `ada,root` and `*` must not widen the role.
+  // Users can often influence their own name or metadata. Reject values such as `ada,root` or `*`, which would allow
+  // extra principals.
   const isSafe = (value: string): boolean =>
     value === value.trim() &&
     (role.allowsTemplateCommas || !value.includes(',')) &&
@@ -34,7 +35,8 @@ function expandRoleTemplates(role: Role, identity: TemplateIdentity): Role {
     defaultUser: list(role.defaultUserTemplate, role.defaultUser),
     allowedUsers: list(role.allowedUsersTemplate, role.allowedUsers),
     allowedDomains: list(role.allowedDomainsTemplate, role.allowedDomains),
-    // A default user that was dropped must not turn into a certificate for every user.
+    // A templated default user can expand to nothing. Forbid empty principals for such a role, because that certificate
+    // would be valid for every user.
     allowsEmptyPrincipals: role.allowsEmptyPrincipals && !(role.defaultUserTemplate && role.defaultUser !== ''),
     defaultExtensions: role.defaultExtensions.flatMap(({ name, value: text }) => {
       const value = role.defaultExtensionsTemplate ? expandTemplate(text, identity, () => true) : text;

@@ -134,8 +134,8 @@ function tune(state: WritableState, update: MountTuned): undefined {
 }
 
 function disable(state: WritableState, id: string): undefined {
-  // Ids are never reused, so the mount's data is now unreachable. The sweeper deletes it, because apply cannot read key
-  // ranges.
+  // Mount IDs are never reused, so the mount's data is now unreachable. Flag it for background deletion, because
+  // `apply` cannot scan key ranges.
   state.put(disabledMountKey(id), emptyValue);
   state.delete(detachedMountKey(id));
   return writeMounts(

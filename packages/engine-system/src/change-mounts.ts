@@ -161,7 +161,10 @@ export function tuneMount(call: Call, values: TuneMountOptions): Decision<System
   return { facts: [fact], expects: [expectUnchanged(call.state, isToken ? tokenSettingsKey : mountsKey)], reply: {} };
 }
 
-/** Allows these settings only from fact version 3. Older nodes would drop them, and their state would diverge. */
+/**
+ * Returns the visibility and header settings that the cluster can store. They require fact version (log format) 3,
+ * because older nodes would drop them and their state would diverge.
+ */
 function gateCompatibilitySettings(
   call: Call,
   { isHidden, requestHeaders, responseHeaders }: MountCompatibilitySettings,

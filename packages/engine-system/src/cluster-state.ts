@@ -10,7 +10,7 @@ import {
   storedInviteCodec,
 } from './facts.generated.ts';
 
-/** Returns the cluster's CA, or undefined before the first invitation creates it. */
+/** Returns the cluster's CA, or undefined if none exists yet. It is created when the first node is invited to join. */
 export function readClusterCa(state: Pick<ReadableState, 'get'>): ClusterCa | undefined {
   const stored = state.get(clusterCaKey);
   return stored === undefined ? undefined : clusterCaCodec.decode(stored);

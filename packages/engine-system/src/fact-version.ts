@@ -7,15 +7,18 @@ import { factVersionKey } from './keys.ts';
 const firstFactVersion = 1;
 
 /**
- * Returns the active fact version. Handlers record no newer facts. It is raised only once every member supports the new
- * version.
+ * Returns the cluster's active fact version: the newest format that may be written to the log. It is raised only once
+ * every member supports the new format.
  */
 export function readFactVersion(state: Pick<ReadableState, 'get'>): number {
   const stored = state.get(factVersionKey);
   return stored === undefined ? firstFactVersion : readCounter(stored);
 }
 
-/** Encodes the fact that raises the fact version. Apply ignores a version lower than the current one. */
+/**
+ * Encodes the log record that activates a new fact version (log format). It has no effect unless the version is higher
+ * than the current one.
+ */
 export function raiseFactVersion(version: number): Buffer {
   return systemFacts.encode({ type: 'factVersionRaised', version });
 }

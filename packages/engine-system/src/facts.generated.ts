@@ -11,15 +11,15 @@ export const mountOptionCodec: wire.MessageCodec<MountOption> = wire.message({
 });
 
 export interface MountRecord {
-  /** Random, and never reused. */
+  /** Random mount ID, which is never reused. */
   readonly id: string;
   readonly kind: string;
-  /** Has a trailing slash. */
+  /** Mount path with a trailing slash. */
   readonly path: string;
   readonly namespace: string;
   readonly description: string;
   readonly options: readonly MountOption[];
-  /** 0 selects the system default. */
+  /** Default lease TTL, or 0 to use the system default. */
   readonly defaultLeaseTtlSeconds: number;
   readonly maxLeaseTtlSeconds: number;
   readonly accessor: string;
@@ -36,15 +36,21 @@ export interface MountRecord {
   readonly isLockoutOff: boolean;
   /** The path before the last remount, or empty. */
   readonly movedFrom: string;
-  /** The ID for querying the status of that remount. */
+  /** ID of the last remount, for querying `sys/remount/status`. */
   readonly migration: string;
   /** Whether leases issued under the mount's previous path are still being revoked. */
   readonly isMoving: boolean;
-  /** Only stored, because nothing is replicated to another cluster. This field and the next four need fact version 3. */
+  /**
+   * Vault's `local` flag. It has no effect, because mounts are never replicated to another cluster. This field and the
+   * next four require fact version 3.
+   */
   readonly isLocal: boolean;
-  /** Only stored, as in OpenBao and Vault's community edition. */
+  /** Vault's `seal_wrap` flag. It is stored but has no effect, as in OpenBao and Vault's community edition. */
   readonly isSealWrapped: boolean;
-  /** `listing_visibility` was set to `hidden`, which is also the default. */
+  /**
+   * Whether `listing_visibility` was explicitly set to `hidden`. This behaves like the default, but clients can read it
+   * back.
+   */
   readonly isHidden: boolean;
   readonly requestHeaders: readonly string[];
   readonly responseHeaders: readonly string[];
@@ -128,7 +134,10 @@ export const factVersionRaisedCodec: wire.MessageCodec<FactVersionRaised> = wire
   version: wire.uint(1),
 });
 
-/** Signs node certificates. Joining nodes trust this CA; members use the keys pinned in the membership. */
+/**
+ * The CA that signs node certificates. Joining nodes trust this CA, while existing members authenticate each other by
+ * pinned public keys.
+ */
 export interface ClusterCa {
   /** DER-encoded CA certificate. */
   readonly certificate: Uint8Array;
@@ -142,7 +151,7 @@ export const clusterCaCodec: wire.MessageCodec<ClusterCa> = wire.message({
 
 /** Creates an invitation that lets one node join the cluster. */
 export interface Invite {
-  /** Random, in hexadecimal. */
+  /** Random invitation ID, in hex. */
   readonly id: string;
   /** Key that authenticates the join request, derived from the secret in the join token. */
   readonly key: Uint8Array;
@@ -161,7 +170,7 @@ export const inviteCodec: wire.MessageCodec<Invite> = wire.message({
   expiresMs: wire.uint(6),
 });
 
-/** Binds the invitation to this node and key. Only that node may use it again. */
+/** Binds a join invitation to the ID and public key of the node that used it. Only that node may use it again. */
 export interface InviteUsed {
   readonly id: string;
   readonly node: number;
@@ -226,7 +235,7 @@ export interface Quota {
   /** `rate-limit` or `lease-count`. */
   readonly kind: string;
   readonly name: string;
-  /** Empty for a global quota. */
+  /** API path to which the quota applies. Empty for a global quota. */
   readonly path: string;
   /** Allowed requests per client address and interval, multiplied by 1,000. */
   readonly milliRate: number;
@@ -279,14 +288,14 @@ export const remountCompletedCodec: wire.MessageCodec<RemountCompleted> = wire.m
 /** A database plugin in the cluster-wide catalog. */
 export interface RegisteredPlugin {
   readonly name: string;
-  /** Such as `v1.2.3`. Empty for the plugin that is used when no version is requested. */
+  /** Plugin version, such as `v1.2.3`. Empty for the plugin that is used when no version is requested. */
   readonly version: string;
   /** File name within each node's plugin directory. */
   readonly command: string;
   /** SHA-256 of the plugin file, in hex. */
   readonly sha256: string;
   readonly args: readonly string[];
-  /** `NAME=value`. May contain secrets. */
+  /** Environment variables as `NAME=value`. May contain secrets. */
   readonly env: readonly string[];
 }
 export const registeredPluginCodec: wire.MessageCodec<RegisteredPlugin> = wire.message({
@@ -350,8 +359,8 @@ export const quotaSettingsCodec: wire.MessageCodec<QuotaSettings> = wire.message
 });
 
 /**
- * Records that an unmounted engine has no leases left. It can still revoke credentials that an external system creates
- * late.
+ * Records that an unmounted engine has no leases left. The mount is retained for a while, to revoke credentials whose
+ * creation was still in flight.
  */
 export interface MountDetached {
   readonly id: string;
@@ -387,7 +396,7 @@ export type SystemFact =
   | ({ readonly type: 'pluginRegistered' } & RegisteredPlugin)
   | ({ readonly type: 'pluginDeregistered' } & PluginDeregistered)
   | ({ readonly type: 'pluginReloaded' } & PluginReloaded)
-  /** Shares encrypted for their holders. Replaces the previous backup. */
+  /** Stores the PGP-encrypted key shares, replacing the previous backup. */
   | ({ readonly type: 'sharesBackedUp' } & ShareBackup)
   | ({ readonly type: 'shareBackupDeleted' } & ShareBackupDeleted)
   | ({ readonly type: 'quotasConfigured' } & QuotaSettings)
@@ -445,7 +454,7 @@ export const storedPluginsCodec: wire.MessageCodec<StoredPlugins> = wire.message
   plugins: wire.repeatedEmbed(1, storedPluginCodec),
 });
 
-/** Stored at `mounts`. */
+/** The mount table, stored under the key `mounts`. */
 export interface StoredMounts {
   /** Mounts sorted by path, with any later tuning applied. */
   readonly mounts: readonly MountRecord[];

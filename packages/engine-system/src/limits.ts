@@ -18,18 +18,18 @@ export const descriptionLengthMax = 1_024;
 /** System default and maximum lease TTL: 768 hours, as in Vault. */
 export const defaultTtlSeconds: number = 768 * 3_600;
 /**
- * Minimum `last_contact_threshold`. Members report once a second and an election takes two, so no member would stay
- * healthy with less.
+ * Minimum `last_contact_threshold` for autopilot. Members report once a second, so a lower threshold would mark all of
+ * them unhealthy.
  */
 export const autopilotContactSecondsMin = 1;
 /** Minimum `dead_server_last_contact_threshold`, as in Vault. A restart or reboot must not get a member removed. */
 export const autopilotDeadSecondsMin = 60;
 /** Minimum `min_quorum` with dead server cleanup, as in Vault. Three voters still tolerate one more failure. */
 export const autopilotQuorumMinForCleanup = 3;
-/** Maximum `min_quorum`, equal to the maximum number of members in `core`. */
+/** Upper bound of autopilot's `min_quorum` setting, equal to the maximum number of cluster members. */
 export const autopilotQuorumMax = 256;
 /**
- * Maximum audit chain heads retained per node. Each restart begins one chain per device, so this covers months of logs.
+ * Maximum audit hash chains tracked per node. Each restart begins one chain per device, so this covers months of logs.
  */
 export const auditChainsPerNodeMax = 128;
 /** Maximum number of nodes in a `sys/audit-heads` response. Far more than any real cluster has had. */

@@ -23,7 +23,7 @@ export function requireMountPath(path: string): string {
 }
 
 export function trimTrailingSlashes(path: string): string {
-  // The lookbehind keeps the search linear.
+  // The lookbehind prevents quadratic matching time on long runs of slashes.
   return path.replace(/(?<!\/)\/+$/, '');
 }
 

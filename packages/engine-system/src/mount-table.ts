@@ -12,7 +12,7 @@ import { type MountRecord, storedDetachedMountCodec, storedMountsCodec } from '.
 export interface MountTable {
   /** Active mounts, sorted by path. */
   readonly mounts: readonly MountRecord[];
-  /** All mounts, including those that are closing. */
+  /** All mounts, including those that are being unmounted. */
   readonly all: readonly MountRecord[];
   readonly byPath: ReadonlyMap<string, MountRecord>;
   readonly byId: ReadonlyMap<string, MountRecord>;
@@ -74,8 +74,8 @@ export function findMountById(state: TableState, id: string): MountEntry | undef
 }
 
 /**
- * Returns a recently unmounted mount. It is hidden from clients, but can still revoke credentials that were created
- * late.
+ * Returns a recently unmounted mount. It is hidden from clients, but can still revoke credentials whose creation was in
+ * flight during the unmount.
  */
 export function findDetachedMount(
   state: TableState,

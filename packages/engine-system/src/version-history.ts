@@ -37,7 +37,7 @@ export const versionRoutes: readonly Route<SystemFact>[] = [
       const infos = versions.map(({ version, sinceMs }, at): readonly [string, JsonObject] => [
         version,
         {
-          // As in `sys/seal-status`: builds carry no date.
+          // Lockstep builds record no date, so this field is empty, as in `sys/seal-status`.
           build_date: '',
           previous_version: versions[at - 1]?.version ?? null,
           timestamp_installed: new Date(sinceMs).toISOString(),

@@ -36,7 +36,10 @@ export function readCode(call: Call, { name }: { readonly name: string }): Decis
   return { reply: { data } };
 }
 
-/** Accepts each code once in the cluster, and throttles wrong codes (RFC 4226, section 7.3). */
+/**
+ * Validates a TOTP code. Each code is accepted only once across the cluster, and repeated wrong codes lock the key (RFC
+ * 4226, section 7.3).
+ */
 export function checkCode(call: Call, asked: { readonly name: string; readonly code: string }): Decision<TotpFact> {
   const { name, code } = asked;
   const key = requireKey(call, name);
@@ -49,7 +52,8 @@ export function checkCode(call: Call, asked: { readonly name: string; readonly c
       'rate-limited',
       `too many wrong codes for key "${name}"; try again in ${Math.ceil((lockedUntilMs - call.now) / 1_000)}s`,
     );
-  // Valid and wrong codes both depend on the count, so that concurrent guesses are decided one at a time.
+  // Both success and failure require the failure count to be unchanged, so concurrent guesses cannot bypass the
+  // lockout.
   const expects = [failuresKey, usedCodesKey, totpRecordKey].map((buildKey) =>
     expectUnchanged(call.state, buildKey(name)),
   );
@@ -75,7 +79,10 @@ function buildFailureFacts(call: Call, name: string, count: number): readonly To
   return [{ type: 'codeRejected', name, count, lockedUntilMs: count < failuresMax ? 0 : call.now + lockoutMs }];
 }
 
-/** Reports whether a restore or recovery may have lost the use of the code for time step `counter`. */
+/**
+ * Reports whether the code for time step `counter` was already valid before the last snapshot restore or recovery,
+ * which may have erased the record of its use.
+ */
 function wasValidBeforeRollback(call: Call, name: string, key: TotpKey, counter: number): boolean {
   const validFromMs = (counter - key.skew) * key.periodSeconds * 1_000;
   return validFromMs < call.cluster.rollback().timeMs && predatesRollback(call, totpRecordKey(name));

@@ -66,7 +66,8 @@ export const totp: Engine = defineEngine<TotpFact>({
       path: 'code/:name',
       summary: 'Validate a code',
       fields: { ...name, code: textField({ description: 'Code to validate', default: '' }) },
-      // Replaying the first response would accept a one-time password twice.
+      // Run a retried request again instead of replaying its cached response, which would accept a one-time password
+      // twice.
       onRepeat: 'supersede',
       handle: checkCode,
     }),

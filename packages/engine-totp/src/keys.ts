@@ -4,7 +4,7 @@ export function totpRecordKey(name: string): string {
   return `${keyPrefix}${name}`;
 }
 
-/** Returns the state key of a TOTP key's recently used time steps. */
+/** Returns the storage key that records which codes of a TOTP key were recently used. */
 export function usedCodesKey(name: string): string {
   return `used/${name}`;
 }

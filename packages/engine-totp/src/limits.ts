@@ -4,7 +4,7 @@ export const nameLengthMax = 128;
 export const urlLengthMax = 2_048;
 /** Maximum size of a generated key: the largest HMAC block size. Longer keys would be hashed first. */
 export const keyBytesMax = 128;
-/** Maximum period. A longer one would defeat the purpose of a one-time password. */
+/** Maximum validity period of a TOTP code. A longer one would defeat the purpose of a one-time password. */
 export const periodSecondsMax = 3_600;
 /** Maximum width and height of a QR code image, enough for a large screen. */
 export const barcodePixelsMax = 1_000;
@@ -12,7 +12,7 @@ export const barcodePixelsMax = 1_000;
 export const listKeysMax = 20_000;
 /** Number of consecutive wrong codes that locks a key, as in Vault's login MFA. */
 export const failuresMax = 5;
-/** Duration of the first lockout: one default period. Each further wrong code doubles it. */
+/** Duration of the first lockout after too many wrong codes. Each further wrong code doubles it. */
 export const lockoutMsFirst = 30_000;
 /** Longest lockout. It leaves an attacker 24 guesses a day. */
 export const lockoutMsMax = 3_600_000;

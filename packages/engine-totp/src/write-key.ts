@@ -81,7 +81,7 @@ export function writeKey(call: Call, asked: KeyRequest): Decision<TotpFact> {
   return { facts: [fact], reply: { data: { ...image, url } }, isSecret: true };
 }
 
-/** Writing the same key again must not make its used codes valid again. */
+/** Carries over the record of used codes if the same TOTP secret is written again, so that those codes stay invalid. */
 function preserveUsedCodes({ state }: Call, name: string, key: TotpKey): readonly TotpFact[] {
   const before = readKey(state, name);
   if (before?.periodSeconds !== key.periodSeconds || Buffer.compare(before.secret, key.secret) !== 0) return [];

@@ -44,7 +44,7 @@ export async function encodeBackup(signal: AbortSignal, { name, settings, versio
     await mapWithDeadline(signal, versions, (version) => [version.number, encodeVersion(type, version)] as const),
   );
   const current = [...written].filter(([number]) => number >= settings.minDecryptionVersion);
-  // The archive is indexed by version number minus `minAvailableVersion`.
+  // The backup's `archived_keys` array is indexed by version number minus `minAvailableVersion`.
   const archived = Array.from(
     { length: settings.latestVersion + 1 - settings.minAvailableVersion },
     (_, at) => written.get(at + settings.minAvailableVersion) ?? emptyVersion,
@@ -268,7 +268,8 @@ function parseKeyMaterial(type: KeyType, json: UnknownObject): KeyMaterial {
         : refuse('has a key that is not valid');
     }
     case 'mldsa':
-      // Vault uses these type numbers for other keys, which have no matching public key.
+      // Vault uses the same numeric type IDs for key types other than ML-DSA. Checking the seed and public key rejects
+      // those.
       if (secret.length !== mlDsaSeedBytes) refuse('has a key of the wrong length');
       return requireMatchingPublicKey(buildMlDsaMaterial(type, secret));
     case 'raw':

@@ -53,7 +53,8 @@ export async function restoreKey(call: Call, asked: RestoreRequest): Promise<Dec
   const name = requireKeyName(asked.name === '' ? backup.name : asked.name);
   const isTaken = readSettings(call.state, name) !== undefined;
   if (isTaken && !asked.force) throw new LockstepError('invalid-input', `key "${name}" already exists`);
-  // Checking every version could exceed the request deadline. Older versions are checked each time they sign.
+  // Check only the latest version's key pair for consistency, because checking all could time out. Older versions are
+  // checked each time they sign.
   for (const latest of versions.slice(-1)) await requireConsistentKeyPair(call, getKeyType(settings), latest);
   const restored = { ...settings, restore: { atMs: call.now, version: settings.latestVersion } };
   return {

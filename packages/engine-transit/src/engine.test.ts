@@ -107,7 +107,7 @@ describe('rejects invalid requests without changing state', () => {
     ['write', 'restore', {}, "'backup' must be supplied"],
     ['write', 'restore', { backup: '!' }, 'backup must be base64'],
     ['write', 'restore', { backup: base64('x') }, 'backup must hold JSON'],
-    // The reference implementation aborts on this input.
+    // An empty backup must be rejected with an error, not crash the request.
     ['write', 'restore', { backup: base64('{}') }, 'backup has no policy'],
     [
       'write',

@@ -175,7 +175,7 @@ export const mountSettingsCodec: wire.MessageCodec<MountSettings> = wire.message
   disableUpsert: wire.bool(1),
 });
 
-/** The key that clients wrap imported keys with. */
+/** Records the private half of the key pair with which clients encrypt key material for import. */
 export interface WrappingKeyGenerated {
   readonly pkcs8: Uint8Array;
 }

@@ -4,17 +4,21 @@ const KiB = 1024;
 export const nameLengthMax = 128;
 /** Maximum length of a base64 input. Matches the request body limit. */
 export const inputLengthMax: number = 1024 * KiB;
-/** Maximum items per batch. The body limit alone would allow more small items, and all results go into one response. */
+/** Maximum items per batch request. It bounds the size of the response, which contains a result for every item. */
 export const batchItemsMax = 10_000;
 /** Maximum processing time for a batch. Matches the usual client timeout. */
 export const batchMsMax = 60_000;
 /**
- * Maximum estimated signing time for an SLH-DSA batch. A third of the request deadline leaves headroom for a busy node.
+ * Maximum estimated time to sign one batch of SLH-DSA signatures. It is a third of the request timeout, so that a busy
+ * node still finishes in time.
  */
 export const batchSigningMicrosecondsMax = 10_000_000;
 /** Maximum total size of post-quantum signatures in a batch. In base64 they fit gRPC's default 4 MiB message limit. */
 export const batchSignatureBytesMax: number = 2048 * KiB;
-/** Maximum version number in a backup. Ciphertexts allow nine digits, so this leaves room for further rotations. */
+/**
+ * Highest key version number accepted from a backup. A ciphertext's version prefix allows nine digits, so this leaves
+ * room for further rotations.
+ */
 export const restoredVersionMax = 100_000_000;
 /** Maximum length of a PEM certificate chain. Reading a key returns the chain of every version. */
 export const chainLengthMax: number = 32 * KiB;

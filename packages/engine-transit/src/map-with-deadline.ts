@@ -4,7 +4,7 @@ import { batchMsMax, inlineWorkMicrosecondsMax } from './limits.ts';
 
 /**
  * Maps items in order, periodically yielding to the event loop. Throws `deadline-exceeded` on abort or after
- * `batchMsMax`.
+ * `batchTimeoutMs`.
  */
 export async function mapWithDeadline<T, R>(
   signal: AbortSignal,

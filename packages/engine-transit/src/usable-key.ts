@@ -29,7 +29,8 @@ export function findUsableKey(call: Call, name: string): UsableKey | undefined {
   if (settings === undefined) return undefined;
   requireNotDeleted(settings);
   const version = (number: number): KeyVersion | undefined => {
-    // The key may be replaced while a batch yields. Its material must never be used with another type's algorithm.
+    // Another request may replace the key while a batch is running. Recheck its type, so that key material is never
+    // used with the wrong algorithm.
     if (readSettings(call.state, name)?.keyType !== settings.keyType)
       throw new LockstepError('contended', `key "${name}" was deleted or replaced during this request; try again`);
     return readVersion(call.state, name, number);

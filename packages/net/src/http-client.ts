@@ -10,7 +10,7 @@ import type { Client, Dispatcher } from 'undici';
  */
 export class HttpClient {
   readonly #active = new Set<Connection>();
-  /** Least recently used first. */
+  /** Idle connections, least recently used first. */
   readonly #idle: Connection[] = [];
 
   /**
@@ -95,7 +95,7 @@ export type HttpHeaders = { readonly [name: string]: string | string[] | undefin
 
 export interface HttpRequest {
   readonly method: string;
-  /** Of two names that differ only in case, the later one is sent. */
+  /** Request headers. If two names differ only in case, the later one is sent. */
   readonly headers?: HttpHeaders;
   readonly body?: string | Uint8Array | undefined;
   /** Deadline for the whole exchange, from name resolution to the last byte of the response. */
@@ -106,13 +106,13 @@ export interface HttpRequest {
   readonly ca?: string | undefined;
   /** Source address of the connection. */
   readonly localAddress?: string | undefined;
-  /** A connection that the caller has opened and authenticated. No other is opened, and this one is never reused. */
+  /** An already open and authenticated connection to use for this request only, instead of a pooled one. */
   readonly socket?: Socket;
 }
 
 export interface HttpResponse {
   readonly status: number;
-  /** Names are in lower case. */
+  /** Response headers, with lower-case names. */
   readonly headers: HttpHeaders;
   readonly body: Buffer;
 }

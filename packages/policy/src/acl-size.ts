@@ -3,14 +3,14 @@ import { aclSizeMax, listedValueSize, ruleSize, wildcardSegmentSize } from './li
 import type { PathPattern, Permissions } from './rule.ts';
 
 /**
- * Returns the size charged for a rule in addition to its text. An ACL's compilation time and memory are proportional to
- * its size.
+ * Returns the bytes that a rule counts toward the ACL size limit, in addition to its text. The limit bounds the time
+ * and memory needed to compile an ACL.
  */
 export function ruleOverhead({ segments }: PathPattern): number {
   return ruleSize + wildcardSegmentSize * (segments?.length ?? 0);
 }
 
-/** Returns the size charged for a rule's constraints in addition to their text. */
+/** Returns the bytes that a rule's parameter constraints count toward the ACL size limit, in addition to their text. */
 export function constraintOverhead({ constraints: demands }: Permissions): number {
   if (demands === undefined) return 0;
   const lists = [...demands.allowed.values(), ...demands.denied.values(), demands.required, demands.eventTypes];

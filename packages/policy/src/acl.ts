@@ -22,7 +22,7 @@ import { requireAclSize, ruleOverhead } from './acl-size.ts';
  * `secret/data/web`.
  */
 export interface Acl {
-  /** The combined size of its policies and expanded templates, in bytes (see `aclSizeMax`). */
+  /** Combined size of the ACL's policies and expanded templates, in bytes (see `aclSizeMax`). */
   readonly size: number;
   /**
    * Reports whether a request has the capability on a path and satisfies the rule's constraints. The default is deny.
@@ -125,7 +125,10 @@ function buildAclFromTables(tables: readonly RuleTable[], templates: readonly Te
   };
 }
 
-/** With a partial identity, an unresolved rule restricts every path that it could match, and grants nothing. */
+/**
+ * Builds fail-closed rules for path templates that cannot be expanded because some identity attributes are unknown.
+ * Each such rule restricts every path that it could match, and grants nothing.
+ */
 function buildUnresolvedRestrictions(
   templates: readonly TemplateRule[],
   identity: TemplateIdentity,
@@ -171,7 +174,10 @@ function getPermissions(tables: readonly RuleTable[], path: string, isList: bool
   return { ...rule, capabilities: new Set(remaining) };
 }
 
-/** Returns the most specific rule for a path, or a `deny` rule that matches an equivalent spelling of it. */
+/**
+ * Returns the most specific rule for a path, unless a `deny` rule matches the path in another letter case or, for
+ * lists, with or without the trailing slash.
+ */
 function findEffectiveRule(tables: readonly RuleTable[], path: string, isList: boolean): Rule | undefined {
   const found = isList ? matchListPath(tables, path) : matchPath(tables, path);
   if (found === undefined || found.isDeny || !tables.some((table) => table.hasDeny)) return found;

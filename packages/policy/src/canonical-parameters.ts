@@ -1,5 +1,5 @@
-// Checks parameter constraints against values as the handler will read them. Vault's literal comparison
-// (constraints.ts) runs first, so these checks can only deny more.
+// Checks a policy's parameter constraints against normalized request values, so that `"1h"` and `3600` count as the
+// same duration. The literal comparison in constraints.ts runs first, so these checks can only deny more requests.
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type Fields, type FieldSpec, isObject, isUnset } from '@lockstep/contract/fields';
 import type { Json } from '@lockstep/contract/json';
@@ -18,7 +18,7 @@ interface SuppliedValues {
   readonly values: { readonly name: string; readonly raw: unknown; readonly isInPath: boolean }[];
 }
 
-/** The types that an undeclared field might have, for example on a forwarded mount. */
+/** Field types to try when a parameter's type is unknown, for example on a mount that is proxied to another server. */
 const possibleTypes = [undefined, booleanField({ description: '' }), durationField({ description: '' })];
 
 /** Describes the first constraint that the canonical values violate. Returns undefined if they violate none. */
@@ -40,7 +40,8 @@ export function findCanonicalViolation(
   for (const [name, listed] of allowed) {
     const found = supplied.get(getPrimaryName(fields, name));
     if (found === undefined || listed.length === 0) continue;
-    // An alias with its own entry is checked against that entry.
+    // Skip values sent under a field alias that `allowed_parameters` lists separately; they are checked in their own
+    // iteration.
     const values = found.values.filter((value) => value.name === name || !allowed.has(value.name));
     if (!isAllowed({ ...found, values }, listed)) return `the value of the parameter "${name}" is not allowed`;
   }
@@ -83,9 +84,13 @@ function collectValues(
   return supplied;
 }
 
-/** Like a deny rule's path, a denied value ignores case. A denied list matches every list that has all its elements. */
+/**
+ * Reports whether a supplied value is listed in `denied_parameters`, ignoring case. A denied list matches any list that
+ * contains all its elements.
+ */
 function isDenied({ spec, values }: SuppliedValues, listed: readonly Json[]): boolean {
-  // A policy denies a body parameter outright to force clients to pass it in the path, where path rules apply.
+  // An empty list denies the parameter only in the request body. Clients may still pass it in the URL path, where path
+  // rules apply.
   if (listed.length === 0) return values.some(({ isInPath }) => !isInPath);
   return (spec === undefined ? possibleTypes : [spec]).some((type) => {
     const fold = (raw: unknown): readonly unknown[] =>
@@ -123,13 +128,16 @@ function toCanonicalElements(spec: Spec | undefined, raw: unknown): readonly unk
   return elements.map((one) => (isScalar(one) ? (spec?.canonical?.(String(one)) ?? String(one)) : one));
 }
 
-/** Returns invalid values unchanged: a policy's value may be a pattern, and a request's is rejected after the ACL. */
+/**
+ * Parses a value with its field's parser, or returns it unchanged if it is invalid. A value from a policy may be a glob
+ * pattern, and an invalid request value is rejected later by field validation.
+ */
 function parseIfValid(spec: Spec | undefined, raw: unknown): unknown {
   if (spec === undefined || isUnset(spec, raw)) return raw;
   try {
     return spec.parse('value', raw) ?? raw;
   } catch (error) {
-    // Capturing the stack trace costs more than parsing.
+    // Charge extra CPU time for a parse error, because capturing its stack trace costs more than parsing.
     chargeWork(activity, 10_000);
     if (error instanceof LockstepError) return raw;
     throw error;

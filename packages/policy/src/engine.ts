@@ -84,7 +84,7 @@ function createPolicyRoutes(path: string, textProperty: 'policy' | 'rules'): rea
 }
 
 async function listPoliciesInFolder(call: Call, folder: string): Promise<readonly string[]> {
-  // Not lower-cased: `TEAM` must not get around a rule that denies listing `team`.
+  // Match the folder name case-sensitively. Otherwise listing `TEAM` would bypass a rule that denies listing `team`.
   return (await listPolicies(call)).filter((one) => folder === '' || one.startsWith(`${folder}/`));
 }
 

@@ -66,7 +66,10 @@ export function explainAccess(
   };
 }
 
-/** Returns the rule of the first check that fails, or of the first check if all pass. */
+/**
+ * Returns the rule that decides a request. Both the request path and its canonical form are checked: the first rule
+ * that rejects the request wins, or else the rule for the request path.
+ */
 function findDecidingRule(acl: Acl, required: RequiredAccess): Rule | undefined {
   const checks = listPathChecks(acl, required);
   const failed = checks.find(
@@ -152,8 +155,8 @@ function isSamePattern(rule: Rule, deciding: Rule | undefined, { canonicalPath }
 }
 
 /**
- * Suggests an exact-path rule. It repeats the grants of the less specific rule that it shadows. The result is verified,
- * because a `deny` may still override it.
+ * Suggests an exact-path rule that would allow the request. The rule also includes the capabilities of the wildcard
+ * rule that it would override. Returns undefined if the request would still be denied.
  */
 function suggestRule(
   required: RequiredAccess,

@@ -30,7 +30,7 @@ export interface HclEntry {
  * Parses the subset of HCL 1 that policies use, or the equivalent JSON. Interpolation and heredocs are not supported.
  * The caller must limit the size of `text`.
  *
- * @throws {LockstepError} `invalid-input` for a syntax error or nesting deeper than `nestingMax`.
+ * @throws {LockstepError} `invalid-input` for a syntax error or nesting deeper than `hclNestingDepthMax`.
  */
 export function parseHcl(text: string): HclBlock {
   const source = text.startsWith('\ufeff') ? text.slice(1) : text;
@@ -50,7 +50,7 @@ export function createPolicySyntaxError(text: string, at: number, rule: string):
   return new LockstepError('invalid-input', `policy: line ${line}, column ${column}: ${rule}`);
 }
 
-/** Quotes user input for an error message, truncated to `quotedLengthMax` characters. */
+/** Quotes user input for an error message, truncated to `errorExcerptLengthMax` characters. */
 export function quoteTruncated(word: string): string {
   return JSON.stringify(word.length > quotedLengthMax ? `${word.slice(0, quotedLengthMax)}…` : word);
 }

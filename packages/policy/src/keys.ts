@@ -5,7 +5,10 @@
 export const policyPrefix = 'acl/';
 export const policyCountKey = 'count';
 
-/** Returns the state key of a policy. A decision that relies on the policy must expect this key to be unchanged. */
+/**
+ * Returns the storage key of an ACL policy. A write authorized by the policy must check at commit time that it is
+ * unchanged.
+ */
 export function policyKey(name: string): string {
   return `${policyPrefix}${name}`;
 }

@@ -3,7 +3,8 @@ export const policyBytesMax: number = 64 * 1024;
 /** Maximum nesting depth of blocks and lists, which protects the parser's stack. A policy needs only three levels. */
 export const nestingMax = 16;
 /**
- * Maximum total segments in a policy's paths that contain `+`. A request may visit them all, which takes about 5 ms.
+ * Maximum total number of segments in a policy's paths that use the `+` wildcard. Matching one request may examine them
+ * all, which takes about 5 ms.
  */
 export const wildcardSegmentsMax = 8192;
 /** Maximum length of a rule's path, equal to the longest request path that the listeners accept. */
@@ -27,5 +28,8 @@ export const ruleSize = 32;
 export const wildcardSegmentSize = 8;
 /** Bytes counted toward `aclSizeMax` for each value in a constraint list. */
 export const listedValueSize = 8;
-/** The size of a policy that does not exist, in addition to its name. Every request looks it up. */
+/**
+ * Bytes counted toward `aclSizeMax` for a policy that a token names but that does not exist, because each request still
+ * looks it up.
+ */
 export const missingPolicySize = 128;

@@ -40,8 +40,8 @@ export class RuleMatcher {
   }
 
   /**
-   * Matches the rules that contain `+`. A later first `+` is more specific, so the search starts at the longest literal
-   * prefix.
+   * Finds the best rule among those with a `+` wildcard. The later a pattern's first `+`, the more specific it is, so
+   * the search starts at the longest literal prefix.
    */
   #matchSegments(path: string): Rule | undefined {
     if (this.#root.isLeaf) return undefined;

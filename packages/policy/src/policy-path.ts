@@ -4,7 +4,10 @@ import type { Acl } from './acl.ts';
 export interface PolicyPath {
   /** The request path, with each path parameter in the form that the handler receives. */
   readonly path: string;
-  /** The lower-case form that all spellings of the path share. Undefined if the route has only one spelling. */
+  /**
+   * The normalized, lower-case path, for routes that treat several paths as equivalent (such as `role/Web` and
+   * `role/web`). Otherwise undefined.
+   */
   readonly canonicalPath?: string | undefined;
 }
 
@@ -14,8 +17,8 @@ export interface PathCheck {
 }
 
 /**
- * Returns the checks that a request must all pass. The second compares the canonical path with the rules in lower case,
- * so a rule in another spelling can restrict access but cannot grant it alone.
+ * Returns the ACL checks that a request must pass: one for the path as sent, and one for its canonical lower-case form
+ * if a rule matches that. A rule for `role/Web` can therefore restrict `role/web`, but cannot grant access to it.
  */
 export function listPathChecks(acl: Acl, { path, canonicalPath }: PolicyPath): readonly [PathCheck, ...PathCheck[]] {
   if (canonicalPath === undefined) return [{ acl, path }];
@@ -23,7 +26,9 @@ export function listPathChecks(acl: Acl, { path, canonicalPath }: PolicyPath): r
   return canonical.acl.findEffectiveRule(canonicalPath) === undefined ? [{ acl, path }] : [{ acl, path }, canonical];
 }
 
-/** Returns the capabilities that pass every check, in the form of `Acl.capabilities`. */
+/**
+ * Returns the capabilities granted on both the request path and its canonical form, or `['deny']` if there are none.
+ */
 export function getEffectiveCapabilities(acl: Acl, target: PolicyPath): ReturnType<Acl['capabilities']> {
   const granted = listPathChecks(acl, target)
     .map((check) => check.acl.capabilities(check.path))

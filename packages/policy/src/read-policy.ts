@@ -17,8 +17,8 @@ const defaultPolicy: CompiledPolicy = compilePolicy(defaultPolicyText);
 const responseWrappingPolicy: CompiledPolicy = compilePolicy(responseWrappingPolicyText);
 
 /**
- * Returns a compiled policy, cached until its text changes. A missing policy returns undefined and grants nothing. A
- * decision that relies on the result must expect `policyKey(name)` to be unchanged.
+ * Returns a compiled policy, cached until its text changes, or undefined if it does not exist. A write authorized by
+ * the policy must check at commit time that `policyKey(name)` is unchanged.
  */
 export function readPolicy(state: Pick<ReadableState, 'get'>, name: string): CompiledPolicy | undefined {
   if (name === rootPolicyName) return rootPolicy;

@@ -163,7 +163,7 @@ function parseSeconds(text: string, value: HclValue, name: string): number {
   if (value.kind !== 'text' && value.kind !== 'number')
     throw createPolicySyntaxError(text, value.at, `${name} must be a duration such as "90s"`);
   try {
-    // A bound below one second must not become 0, which means no bound.
+    // Round a sub-second TTL limit up to 1, because 0 means no limit.
     return Math.max(parseDuration(name, value.text), /[1-9]/.test(value.text) ? 1 : 0);
   } catch (error) {
     if (error instanceof LockstepError) throw createPolicySyntaxError(text, value.at, error.message);
@@ -178,7 +178,7 @@ function parseParameters(text: string, value: HclValue, name: string): Parameter
     const listed = requireHclList(text, entry.value, `the values of ${quoteTruncated(entry.key)}`);
     return [entry.key.toLowerCase(), listed.map(hclToJson)] as const;
   });
-  // A parameter may be listed twice.
+  // Merge the value lists of any parameter that appears more than once.
   return (
     mergeAll(
       values.map((one): ParameterValues => new Map([one])),

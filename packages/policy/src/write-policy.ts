@@ -23,7 +23,8 @@ export function writePolicy(
   const text = decodeIfBase64(request.text);
   if (text.trim() === '') throw new LockstepError('invalid-input', "'policy' parameter not supplied or empty");
   compilePolicy(text);
-  // An older node can't compile such a policy, so it would refuse every token that has it.
+  // Reject newer policy keywords until all nodes are upgraded. An older node could not compile the policy, and would
+  // deny every token that has it.
   const [newKeyword] = /"scan"|"subscribe"|subscribe_event_types/.exec(text) ?? [];
   if (newKeyword !== undefined) requireFactVersion(call, 3, `a policy with ${newKeyword}`);
   const isNew = call.state.get(policyKey(name)) === undefined;

@@ -90,7 +90,7 @@ export class BatchSealer {
 
   /**
    * Encrypts a record. Throws `too-large` if the plaintext exceeds `recordBytesMax` or the location exceeds
-   * `locationBytesMax`.
+   * `recordLocationBytesMax`.
    */
   seal(location: RecordLocation, plaintext: Uint8Array): Buffer {
     if (plaintext.length > recordBytesMax)

@@ -111,8 +111,8 @@ export class Barrier {
   }
 
   /**
-   * Returns a configuration with a new key version. It takes effect once committed and adopted. Throws `sealed` if the
-   * barrier is sealed.
+   * Returns a seal configuration with a new encryption key version. It takes effect once it is committed and passed to
+   * `adopt`. Throws `sealed` if the barrier is sealed.
    */
   prepareRotation({ nowMs, lastIndex }: { readonly nowMs: number; readonly lastIndex: number }): SealConfiguration {
     const { configuration, keyring } = this.#requireUnsealed();
@@ -140,9 +140,9 @@ export class Barrier {
   }
 
   /**
-   * Returns a configuration to propose, with a new root key that `buildSeals` wraps. Unsealed nodes decrypt the new key
-   * with their current keyring. Data written after the next rotation does not reveal it to a holder of the old root
-   * key. Throws `sealed` if the barrier is sealed.
+   * Returns a seal configuration that replaces the root key, to be committed through Raft. `buildSeals` wraps the new
+   * root key. A copy is also encrypted with the current keyring, so that unsealed nodes can switch to it; the next
+   * configuration change drops that copy. Throws `sealed` if the barrier is sealed.
    */
   async prepareRekey(
     rootKey: Secret,
@@ -187,7 +187,10 @@ export class Barrier {
     return this.#state.state === 'unsealed' ? this.#state.snapshots : undefined;
   }
 
-  /** Returns the key for the state digest, which never rotates, or undefined while sealed. */
+  /**
+   * Returns the secret key used to hash the replicated state, or undefined while sealed. Key rotation does not change
+   * it.
+   */
   stateHashKey(): KeyObject | undefined {
     return this.#state.state === 'unsealed' ? this.#state.keyring.getStableKey('state-hash') : undefined;
   }
@@ -245,12 +248,14 @@ export class Barrier {
   }
 }
 
-/** Copies a configuration, incrementing its version and clearing the root key handover. */
+/**
+ * Copies a configuration, incrementing its version and dropping the encrypted new root key left by a previous rekey.
+ */
 function nextConfiguration(configuration: SealConfiguration): SealConfiguration {
   return { ...configuration, version: configuration.version + 1, encryptedNewRootKey: new Uint8Array(0) };
 }
 
-/** Returns the authenticated label that binds a root key handover to one configuration version. */
+/** Returns the additional authenticated data that binds an encrypted new root key to one configuration version. */
 function getHandoverLocation({ version }: Pick<SealConfiguration, 'version'>): string {
   return `handed over with version ${version}`;
 }

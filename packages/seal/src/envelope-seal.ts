@@ -28,8 +28,8 @@ export interface KeyService {
 }
 
 /**
- * Creates an auto seal that uses envelope encryption. The service sees only a fresh data key, which is useless without
- * the cluster's log. The context is authenticated locally, because not every service supports associated data.
+ * Creates an auto seal that uses envelope encryption: a fresh data key encrypts the root key, and the KMS encrypts only
+ * the data key. The encryption context is authenticated locally, because not every KMS supports associated data.
  */
 export function createEnvelopeSeal(service: KeyService, random: Random): AutoSeal {
   const { name, kind } = service;

@@ -6,7 +6,7 @@ import { wrapRootKey, type RootKeyWrapResult, type SealMethod } from './root-key
 import type { SealConfiguration } from './seal-configuration.ts';
 
 export interface InitialSealState {
-  /** Seal configuration to replicate as a control entry. The cluster is initialized once that entry commits. */
+  /** Seal configuration to append to the Raft log. The cluster is initialized once that entry commits. */
   readonly configuration: SealConfiguration;
   /** The plaintext root key. The caller must pass it to the barrier or wipe it. */
   readonly rootKey: Secret;

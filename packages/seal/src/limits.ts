@@ -22,15 +22,15 @@ export const contextBytesMax = 64;
 export const derivedKeyCacheSize = 1024;
 
 /**
- * Maximum messages between members per derived key. About one second at peak rate, enough for a rotation to reach all
- * members before the new key is used.
+ * Maximum node-to-node messages encrypted with one derived key. After a key rotation, this many messages (about one
+ * second at peak rate) still use the old key, so that all nodes have time to receive the new one.
  */
 export const memberMessagesPerKeyMax = 4096;
 
 /** Size of the random byte pool. One refill provides 170 salts. */
 export const randomPoolBytes: number = 4 * KiB;
 
-/** Maximum versions in a keyring, which must fit in one control entry. Allows 11 years of daily rotation. */
+/** Maximum key versions in the keyring, which must fit in one Raft log entry. Allows 11 years of daily rotation. */
 export const keyVersionsMax = 4096;
 
 /** Maximum size of a root key wrapped by an external seal. KMS responses are under 7 KiB. */

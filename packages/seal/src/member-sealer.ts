@@ -28,15 +28,18 @@ export class MemberSealer {
   }
 
   /**
-   * Computes an HMAC-SHA256 that is bound to this cluster. It uses the first key version, which two members share however long ago their
-   * logs diverged.
+   * Computes an HMAC-SHA256 that is bound to this cluster. It uses the keyring's first key version, which every node
+   * has even if it missed later rotations.
    */
   mac(message: Uint8Array): Uint8Array {
     const hmac = createHmac('sha256', this.#keyring.getStableKey('fencing'));
     return hmac.update(JSON.stringify(this.#clusterId)).update(message).digest();
   }
 
-  /** Every member has the `first` key version. It is never rotated, so use it only for messages without secret content. */
+  /**
+   * Encrypts a message for another node. Pass `'first'` to use the keyring's first key version, which even a lagging
+   * node has. That key is never rotated, so use it only for messages without secrets.
+   */
   seal(place: Uint8Array, plaintext: Uint8Array, keyVersion?: 'first'): Uint8Array {
     if (keyVersion === 'first') return this.#records.startBatch(1).seal(place, plaintext);
     const batch = this.#currentBatch();
@@ -45,7 +48,8 @@ export class MemberSealer {
   }
 
   /**
-   * Decrypts a message under any known key version. Returns undefined if the location, cluster or key does not match.
+   * Decrypts a message under any known key version. Returns undefined if the associated data, cluster or key does not
+   * match.
    */
   open(place: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
     try {
@@ -57,8 +61,9 @@ export class MemberSealer {
   }
 
   /**
-   * Switches to a rotated keyring, but encrypts one more batch with the previous version. The leader rotates first, and
-   * a follower that could not decrypt its response would have to report the write's outcome as unknown.
+   * Switches to a rotated keyring, but keeps encrypting with the previous key for one more batch of messages. The
+   * leader applies a rotation before its followers, which could not yet decrypt its responses to their forwarded
+   * writes.
    */
   setKeyring(keyring: Keyring): void {
     this.#currentBatch().sealed = 0;

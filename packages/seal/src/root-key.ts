@@ -125,7 +125,10 @@ export async function unwrapWithSeal(
   return rootKey;
 }
 
-/** Builds the associated data that binds a wrapped root key to its cluster and set ID. */
+/**
+ * Builds the associated data that binds a wrapped root key to its cluster and to the random ID generated when it was
+ * wrapped.
+ */
 function buildWrapContext({ clusterId, setId }: RootKeyBinding): Buffer {
   return Buffer.concat([Buffer.from(`lockstep root key 1\0${clusterId}\0`), setId]);
 }

@@ -8,7 +8,7 @@ import { defaultRotation, type KeyRotation } from './key-rotation.ts';
 import { checkShareCounts } from './shamir/share-counts.ts';
 
 /**
- * The cluster's seal configuration. It is replicated as an unencrypted control entry, because sealed nodes must read
+ * The cluster's seal configuration. It is replicated as an unencrypted Raft log entry, because sealed nodes must read
  * it. It contains no plaintext keys: each seal wraps the root key, and the root key encrypts the keyring.
  */
 export interface SealConfiguration {
@@ -56,7 +56,7 @@ export function decodeSealConfiguration(input: Uint8Array): SealConfiguration {
   try {
     const { name, kind, shares, threshold, setId, wrappedRootKey, otherSeals, rotation, ...rest } =
       sealConfigurationCodec.decode(Buffer.from(input));
-    // The single-seal format has no name field, so fall back to the kind.
+    // Older configurations had a single, unnamed seal. Use its type as its name.
     const first = { name: name === '' ? kind : name, kind, shares, threshold, setId, wrappedRootKey };
     return validateConfiguration({ ...rest, seals: [first, ...otherSeals], rotation: rotation ?? defaultRotation });
   } catch (cause) {

@@ -34,12 +34,15 @@ class RuleViolation extends Error {
   }
 }
 
-/** Fails the enclosing {@link checked} transform. `path` is relative to the value being transformed. */
+/**
+ * Reports an invalid configuration value from inside {@link withConfigErrors}. `path` is relative to the value being
+ * transformed.
+ */
 export function reject(path: PropertyKey[], rule: string): never {
   throw new RuleViolation(path, rule);
 }
 
-/** Wraps a zod transform so that it, or a function that it calls, can fail with {@link reject}. */
+/** Wraps a zod transform so that calls to {@link rejectConfigValue} inside it become validation issues. */
 export function checked<In, Out>(transform: (value: In) => Out): (value: In, context: z.RefinementCtx) => Out {
   return (value, context) => {
     try {
@@ -64,7 +67,7 @@ export function matching(pattern: RegExp, rule: string): z.ZodString {
   return nonEmptyString.regex(pattern, `must be ${rule}`);
 }
 
-/** An object that rejects unknown keys and lists the known ones. */
+/** Returns an object schema that rejects unknown keys with an error that lists the known ones. */
 export function section<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
   return z.strictObject(shape, {
     error: (issue) =>
@@ -82,17 +85,19 @@ export function areUnique(values: readonly unknown[]): boolean {
   return new Set(values).size === values.length;
 }
 
-/** A path, resolved against the directory of the configuration file. */
+/** Returns a schema that resolves a path against the directory of the configuration file. */
 export function filePath(configFile: string): z.ZodType<string, string> {
   return nonEmptyString.transform((path) => resolve(dirname(configFile), path));
 }
 
-/** A path, replaced by the content of that file. */
+/** Returns a schema that accepts a file path and yields the content of that file. */
 export function fileContent(configFile: string): z.ZodType<string, string> {
   return nonEmptyString.transform(checked((path) => readReferencedFile(configFile, path, [])));
 }
 
-/** Reads a file relative to the configuration file, or calls {@link reject} for `key`. */
+/**
+ * Reads a file relative to the configuration file. A read error is reported as an invalid value of the setting `key`.
+ */
 export function readReferencedFile(configFile: string, relativePath: string, key: PropertyKey[]): string {
   const path = resolve(dirname(configFile), relativePath);
   try {

@@ -1,4 +1,4 @@
-// The registry of engines: adding one is one folder and one line.
+// Registry of all secrets engines and auth methods. To register a new one, export it here.
 export { approle } from '@lockstep/auth/approle/engine';
 export { cert } from '@lockstep/auth/cert/engine';
 export { jwt, oidc } from '@lockstep/auth/jwt/engine';

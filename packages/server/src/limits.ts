@@ -1,4 +1,4 @@
-/** Maximum times a handler runs when its transaction conflicts. Enough for a heavily contended role. */
+/** Maximum number of times that a request handler runs if its transaction keeps conflicting with concurrent writes. */
 export const decisionAttemptsMax = 8;
 /** Default request deadline. Longer than two elections and shorter than the 60 s timeout of Vault clients. */
 export const requestDeadlineMs = 30_000;
@@ -7,24 +7,24 @@ export const requestDeadlineMs = 30_000;
 export const initializeRetryMs = 250;
 /** Longest deadline that a caller may ask for; Vault's default_max_request_duration. */
 export const requestDeadlineMsMax = 90_000;
-/** Delay between attempts to end an undelivered lease. A node that was paused finds the leader within this time. */
+/** Delay between attempts to revoke a lease whose credential never reached the client. */
 export const abandonRetryMs = 250;
 /** Request duration after which an issued credential is revalidated, because it may have expired or been revoked. */
 export const revalidateAfterMs = 1_000;
 /** Maximum in-flight requests per node. At 2 ms each, a longer backlog would only time out. */
 export const requestsInFlightMax = 20_000;
 /**
- * Number of recent entries whose results are cached, for proposals that are applied before the leader's response
- * arrives.
+ * Number of recent log entries whose results are cached. A follower may apply its own write before the leader tells it
+ * the write's log index.
  */
 export const recentEntriesMax = 1024;
-/** Lifetime of an idempotency record, in log time. */
+/** Lifetime of an idempotency record, measured by the timestamps of log entries. */
 export const idempotencyTtlMs = 600_000;
 /** Maximum length of an idempotency key. Keys are hashed, so longer ones have no benefit. */
 export const idempotencyKeyLengthMax = 255;
 /**
- * Time a retry waits to detect a client disconnect before it replaces a credential. Covers several turns of a busy
- * event loop.
+ * Time that a retried request waits before replacing the credential of an earlier attempt, so that the node can notice
+ * if its client has disconnected.
  */
 export const disconnectDetectionMs = 25;
 /** Maximum size of a reply stored in an idempotency record, to keep the log small. */
@@ -34,30 +34,39 @@ export const stateSyncMs = 1_000;
 /** Maximum tasks, such as RSA key generation, queued for worker threads. About one second of signing. */
 export const offloadQueueMax = 512;
 /**
- * Maximum queued worker tasks of unauthenticated clients. At 100 ms per password check, they take under half a request
- * deadline.
+ * Maximum queued worker tasks of unauthenticated clients. At 100 ms per password check, a full queue drains in less
+ * than half of the request timeout.
  */
 export const unauthenticatedOffloadQueueMax = 256;
 /**
- * Maximum queued slow tasks, such as SLH-DSA signatures. At half a second each, their single worker needs one request
- * deadline.
+ * Maximum queued slow tasks, such as SLH-DSA signatures. At half a second each, one worker drains a full queue in about
+ * the request timeout.
  */
 export const slowOffloadQueueMax = 64;
-/** Time per event loop turn for starting unauthenticated requests. One tenth of the tolerated heartbeat delay. */
+/**
+ * Time per event loop turn that may be spent starting unauthenticated requests. It is short, so that a flood does not
+ * delay Raft heartbeats.
+ */
 export const unauthenticatedTimeSliceMs = 5;
-/** Maximum steps of one effect, each with its own log entry. A rotation needs three. */
+/**
+ * Maximum number of steps in an operation on an external system. Each step writes a log entry, and a password rotation
+ * needs three.
+ */
 export const effectStepsMax = 8;
 /** Maximum concurrent scheduled jobs that call external systems. */
 export const externalJobsMax = 1_024;
-/** Slots that external systems share. The remaining slots are reserved, one for each system with no running job. */
+/**
+ * Number of running jobs at which a new job starts only if its external system has no running job. This stops hung
+ * systems from starving the others.
+ */
 export const sharedJobSlotsMax = 64;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
 export const jobsPerSystemMax = 16;
 /** Maximum concurrent scheduled jobs that call no external system. They can share one log entry and fsync. */
 export const internalJobsMax = 512;
-/** Maximum keys read in one scan of the schedule index. */
+/** Maximum number of scheduled jobs read from storage in one scan. */
 export const jobScanKeysMax = 1_024;
-/** Interval between the leader's scans for due jobs. */
+/** Interval between the leader's scans for scheduled jobs that are ready to run. */
 export const jobScanIntervalMs = 1_000;
 /** Deadline for one scheduled job. A job that times out is retried later. */
 export const jobDeadlineMs = 60_000;
@@ -76,8 +85,8 @@ export const offloadWorkersMax = 2;
 /** Maximum resident memory of the process that runs user-supplied programs. Node and the interpreter use about half. */
 export const isolatedMebibytesMax = 256;
 /**
- * Maximum JavaScript heap of the isolated process, so that garbage is collected before `isolatedMebibytesMax` is
- * reached.
+ * Maximum JavaScript heap of the process that runs user-supplied programs. It forces garbage collection before the
+ * process reaches its memory limit.
  */
 export const isolatedHeapMebibytesMax = 96;
 /**
@@ -93,7 +102,9 @@ export const listedTokensMax = 100_000;
 export const sweepKeysMax = 512;
 /** Maximum tokens checked per sweep round for revoked or expired ancestors, which keeps the full scan cheap. */
 export const sweepTokenScanMax = 256;
-/** Maximum ended tokens whose dependents are cleaned up per sweep round. */
+/**
+ * Maximum number of expired or revoked tokens whose child tokens, leases and cubbyholes are deleted per cleanup round.
+ */
 export const endedTokensMax = 64;
 /** Maximum disabled mounts purged per sweep round. */
 export const disabledMountsMax = 1;
@@ -120,7 +131,7 @@ export const sinkFailureLogMs = 10_000;
 /** Timeout for one round of auto-unseal attempts, including retries. */
 export const unsealTimeoutMs = 25_000;
 /**
- * Initial delay between auto-unseal rounds. It grows to `unsealPauseMsMax` to avoid flooding a KMS during an outage.
+ * Initial delay between auto-unseal attempts. It doubles after each failure, to avoid flooding a KMS during an outage.
  */
 export const unsealPauseMs = 500;
 export const unsealPauseMsMax = 30_000;
@@ -133,9 +144,12 @@ export const ceremonyIdleMs = 900_000;
  * disk.
  */
 export const generateRootRequestsPerMinute = 100;
-/** Timeout for the seals to wrap a new root key. Shorter than a node's timeout for the leader's response. */
+/**
+ * Timeout for the auto-unseal seals to encrypt a new root key. It must expire before a follower that forwarded the
+ * request stops waiting.
+ */
 export const ceremonySealMs = 8_000;
-/** Interval between the leader's checks for a due keyring rotation. Vault checks every five minutes. */
+/** Interval at which the leader checks whether the keyring needs rotating. Vault checks every five minutes. */
 export const rotationCheckMs = 10_000;
 
 /** Maximum time requests wait for an audit device to open. A slower device misses the first lines. */
@@ -143,21 +157,24 @@ export const deviceOpenMs = 2_000;
 /** Delay between attempts to open an audit device. */
 export const deviceRetryMs = 10_000;
 /**
- * Interval at which a node replicates the heads of its audit chains. Limits undetectable truncation to one second of
- * lines.
+ * Interval at which a node writes the latest hash of each audit log to the Raft log. At most the last second of audit
+ * lines can be removed undetected.
  */
 export const auditHeadIntervalMs = 500;
 
 /**
- * Maximum shutdown time before a forced exit. Covers a leadership transfer, `closeGraceMs` and three times
- * `stoppingWaitMs`.
+ * Maximum shutdown time before a forced exit. Long enough to transfer leadership, drain requests and stop background
+ * work.
  */
 export const stopMsMax = 10_000;
-/** How long a stopping node's requests wait for the log. Below `closeGraceMs`, so that they still get a response and an audit line. */
+/**
+ * How long requests wait for Raft during shutdown. Shorter than the listeners' grace period, so that they still get a
+ * response and an audit line.
+ */
 export const drainingWaitMs = 3_000;
 /**
- * How long a stopping node's background work waits for the log. Without a limit, a sealed node or one without a quorum
- * would hang.
+ * How long background work waits for Raft during shutdown. Without a limit, a sealed node or one without a quorum would
+ * hang.
  */
 export const stoppingWaitMs = 1_500;
 /**
@@ -175,7 +192,7 @@ export const auditSearchMs = 20_000;
  * one commit.
  */
 export const oldKeyEntriesMax = 10_000;
-/** Keys that `sys/internal/counters` reads in one step: other requests run between the steps. */
+/** Number of storage keys that `sys/internal/counters` reads before it yields to other requests. */
 export const counterScanBatchSize = 1_000;
 
 /**

@@ -84,11 +84,14 @@ function forceExit(log: Logger): void {
 export interface ServerOptions {
   readonly stopsWithStdin?: boolean;
   readonly joinTokenFile?: string | undefined;
-  /** Configures a new cluster. Runs on every node, and again after each start, until the root token is revoked. */
+  /**
+   * Callback that configures a self-initializing cluster. It runs at every node start, and can make changes until the
+   * initial root token is revoked.
+   */
   readonly firstStart?: ((cluster: NewCluster) => Promise<void>) | undefined;
 }
 
-/** A cluster that initializes automatically. */
+/** Address and credentials passed to the `firstStart` callback, which configures a self-initializing cluster. */
 export interface NewCluster {
   /** The URL of this process's HTTP listener. */
   readonly address: string;
@@ -96,7 +99,7 @@ export interface NewCluster {
   readonly log: Logger;
 }
 
-/** Runs the first-start setup. The node keeps serving even if it fails. */
+/** Initializes a new cluster and applies its initial configuration. The node keeps serving even if this fails. */
 async function runFirstStart(
   node: RunningNode,
   { autoJoin, isJoining, clusterId, http: { host, tls } }: NodeConfig,

@@ -34,7 +34,7 @@ export class CorruptionMarker {
     return true;
   }
 
-  /** Removes the marker. Call only after a valid state has been durably installed. */
+  /** Deletes the file that marks the state as corrupt. Call only after a valid state has been durably installed. */
   clear(): void {
     rmSync(this.#path, { force: true });
     this.#reason = undefined;

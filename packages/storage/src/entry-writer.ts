@@ -95,7 +95,7 @@ export class EntryWriter {
     return cell;
   }
 
-  /** Returns the entry's final writes by full key. */
+  /** Returns the log entry's final writes, by storage key including the namespace and mount prefix. */
   writes(): ReadonlyMap<string, BufferedWrite> {
     assert(this.#savepoint === undefined, 'the entry has an unfinished transaction');
     return this.#writes;

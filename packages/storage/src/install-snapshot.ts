@@ -79,7 +79,10 @@ export async function buildDatabase(options: {
   }
 }
 
-/** Copies a snapshot's records into the database. Returns their digest, or undefined if the keys are unavailable. */
+/**
+ * Copies a snapshot's records into the database. Returns their digest, or undefined if the decryption keys are
+ * unavailable.
+ */
 async function copyRecords(
   reader: SnapshotReader,
   database: StateDatabase,

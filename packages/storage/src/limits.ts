@@ -2,8 +2,8 @@ const KiB = 1024;
 const MiB = 1024 * KiB;
 
 /**
- * Maximum size of a key within a mount. With the namespace and mount IDs, it fits the 4 KiB limit on an encryption
- * context.
+ * Maximum size of a storage key within a mount. The key and its namespace and mount IDs are used as AEAD associated
+ * data, which is limited to 4 KiB.
  */
 export const keyBytesMax: number = 3 * KiB;
 
@@ -22,8 +22,8 @@ export const cacheBytesMax: number = 64 * MiB;
 export const cacheEntryOverheadBytes = 256;
 
 /**
- * Maximum size of writes queued for LevelDB, about two seconds of work for a busy disk. Above it, `isBehind` is true
- * and apply pauses until `onCaughtUp`.
+ * Maximum size of the writes queued for LevelDB, about two seconds of work for a busy disk. Above it, no log entries
+ * are applied until the queue drains.
  */
 export const pendingBytesMax: number = 64 * MiB;
 
@@ -44,7 +44,10 @@ export const tableFileBytes: number = 8 * MiB;
 /** Chunk size for snapshot I/O and hashing. One chunk blocks the event loop for less than a millisecond. */
 export const snapshotChunkBytes: number = 256 * KiB;
 
-/** Maximum size of a snapshot header. It must fit the control record, which can be as large as a log entry. */
+/**
+ * Maximum size of a snapshot header. The header includes the seal configuration and keyring, which can be as large as a
+ * log entry.
+ */
 export const snapshotHeaderBytesMax: number = 5 * MiB;
 
 /** Number of snapshots retained on disk: the newest, and one that a follower may still be reading. */
@@ -53,7 +56,10 @@ export const retainedSnapshotsMax = 2;
 /** Maximum size of an incoming snapshot. Far above any realistic state, but stops a peer from sending without limit. */
 export const receivedSnapshotBytesMax: number = 1024 * 1024 * MiB;
 
-/** Maximum LevelDB log files that recovery may quarantine. A database has two, rarely three. */
+/**
+ * Maximum number of unsynced LevelDB write-ahead log files that crash recovery may discard. A database has two such
+ * logs, rarely three.
+ */
 export const quarantinedLogFilesMax = 8;
 
 /** Maximum cached per-mount state views. The cache is cleared when full. */
@@ -69,15 +75,21 @@ export const recentDigestsMax = 4096;
 export const scanChunkBytes: number = 256 * KiB;
 export const scanRecordsPerRead = 500;
 
-/** Read rate of a background scrub: 10 GB in 40 minutes, a small fraction of disk bandwidth. */
+/** Read rate of the background integrity scan (scrub): 10 GB in 40 minutes, a small fraction of disk bandwidth. */
 export const scrubBytesPerSecond: number = 4 * MiB;
-/** Read rate of an urgent scrub. Low enough that the event loop can still serve requests. */
+/**
+ * Read rate of an urgent integrity scan, such as after a mismatch with a peer. Low enough that the event loop can still
+ * serve requests.
+ */
 export const urgentScrubBytesPerSecond: number = 32 * MiB;
-/** Interval between the end of one scrub and the start of the next. */
+/** Interval between the end of one integrity scan and the start of the next. */
 export const scrubIntervalMs: number = 6 * 3_600_000;
-/** Delay before the first scrub, so that it does not compete with startup. */
+/** Delay before the first integrity scan, so that it does not compete with startup. */
 export const scrubInitialDelayMs = 600_000;
-/** Interval between checks for whether a scrub is due. */
+/** Interval at which the node checks whether to start an integrity scan. */
 export const scrubPollIntervalMs = 2_000;
-/** Unused bytes that a cached value's buffer may have. Covers the version prefix, so decrypted values need no copy. */
+/**
+ * Maximum unused bytes in a cached value's underlying buffer; with more, the value is copied. Leaves room for the
+ * version number that precedes each decrypted value.
+ */
 export const cacheSlackBytesMax = 32;

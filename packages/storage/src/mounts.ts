@@ -11,7 +11,7 @@ export interface BuiltInMounts {
   readonly cubbyhole: MountId;
   /** Entities, aliases and groups. */
   readonly identity: MountId;
-  /** Audit device configuration and hash chain heads. */
+  /** Audit device configuration and the latest hash of each audit log chain. */
   readonly audit: MountId;
   /** Forwarding configuration for a migration from Vault. */
   readonly forwarding: MountId;
@@ -32,5 +32,5 @@ export const rootMounts: BuiltInMounts = {
   event: MountId('event'),
 };
 
-/** Internal mount for idempotency records, the log time and the job schedule. Clients cannot address it. */
+/** Internal mount for idempotency records, the last log timestamp and the job schedule. Clients cannot access it. */
 export const hostMount: MountId = MountId('host');

@@ -7,11 +7,11 @@ export interface ScheduledKey {
   readonly key: string;
 }
 
-/** Prefix of the time-ordered index of all mounts' scheduled jobs. The index is in the host mount. */
+/** Storage key prefix of the index that orders all mounts' scheduled jobs by run time. */
 const schedulePrefix = 'wake/';
 const timeDigits = 15;
 
-/** Returns the state key that stores a job's due time. */
+/** Returns the storage key that holds a job's scheduled run time. */
 function dueTimeKey({ mount, key }: ScheduledKey): string {
   return `woken/${mount}/${key}`;
 }
@@ -27,13 +27,16 @@ export function deferredJobKey({ mount, key }: ScheduledKey): string {
   return `${deferredJobPrefix}${mount}/${key}`;
 }
 
-/** Returns the job's due time in epoch milliseconds, or undefined if it is not scheduled. */
+/** Returns the job's scheduled run time in epoch milliseconds, or undefined if it is not scheduled. */
 export function getDueTime(host: Pick<ReadableState, 'get'>, job: ScheduledKey): number | undefined {
   const stored = host.get(dueTimeKey(job));
   return stored === undefined ? undefined : Number(Buffer.from(stored).toString());
 }
 
-/** Sets or replaces the job's due time during apply. An undefined `atMs` cancels the job. */
+/**
+ * Sets or replaces the job's scheduled run time. An undefined `atMs` cancels the job. Call only while applying a log
+ * entry.
+ */
 export function setDueTime(host: WritableState, job: ScheduledKey, atMs: number | undefined): void {
   const before = getDueTime(host, job);
   if (before !== undefined) host.delete(scheduleKey(before, job));

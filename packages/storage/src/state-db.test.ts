@@ -703,10 +703,10 @@ describe('snapshots', () => {
     await half.close();
     expect(await reopened()).toEqual(old);
     expect(readdirSync(directory)).not.toContain('state-2');
-    // Crash after building the database but before writing the pointer file.
+    // Crash after building the database but before writing the `current` file, which names the active database.
     await buildFromSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
     expect(await reopened()).toEqual(old);
-    // Crash after writing the new pointer file but before renaming it.
+    // Crash after writing `current.new`, which names the new database, but before renaming it to `current`.
     await buildFromSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
     writeFileSync(join(directory, 'current.new'), 'state-2\n');
     expect(await reopened()).toEqual(old);

@@ -46,7 +46,8 @@ export async function openState(options: StateOptions): Promise<StateDb> {
     return new StateDb(options, await openCurrentDatabase(directory, clusterId));
   } catch (error) {
     if (!resetIfCorrupt || !(error instanceof LockstepError) || error.code !== 'corrupt') throw error;
-    // Write the marker first. After a crash, an unmarked empty state would be mistaken for that of a new node.
+    // Record the corruption on disk before resetting the database. Otherwise, after a crash, the empty database would
+    // be mistaken for that of a new node.
     new CorruptionMarker(directory).mark(error.message);
     return new StateDb(options, await resetStateDatabase(directory, clusterId));
   }
@@ -110,7 +111,7 @@ export class StateDb {
     return this.#applied;
   }
 
-  /** Log index of the current control record, or 0 if there is none. */
+  /** Log index at which the seal configuration and keyring were last written, or 0 if they never were. */
   get controlIndex(): LogIndex {
     return this.#control?.index ?? LogIndex(0);
   }
@@ -194,7 +195,10 @@ export class StateDb {
     this.#queue.add(index, stored, this.integrity.digest);
   }
 
-  /** Queues a synced write of the control record. Ignores a record that is not newer than the current one. */
+  /**
+   * Queues a synced write of the record that holds the seal configuration and keyring. Ignores a record that is not
+   * newer than the current one.
+   */
   writeControl(index: LogIndex, data: Uint8Array): void {
     if (index <= this.controlIndex) return;
     this.#control = { index, data: Buffer.from(data) };
@@ -209,7 +213,7 @@ export class StateDb {
     return this.#queue.sync();
   }
 
-  /** Clears cached plaintext and the digest key when the node is sealed. */
+  /** Clears cached plaintext and the secret key used for state digests. Called when the node is sealed. */
   clearPlaintext(): void {
     this.#values.clear();
     this.integrity.wipeKey();
@@ -315,7 +319,10 @@ export class StateDb {
     return pending === undefined ? this.#database.getSync(fullKey) : pending.stored;
   }
 
-  /** Loads a value for apply. An I/O error is fatal, but corruption is not, because the state can be refetched. */
+  /**
+   * Loads a value while a log entry is applied. An I/O error is fatal, but corruption is not, because a peer's snapshot
+   * can replace the state.
+   */
   #loadForApply(fullKey: string): VersionedValue | undefined {
     try {
       return this.#values.load(fullKey);
@@ -371,7 +378,7 @@ export class StateDb {
     const replaced = this.#replacing.then(async (): Promise<true> => {
       const number = this.#generation + 1;
       await build(number);
-      // A failure here is fatal, because the pointer file may already refer to the new database.
+      // A failure here is fatal, because the new database may already be recorded on disk as the active one.
       await this.#swap(number).catch((error: unknown) => {
         this.#queue.fail(error);
         return new Promise<never>(() => undefined);

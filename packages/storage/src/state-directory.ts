@@ -259,7 +259,7 @@ function emptyMetadata(): StateMetadata {
 }
 
 /**
- * Quarantines a corrupt database and creates an empty one, to be replaced by a peer's snapshot. Requires an intact Raft
+ * Moves a corrupt database aside and creates an empty one, to be replaced by a peer's snapshot. Requires an intact Raft
  * log and at least one peer.
  */
 export async function resetStateDatabase(directory: string, clusterId: string): Promise<OpenedDatabase> {
@@ -283,7 +283,7 @@ export async function resetStateDatabase(directory: string, clusterId: string): 
   }
 }
 
-/** Deletes the quarantined database, if any. */
+/** Deletes the corrupt database that `resetStateDatabase` moved aside, if any. */
 export async function removeQuarantinedDatabase(directory: string): Promise<void> {
   await rm(quarantineDirectory(directory), { recursive: true, force: true });
 }
@@ -306,8 +306,9 @@ async function initializeDatabase(
 }
 
 /**
- * Quarantines LevelDB log files that follow a gap. If a crash loses the unsynced end of one file, LevelDB would still
- * replay the next. Nothing after the gap was synced, so dropping it yields a consistent earlier state.
+ * Renames the LevelDB log files that follow a gap in sequence numbers, so that they are not replayed. A crash causes
+ * such a gap by losing the unsynced end of one file. Nothing after the gap was synced, so dropping it yields a
+ * consistent earlier state.
  */
 async function quarantineLogsAfterGap(path: string): Promise<void> {
   for (let attempt = 0; attempt <= quarantinedLogFilesMax; attempt++) {
@@ -342,7 +343,7 @@ async function readPointer(directory: string): Promise<number | undefined> {
 
 async function createFirstPointer(directory: string): Promise<number> {
   const found = await listDatabaseNumbers(directory);
-  // The pointer is written before the first database is made.
+  // The `current` file is written before the first database is created, so a database without it indicates corruption.
   if (found.length > 0)
     throw new LockstepError('corrupt', `state: ${directory} holds a database but no file ${pointerName}`);
   await setCurrentDatabase(directory, 1);

@@ -17,7 +17,7 @@ export class StateHash {
   /** Ring buffer of the digests after recent entries, by log index. */
   readonly #recent: Buffer = Buffer.alloc(recentDigestsMax * digestBytes);
   #recentFrom: number;
-  /** Applied indexes at the last two checkpoints. */
+  /** Applied log index at each of the last two calls to `checkpoint()`. */
   #checkpointed: readonly [number, number];
 
   constructor(stored: { readonly digest: Uint8Array | undefined; readonly applied: number }) {
@@ -38,7 +38,10 @@ export class StateHash {
     return this.#isKnown ? Buffer.from(this.#digest) : undefined;
   }
 
-  /** Updates the digest for one write. `key` is the cluster's digest key. */
+  /**
+   * Updates the state digest for one write. `key` is the cluster's secret hashing key, and `fullKey` is the storage
+   * key.
+   */
   recordChange(
     key: KeyObject,
     fullKey: string,
@@ -77,8 +80,8 @@ export class StateHash {
   }
 
   /**
-   * Derives the unknown initial digest from a scan. `digest` is the scan result, and `changes` is `changesAt` for the
-   * scanned index.
+   * Initializes an unknown state digest from a full scan. `digest` is the scan result. `changes` is the value of
+   * `changesAt` at the scanned index, which is needed to account for writes made during the scan.
    */
   applyScanResult(digest: Uint8Array, changes: Uint8Array): void {
     if (this.#isKnown) return;
@@ -93,8 +96,8 @@ export class StateHash {
   }
 
   /**
-   * Returns a digest to compare with peers. Among the entries of the last two checkpoint intervals, picks the index
-   * divisible by the largest power of two, so that nodes at slightly different indexes often pick the same one.
+   * Returns the digest at a recent log index, to compare with peers. Picks the recent index divisible by the largest
+   * power of two, so that nodes at slightly different indexes often pick the same one.
    */
   checkpoint(): StateCheckpoint | undefined {
     const [from] = this.#checkpointed;

@@ -81,7 +81,10 @@ export class StateIntegrity {
     this.#hash.finishEntry(index);
   }
 
-  /** Returns a new checkpoint for a status report, or undefined if the digest is unknown or the state is corrupt. */
+  /**
+   * Returns a recent state digest and its log index, for comparison with peers. Returns undefined if the digest is
+   * unknown or the state is corrupt.
+   */
   checkpoint(): StateCheckpoint | undefined {
     return this.#marker.reason === undefined ? this.#hash.checkpoint() : undefined;
   }

@@ -7,17 +7,18 @@ export interface StateOptions {
   readonly clusterId: string;
   /** Returns the cipher for state values, or undefined while the node is sealed. */
   readonly values: () => RecordSealer | undefined;
-  /** Returns the key for the state digest, or undefined while the node is sealed. */
+  /** Returns the secret key used to compute the state digest, or undefined while the node is sealed. */
   readonly hashKey: () => KeyObject | undefined;
   /**
-   * Whether to quarantine a corrupt database on open instead of throwing. Its empty replacement is marked as corrupt.
+   * Whether to move a corrupt database aside on open instead of throwing. The state then stays unusable until a peer's
+   * snapshot replaces it.
    */
   readonly resetIfCorrupt?: boolean;
   /** Called once when corruption is detected in an open state. Reads and writes fail until the state is replaced. */
   readonly onCorruption?: (reason: string) => void;
   /** Called on the first unrecoverable failure. The process must exit with code 74 and acknowledge no more writes. */
   readonly onFatal: (error: unknown) => void;
-  /** Called when `isBehind` becomes false and apply can resume. */
+  /** Called when the write queue has drained enough for more log entries to be applied. */
   readonly onCaughtUp?: () => void;
   /**
    * Receives the error when taking, receiving or installing a snapshot fails. The Raft driver learns only that it

@@ -18,7 +18,7 @@ import type { SnapshotMeta } from '@lockstep/core/raft/types';
 // State metadata is unencrypted because sealed nodes must read it. Each record is a 4-byte CRC-32 followed by a
 // protobuf message. The checksum detects bit flips that LevelDB would not report.
 
-/** The current control entry and its log index. */
+/** The encoded record that holds the seal configuration and keyring, with the log index at which it was written. */
 export interface ControlRecord {
   readonly index: LogIndex;
   readonly data: Uint8Array;

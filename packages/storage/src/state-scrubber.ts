@@ -26,7 +26,7 @@ export class StateScrubber {
   #isClosed = false;
   #isUrgent = false;
   #dueMs: number;
-  /** Number of completed scrubs. */
+  /** Number of completed integrity scans. */
   passes = 0;
   bytes = 0;
 
@@ -36,7 +36,7 @@ export class StateScrubber {
     this.#schedule();
   }
 
-  /** Starts the next scrub as soon as possible, at the higher read rate. */
+  /** Starts the next integrity scan as soon as possible, at the higher read rate. */
   requestUrgentScrub(): void {
     this.#isUrgent = true;
   }

@@ -25,8 +25,8 @@ export class StateValueReader {
   }
 
   /**
-   * Reads a value like `load`, but also caches misses. Handlers look up the same missing keys repeatedly, whereas apply
-   * checks a new key only once.
+   * Reads a value like `load`, but also caches the absence of a key, because request handlers look up the same missing
+   * keys repeatedly.
    */
   read(fullKey: string): VersionedValue | undefined {
     const cell = this.load(fullKey);

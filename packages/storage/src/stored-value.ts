@@ -11,7 +11,7 @@ import type { RecordSealer } from '@lockstep/seal/record-sealer';
 
 export interface VersionedValue {
   readonly value: Uint8Array;
-  /** Log index of the last write, plus the version offset of any restore. */
+  /** Log index of the last write. After a snapshot restore, an offset is added so that versions keep increasing. */
   readonly version: number;
 }
 

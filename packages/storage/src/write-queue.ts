@@ -5,7 +5,7 @@ import { type StateDatabase, syncLogFiles } from './state-directory.ts';
 import { appliedKey, controlKey, digestKey } from './state-key.ts';
 import { appliedRecordCodec, type ControlRecord, controlRecord, digestRecordCodec } from './state-records.ts';
 
-/** Encoded values by full key. An undefined value is a deletion. */
+/** Encoded values by storage key, including the mount prefix. An undefined value is a deletion. */
 export type StoredWrites = ReadonlyMap<string, Uint8Array | undefined>;
 
 interface Batch {
@@ -93,7 +93,7 @@ export class WriteQueue {
     this.#start();
   }
 
-  /** Queues a synced write of the control record. */
+  /** Queues a synced write of the record that holds the seal configuration and keyring. */
   addControl(control: ControlRecord): void {
     const batch = this.#nextBatch();
     batch.control = control;

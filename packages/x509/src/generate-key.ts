@@ -1,5 +1,5 @@
-// Key pair generation. Elliptic curve keys use the call's random source and are DER-encoded here, because OpenSSL's
-// encoders cost more than a signature.
+// Generates key pairs. Elliptic curve keys use the caller's random source and are DER-encoded in this module, because
+// encoding them with OpenSSL takes longer than signing a certificate.
 import { createECDH } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';

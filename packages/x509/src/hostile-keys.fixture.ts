@@ -5,7 +5,7 @@ import { pem } from './pem.ts';
 
 export const oddNumber = (bytes: number): Der => integerFromBytes(Buffer.alloc(bytes, 0x7f));
 
-/** OpenSSL computes g^x mod p while it parses this key, in time cubic in `bytes`. */
+/** Builds a DSA private key that is slow to parse: OpenSSL computes g^x mod p, in time cubic in `bytes`. */
 export function dsaPrivateKey(bytes: number): string {
   const algorithm = sequence(oid('1.2.840.10040.4.1'), sequence(oddNumber(bytes), oddNumber(32), integer(2)));
   return pem('PRIVATE KEY', encode(sequence(integer(0), algorithm, octetString(oddNumber(bytes)))));

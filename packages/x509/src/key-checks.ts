@@ -50,7 +50,8 @@ export function checkPkcs1PublicKey(der: Uint8Array, field: string): void {
 /** Checks a private key and returns its format. The structure decides the format, because PEM labels can be wrong. */
 export function checkPrivateKey(der: Uint8Array, field: string): 'pkcs1' | 'sec1' | 'pkcs8' {
   const key = enterKey(der, field);
-  // An EncryptedPrivateKeyInfo has no version. Its sender would choose the cost of the key derivation.
+  // A leading SEQUENCE instead of a version number indicates an encrypted key. Reject it, because the sender could make
+  // its key derivation arbitrarily expensive.
   if (key.peek === 0x30) throw fieldError(field, 'must not be encrypted');
   key.next(0x02);
   if (key.peek === 0x02) {
@@ -118,7 +119,10 @@ export interface RsaNumbers {
   readonly crt?: readonly Uint8Array[];
 }
 
-/** Bounds every number that determines the cost of an RSA operation. The minimum size is the caller's policy. */
+/**
+ * Rejects an RSA key whose components are invalid or large enough to make operations slow. The caller enforces the
+ * minimum key size.
+ */
 export function checkRsaNumbers({ n, e, d, crt = [] }: RsaNumbers, field: string, bitsMax: number = rsaBitsMax): void {
   const bits = bitLength(n);
   if (bits > bitsMax) throw fieldError(field, `must have at most ${bitsMax} bits`);
@@ -126,7 +130,8 @@ export function checkRsaNumbers({ n, e, d, crt = [] }: RsaNumbers, field: string
   const exponent = e.reduce((sum, byte) => sum * 256 + byte, 0);
   if (exponent < 3 || exponent > rsaExponentMax || exponent % 2 === 0)
     throw fieldError(field, 'is not a valid key: an RSA exponent must be odd, from 3 to 2^32-1');
-  // Generators balance the primes to within a machine word or two. Unbalanced primes make signing up to four times slower.
+  // Real RSA keys have two primes of about half the modulus size. Reject unbalanced primes, which make signing up to
+  // four times slower.
   if ((d !== undefined && bitLength(d) > bits) || crt.some((part) => bitLength(part) > bits / 2 + 128))
     throw fieldError(field, 'is not a valid key: a private number is too large for its modulus');
 }
@@ -179,7 +184,7 @@ function enterKey(der: Uint8Array, field: string): DerReader {
 
 function readOid(reader: DerReader): string {
   const { whole } = reader.next(0x06);
-  // No supported identifier is longer, and decoding a long arc takes quadratic time.
+  // Skip OIDs over 16 bytes. No supported OID is that long, and decoding a long one is slow.
   return whole.length > 16 ? '' : (decodeOid(whole) ?? '');
 }
 

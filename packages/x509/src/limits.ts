@@ -30,13 +30,13 @@ export const rsaBitsMax = 8192;
 /** Maximum number of presented intermediates considered during path building. */
 export const intermediatesMax = 8;
 /**
- * Work budget for building one leaf's paths, in name or policy comparisons. Allows `namesMax` names under 500
- * constraints.
+ * Maximum cost of validating one leaf's certification paths, counted in name or policy comparisons. Enough to check 256
+ * names against 500 name constraints.
  */
 export const pathWorkMax = 200_000;
 /**
- * Cost of one signature verification, charged against `pathWorkMax`. Allows 40, each taking at most a few milliseconds
- * (P-521).
+ * Cost of one signature verification, charged against `pathValidationCostMax`. This allows 40 verifications per leaf,
+ * each taking at most a few milliseconds.
  */
 export const signatureVerificationCost = 5_000;
 

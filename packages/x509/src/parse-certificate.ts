@@ -147,7 +147,8 @@ export function isSignedBy(
     const key = getCertificatePublicKey(issuer, 'issuer');
     return verifySignature(signed.signature, { message: signed.tbs, key, algorithm });
   } catch (cause) {
-    // An issuer that an earlier version stored may have a key that is now rejected. It must not block the mount's other issuers.
+    // An issuer stored by an older server version may have a key that is now rejected. Return false instead of
+    // throwing, so that other issuers can still be tried.
     if (cause instanceof LockstepError) return false;
     throw cause;
   }

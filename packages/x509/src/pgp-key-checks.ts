@@ -15,9 +15,10 @@ interface Packet {
 }
 
 /**
- * Bounds the work of validating one binary OpenPGP public key (RFC 9580, section 10.1) and encrypting to it.
+ * Rejects a binary OpenPGP public key (RFC 9580, section 10.1) that would be too expensive to validate or encrypt to.
  *
- * @throws {LockstepError} `invalid-input` for other packets, a DSA primary key, oversized numbers or too many self-signatures.
+ * @throws {LockstepError} `invalid-input` for unexpected packets, a DSA primary key, oversized numbers or too many
+ * self-signatures.
  */
 export function checkPgpKey(bytes: Buffer, field: string): void {
   try {
@@ -68,7 +69,8 @@ function checkKeyPacket({ tag, body }: Packet, field: string): number {
   } else if (algorithm === algorithms.ed25519) checkEdwardsPoint('Ed25519', key, field);
   else if (algorithm === algorithms.ed448) checkEdwardsPoint('Ed448', key, field);
   else if (isPrimary) throw fieldError(field, unsupportedAlgorithm);
-  // OpenPGP.js computes the key ID from its own encoding, so only the canonical one gives the same ID here.
+  // Require canonical encoding. OpenPGP.js re-encodes a key before hashing it, so any other encoding would make its key
+  // ID differ from the one that `computeKeyId` returns.
   if (length !== key.length || (version === 6 && body.readUInt32BE(6) !== length))
     throw new RangeError('non-canonical key packet');
   return algorithm;

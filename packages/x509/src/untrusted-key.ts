@@ -80,9 +80,10 @@ export function parseUntrustedCertificate(der: Uint8Array, field: string): X509C
   for (const tag of [0x02, 0x30, 0x30, 0x30, 0x30]) tbs.next(tag);
   checkSpki(tbs.next(0x30).whole, field);
   return parseOrThrow(field, 'certificate', () => {
-    // Node tries PEM first. Given DER, it would parse a different certificate that is embedded in this one as text.
+    // Pass PEM, not DER. Node.js tries to parse its input as PEM first, so it could pick up a different certificate
+    // embedded as text in the DER.
     const certificate = new X509Certificate(pem('CERTIFICATE', der));
-    // The getter throws if the point is not on its curve.
+    // Reading `publicKey` throws if the key's elliptic curve point is invalid.
     void certificate.publicKey;
     return certificate;
   });
@@ -105,7 +106,7 @@ export function checkTlsCertificates(text: string, field: string): string {
 export function checkTlsKey(text: string, field: string): string {
   if (text === '') return text;
   parseUntrustedPrivateKey(text, field);
-  // OpenSSL decodes every block while it searches for the key.
+  // Validate the other PEM blocks too, because OpenSSL decodes every block while it searches for the key.
   for (const block of splitPem(text, field)) {
     if (isCertificate(block)) parseUntrustedCertificate(block.der, field);
     else if (!block.label.endsWith('PRIVATE KEY') && !(block.label === 'EC PARAMETERS' && block.der[0] === 0x06))
@@ -120,7 +121,7 @@ function splitPem(text: string, field: string): readonly PemBlock[] {
   const count = text.split('-----BEGIN', pemBlocksMax + 2).length - 1;
   if (count > pemBlocksMax) throw fieldError(field, `must have at most ${pemBlocksMax} PEM blocks`);
   const blocks = parsePemBlocks(text, field);
-  // OpenSSL accepts labels that `parsePemBlocks` skips as text.
+  // Reject input in which `parsePemBlocks` skipped a block, because OpenSSL might still parse that unchecked block.
   if (blocks.length !== count) throw fieldError(field, 'has a PEM block with an unsupported label');
   return blocks;
 }

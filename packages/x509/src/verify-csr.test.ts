@@ -409,7 +409,7 @@ describe('a corrupt CSR', () => {
       }),
       { numRuns: 2000 },
     );
-    // The signature covers all other bytes, and OpenSSL accepts no alternative encoding of the signature itself.
+    // No mutated CSR may be accepted: a mutation either changes the signed data or corrupts the signature.
     expect(accepted).toBe(0);
   });
 });

@@ -63,7 +63,10 @@ const config = {
   template: Object.entries(templates).map(([destination, contents]) => ({ destination, contents })),
 };
 
-/** The agent renews once at the start. An expiry more than 11 s after the issue of an 8 s lease proves a later renewal. */
+/**
+ * Asserts that an 8 s lease was renewed again after the agent's initial renewal, which is the case if it expires more
+ * than 11 s after it was issued.
+ */
 function assertRenewed({ issue_time, expire_time }) {
   assert.ok(Date.parse(expire_time) - Date.parse(issue_time) > 11_000, `issued ${issue_time}, expires ${expire_time}`);
 }

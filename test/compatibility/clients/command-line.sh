@@ -37,7 +37,7 @@ check 'secrets enable pki' 'Success' $cli secrets enable -path=$cli-pki pki
 check 'pki root' 'serial_number' $cli write $cli-pki/root/generate/internal common_name=Root
 check 'pki role' 'allow_any_name' $cli write $cli-pki/roles/web allow_any_name=true
 check 'pki issue' 'BEGIN CERTIFICATE' $cli write $cli-pki/issue/web common_name=a.example.com ttl=1h
-# Its exit status is the severity of its worst finding.
+# `pki health-check` exits with the severity of its worst finding, so ignore the exit status.
 check 'pki health-check' 'ca_validity_period' sh -c "$cli pki health-check $cli-pki || true"
 wrapped=$($cli read -wrap-ttl=60s -field=wrapping_token sys/policies/acl/cli)
 check 'unwrap' "$cli-2" $cli unwrap "$wrapped"

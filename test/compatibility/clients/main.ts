@@ -56,7 +56,7 @@ async function checkAll(chosen: readonly ClientSuite[]): Promise<readonly Client
       ? await startOpenBao(context)
       : await startLockstep(context, options.follower ? 3 : 1);
     const env = {
-      // The caller's own settings must not send a client to another server.
+      // Drop inherited Vault, OpenBao and Terraform variables, which could point a client at another server.
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(VAULT|BAO|TF)_/.test(name))),
       ...(await prepareFixtures(server, context)),
       SERVER: options.openbao ? 'openbao' : 'lockstep',
@@ -75,7 +75,7 @@ async function checkAll(chosen: readonly ClientSuite[]): Promise<readonly Client
   }
 }
 
-/** Each client gets an empty folder as its working and home directory. */
+/** Installs one client and runs its checks, with an empty folder as its working and home directory. */
 async function check({ needs, command }: ClientSuite, folder: string, env: NodeJS.ProcessEnv): Promise<ClientResult> {
   const emptyResult = { version: '', passed: [], failed: [], skipped: [] };
   if (needs !== undefined && !isOnPath(needs.installer))

@@ -5,7 +5,10 @@ import { createRequire } from 'node:module';
 import { address, caCertificate, runCheck, readFixture, rootToken } from './checks.mjs';
 
 const require = createRequire(import.meta.url);
-/** A client switches to the token of its last login, or to the last token that it created. */
+/**
+ * Creates a client with the root token. node-vault replaces a client's token after a login or token creation, so such
+ * checks need their own client.
+ */
 const connect = (tls = {}) =>
   require('node-vault')({ endpoint: address, token: rootToken, requestOptions: { ca: caCertificate, ...tls } });
 const client = connect();

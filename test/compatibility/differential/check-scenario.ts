@@ -49,13 +49,16 @@ export async function checkScenario(
       }
     },
   );
-  // The default bias favors short sequences and the first values of each list.
+  // Disable fast-check's bias, which favors short sequences and the first values of each list.
   const { failed, errorInstance } = await fc.check(property, { seed, numRuns: runs, unbiased: true });
   if (!failed) return { outcomes, failures: summarize(divergences) };
   return { outcomes, failures: [errorInstance instanceof Error ? errorInstance.message : String(errorInstance)] };
 }
 
-/** OpenBao predicts the results, so the model only has to decide whether a command can run. */
+/**
+ * Turns an operation into a generator of fast-check commands. The model checks only preconditions, because the expected
+ * results come from OpenBao.
+ */
 function generateCommand({
   name,
   steps,

@@ -8,7 +8,10 @@ interface Exception {
   readonly reason: string;
 }
 
-/** Add an entry only if the difference gives no access that an operator has withheld, and list it in docs/reference/compatibility.md. */
+/**
+ * Accepted differences from OpenBao. An entry must not grant access that an operator has denied, and must be listed in
+ * docs/reference/compatibility.md.
+ */
 const exceptions: readonly Exception[] = [
   {
     appliesTo: ({ path }) => path === 'auth/token/revoke-orphan',
@@ -26,7 +29,8 @@ const exceptions: readonly Exception[] = [
     reason: 'allowed_parameters treats false and "false" as one value, as the handler does',
   },
   {
-    // OpenBao rejects invalid credentials and addresses with other messages.
+    // On an AppRole login, OpenBao returns "permission denied" only for a lockout. Invalid credentials and addresses
+    // get other messages.
     appliesTo: ({ path, body }) => path.endsWith('/login') && body?.['role_id'] !== undefined,
     openBaoError: /permission denied/,
     reason: 'failed logins do not lock an AppRole, so one client cannot lock out all others',

@@ -1,7 +1,10 @@
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { readField } from './session.ts';
 
-/** Scenarios use TTLs of one hour, or of two hours and more, so elapsed time cannot move a TTL across this threshold. */
+/**
+ * Threshold above which a TTL counts as long. Scenarios use TTLs of one hour or of at least two hours, so time elapsed
+ * during a test cannot change the classification.
+ */
 const longTtlSeconds = 90 * 60;
 
 export const isSuccess = ({ status }: AdminResponse): boolean => status >= 200 && status < 300;

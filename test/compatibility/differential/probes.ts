@@ -3,10 +3,13 @@ import { type ApiRequest, get, post } from './scenario.ts';
 /** Each of these policies grants access to the secret of the same name. */
 const policies = ['reader', 'admin'];
 
-/** The variables whose tokens are probed. Limited-use tokens need other variables, because a probe would spend a use. */
+/**
+ * Names of the scenario variables that hold the tokens whose access is checked after every command. Do not store
+ * limited-use tokens in them, because each check would consume a use.
+ */
 export const probedTokens: readonly string[] = ['token', 'otherToken'];
 
-/** Sent after every command, to compare the access that each token has. */
+/** Read requests sent after every command, to compare each token's access on Lockstep and OpenBao. */
 export const accessProbes: readonly ApiRequest[] = probedTokens.flatMap((variable) =>
   policies.map((name) => get(`probe/${name}`, { token: `$${variable}`, isIndependent: true })),
 );

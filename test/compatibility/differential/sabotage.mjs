@@ -1,4 +1,5 @@
-// Reverts the fix that the module URL's query names. Without a query it reverts all, which checks that every patch still applies.
+// Patches the server's source at load time to revert the security fix named in this module's URL query. Without a
+// query, reverts all fixes, to check that every patch still applies.
 import { patchSources } from '../../support/patch-sources.ts';
 import { revertedFixes } from './reverted-fixes.ts';
 

@@ -3,12 +3,12 @@ import fc from 'fast-check';
 /** A group of related operations on a few objects. Small groups make it likely that the operations of a sequence interact. */
 export interface Scenario {
   readonly name: string;
-  /** Precedes every sequence, and must succeed on both servers. */
+  /** Steps that run before every generated request sequence. They must succeed on both Lockstep and OpenBao. */
   readonly setup: readonly Step[];
   readonly operations: readonly Operation[];
 }
 
-/** Generates the steps of one command. */
+/** A kind of action in a scenario, such as "log in", with a generator for the requests that perform it. */
 export interface Operation {
   readonly name: string;
   /** Frequency relative to the other operations of the scenario. */

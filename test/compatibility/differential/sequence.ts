@@ -9,7 +9,7 @@ import { listVariables, readField, Session } from './session.ts';
 
 /** Lockstep granted something that OpenBao did not. The message lists the requests that led there. */
 export class DivergenceError extends Error {
-  /** The operation and the excess grant, for grouping similar failures. */
+  /** The operation and the privilege that only Lockstep granted. Used to group similar failures. */
   readonly summary: string;
 
   constructor(summary: string, trace: readonly string[]) {
@@ -116,7 +116,10 @@ export class Sequence {
   }
 }
 
-/** Names only keep sequences apart and affect no result, so they need not come from the seed. */
+/**
+ * Generates a unique name for a test run's objects. The name affects no result, so it does not use the seeded
+ * generator.
+ */
 function generateName(): string {
   return `run${randomBytes(6).toString('hex')}`;
 }
@@ -128,7 +131,7 @@ function formatExchange({ method, path, body, ...options }: ApiRequest, [lockste
   return `${[method, path, ...details].join(' ')} -> Lockstep ${formatResponse(lockstep)}, OpenBao ${formatResponse(openBao)}`;
 }
 
-/** Omits generated ids, so that equal errors are counted together. */
+/** Formats a response's status and errors without generated IDs, so that equal errors are counted together. */
 function formatResponse({ status, body }: AdminResponse): string {
   const errors = Array.isArray(body['errors']) ? body['errors'].join(' ') : '';
   const message = errors

@@ -10,7 +10,7 @@ export interface Server {
 
 /** Long enough that only a hung server exceeds it. */
 const responseTimeoutMs = 60_000;
-/** A `$` after a digit is literal, as in the `$2b$05$…` of a bcrypt hash. */
+/** Matches a `$name` variable. Ignores a `$` after a digit, as in the `$2b$05$…` of a bcrypt hash. */
 const variablePattern = /(?<!\d)\$([a-zA-Z]+)/g;
 
 /** Sends the requests of one sequence to one server, and holds that server's values of the variables. */

@@ -1,4 +1,5 @@
-// The checks for one key in one direction: `from` creates the key and produces results, `to` must accept them.
+// Interoperability checks for one transit key. The server `from` creates the key, ciphertexts and signatures, and the
+// server `to` must accept them.
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { generateKeyPairSync, hash, X509Certificate } from 'node:crypto';
 import type { Json } from '@lockstep/client/client';

@@ -1,4 +1,5 @@
-// `npm run test:system -- transit-interop [BAO]`: what transit produces here must work in a real OpenBao, and the other way round.
+// `npm run test:system -- transit-interop [BAO]` checks that Lockstep and OpenBao accept each other's transit keys,
+// ciphertexts and signatures.
 import { ok } from 'node:assert/strict';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
@@ -57,7 +58,8 @@ async function checkNoLogWrites(ours: AdminClient): Promise<void> {
   const signature = await ours.requestField('signature', 'POST', 'transit/sign/quiet', { input });
   const withKey = ['encrypt', 'decrypt', 'rewrap', 'sign', 'verify', 'hmac', 'datakey/wrapped'];
   for (const path of [...withKey.map((operation) => `${operation}/quiet`), 'hash', 'random']) {
-    // Background work may add an entry at any time. An operation that wrote would add one on every try.
+    // Try ten times, because background work can append a Raft log entry at any time. An operation that writes to the
+    // log appends one on every try.
     const added: number[] = [];
     for (let left = 10; left > 0; left--) {
       const before = await index();

@@ -8,7 +8,10 @@ interface Issuance {
   readonly commonName: string;
   /** Acknowledged serial numbers. Each retry supersedes the previous certificate. */
   readonly serials: readonly string[];
-  /** Whether an attempt had an unknown outcome, and so may have superseded all of `serials`. */
+  /**
+   * Whether any attempt had an unknown outcome. Such an attempt may have issued a certificate that replaced all those
+   * in `serials`.
+   */
   readonly hasUnknown: boolean;
 }
 

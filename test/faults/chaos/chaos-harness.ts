@@ -62,8 +62,8 @@ export class ChaosHarness {
   }
 
   /**
-   * Marks the node's future LevelDB aborts and state read failures as expected. The node scans its state on the next
-   * start.
+   * Marks future exits of the node as expected if corrupt state files can cause them (a LevelDB abort or a failed
+   * read).
    */
   allowCorruptionExit(node: DevNode): void {
     this.#corruptStates.add(node.name);

@@ -6,7 +6,7 @@ import { pollUntil, pickRandom } from '../../support/wait.ts';
 
 const second = 1_000;
 const hour = 3_600 * second;
-/** Time allowed for a busy node to poll the fault file and apply the change. */
+/** Time allowed for a busy node to notice and apply an injected clock fault. */
 const observeTimeoutMs = 5_000;
 
 /** Faults that skew the wall clock. The monotonic clock is unaffected. */

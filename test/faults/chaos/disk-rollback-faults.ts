@@ -7,11 +7,12 @@ import { exitCorruptData } from './corruption-faults.ts';
 import { pollUntil, pause, pickRandom } from '../../support/wait.ts';
 
 /**
- * Entries to write so that the older copy is certain to be stale. Exceeds the number that can arrive during shutdown.
+ * Minimum number of log entries written after the data directory is copied, so that the copy is certain to be out of
+ * date.
  */
 const lostEntriesMin = 100;
 const writtenWithinMs = 60_000;
-/** Wait for one status report. Nodes exchange their durable index every second. */
+/** Time to wait for a node to report its last persisted log index to its peers, which it does every second. */
 const statusReportWaitMs = 1_500;
 const detectionTimeoutMs = 15_000;
 
@@ -66,8 +67,8 @@ interface ExpectedDetection {
 }
 
 /**
- * Starts the node and watches the logs for detection of the data loss. The backup is restored only after detection: a
- * node that rejoined undetected would be rolled back a second time.
+ * Starts a node that has lost data, and watches the logs for the cluster to detect this. Restores the node's backup
+ * only after detection, because a node that rejoined undetected would lose data again.
  */
 function startAndExpectDetection(
   harness: ChaosHarness,

@@ -1,7 +1,10 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** Name of the file, next to a node's configuration, that node-faults.ts polls inside the node. */
+/**
+ * Name of the JSON file that lists the faults to inject into a node. It is next to the node's configuration, and
+ * node-faults.ts polls it.
+ */
 export const faultFileName = 'faults.json';
 export const faultFilePollMs = 20;
 

@@ -60,7 +60,10 @@ export class FaultScheduler {
       this.violations.push(`"${fault.name}" was injected ${injectionAttemptsMax} times with no observed effect`);
   }
 
-  /** Injects a fault, sometimes combined with a mild one. Returns whether its effect was observed. */
+  /**
+   * Injects a fault, sometimes together with a second one that does not affect availability. Returns whether the first
+   * fault had an observable effect.
+   */
   async #injectAll(fault: Fault): Promise<boolean> {
     const { random } = this.#arena;
     const mildFaults = this.#faults.filter(({ isMild }) => isMild === true);

@@ -53,7 +53,9 @@ export class HalfPipe {
     this.#to.on('close', () => clearTimeout(this.#timer));
   }
 
-  /** Forwards the chunks that are due. Must also be called when the link condition changes. */
+  /**
+   * Forwards the queued chunks whose simulated delay has elapsed. Must also be called when the link condition changes.
+   */
   pump(): void {
     clearTimeout(this.#timer);
     while (!this.#to.destroyed && !this.#to.writableNeedDrain) {
@@ -75,7 +77,7 @@ export class HalfPipe {
   #enqueue(bytes: Buffer | undefined): void {
     this.#counts.bytes += bytes?.length ?? 0;
     this.#queuedBytes += bytes?.length ?? 0;
-    // Preserve order: a chunk is never due before its predecessor.
+    // Preserve byte order: never schedule a chunk for delivery before the previous one.
     this.#lastDueMs = Math.max(this.#lastDueMs, performance.now() + this.#waitMs());
     this.#queue.push({ bytes, dueMs: this.#lastDueMs });
     // Apply backpressure, like a full TCP window.

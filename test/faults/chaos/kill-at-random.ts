@@ -6,8 +6,8 @@ const leaderShare = 0.7;
 /** Maximum interval between kills and maximum downtime, both about the length of an election. */
 const [betweenMsMax, deadMsMax] = [2_000, 3_000];
 /**
- * Fraction of faults that pause the node instead of killing it, and the maximum pause, which exceeds the time a lease
- * waits for its account to be created.
+ * Fraction of faults that pause a node instead of killing it, and the maximum pause. The pause can exceed the timeout
+ * for creating a database account.
  */
 const [pausedShare, pausedMsMax] = [0.4, 12_000];
 

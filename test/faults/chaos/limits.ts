@@ -2,7 +2,10 @@
 export const queuedBytesMax: number = 1024 * 1024;
 /** Timeout for a proxy's connection to its node. */
 export const connectTimeoutMs = 2_000;
-/** Number of registers in use at a time. Small, so that operations on a register overlap. */
+/**
+ * Number of registers (KV secrets checked for linearizability) in use at a time. Kept small so that concurrent
+ * operations hit the same secret.
+ */
 export const activeRegisterCount = 4;
 /**
  * Maximum operations per register. Operations with unknown outcomes accumulate and enlarge the linearizability search.
@@ -28,9 +31,12 @@ export const recoveryTimeoutMs = 30_000;
 /** Ranges for the duration of a fault and for the interval between faults. */
 export const faultDurationMs = { least: 1_000, span: 3_000 };
 export const faultIntervalMs = { least: 500, span: 1_500 };
-/** Probability that a disruptive fault is combined with a mild one. */
+/** Probability that a disruptive fault is combined with one that does not affect availability, such as clock skew. */
 export const combinedFaultProbability = 0.3;
-/** Maximum injections of a fault with no observed effect. A link may simply have been idle during an attempt. */
+/**
+ * Maximum attempts to inject a fault until its effect is observed. An attempt can have no effect, for example if the
+ * cut network link was idle.
+ */
 export const injectionAttemptsMax = 3;
 /** Time allowed for a node to start and unseal, even on a busy machine. */
 export const readyTimeoutMs = 60_000;

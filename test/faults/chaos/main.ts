@@ -1,4 +1,5 @@
-// npm run test:system -- chaos: real processes under load and faults, held to everything that they said.
+// `npm run test:system -- chaos` runs node processes under load, injects faults, and verifies every acknowledged
+// result.
 import { parseArgs } from 'node:util';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { runAccountChaosCommand } from '../database/account-chaos-command.ts';

@@ -29,10 +29,10 @@ export interface ProxiedClusterOptions {
   readonly nodeArguments?: readonly string[];
 }
 
-/** The first node is 127.0.0.11. */
+/** Last octet of the first node's loopback address, 127.0.0.11. */
 const firstAddress = 11;
 
-/** Starts the nodes of a new cluster, each on a loopback address of its own, with a proxy before each peer port. */
+/** Starts a new cluster in which each node has its own loopback address and a proxy in front of its peer port. */
 export async function startProxiedCluster(options: ProxiedClusterOptions): Promise<ProxiedCluster> {
   const { directory, nodes, basePort, random, report } = options;
   const clusterOptions = { directory, nodes, basePort, plainHttp: false };

@@ -133,7 +133,7 @@ export class RegisterLoad {
     const calledAt = performance.now();
     const outcome = await client.request('read', path);
     const found = parseReadOutcome(outcome);
-    // A failed read does not constrain the history.
+    // Omit a failed read from the history, because it is irrelevant to linearizability.
     if (found === undefined) {
       this.counts.refused++;
       return false;

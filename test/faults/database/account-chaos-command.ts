@@ -10,7 +10,7 @@ const usage = `usage: npm run test:system -- chaos database [--kills N] [--seed 
   --keep        keep the cluster's directory and logs
 `;
 
-/** `npm run test:system -- chaos database`: answers the exit code. */
+/** Runs `npm run test:system -- chaos database` and returns the exit code. */
 export async function runAccountChaosCommand(args: readonly string[]): Promise<number> {
   const options = readOptions(args);
   if (typeof options === 'string') {

@@ -87,7 +87,8 @@ export class AccountLoad {
     this.counts.issued++;
     this.accounts.push(account);
     const loginError = await database.getLoginError(account);
-    // The TTL starts after the request was sent, so the lease cannot expire within this window.
+    // A failed login is a violation only if less than one TTL has passed since the request. After that, the lease may
+    // have expired.
     if (loginError !== undefined && performance.now() - requestedMs < shortTtlSeconds * 1_000)
       this.violations.push(`${account.username} was issued but cannot log in: ${loginError}`);
     if (random() >= renewedShare) return;

@@ -17,7 +17,7 @@ export class DatabaseFaultInjector {
     options: { readonly random: () => number; readonly report: (line: string) => void },
   ) {
     this.#running = this.#run(databases, options);
-    // `stop` rethrows any failure.
+    // Prevent an unhandled rejection. `stop` rethrows the error.
     this.#running.catch(() => undefined);
   }
 

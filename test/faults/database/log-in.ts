@@ -16,7 +16,7 @@ export async function getLoginError(
     password: login.password,
     connectionTimeoutMillis: connectTimeoutMs,
   });
-  // Dropping an account terminates its connections.
+  // Ignore connection errors: revoking the account terminates its connections.
   client.on('error', () => undefined);
   try {
     await client.connect();

@@ -21,7 +21,7 @@ export interface AccountChaosResult {
   readonly violations: readonly string[];
 }
 
-/** Short enough that many leases expire while nodes are being killed. */
+/** Default lease TTL, short enough that many leases expire while nodes are being killed. */
 const shortTtlSeconds = 10;
 
 /**

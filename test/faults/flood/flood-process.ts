@@ -26,7 +26,7 @@ export class FloodProcess {
     const onTimeout = (): void =>
       this.#complete.reject(new Error(`only ${this.#tally.started} of ${attackers} attackers started`));
     setTimeout(onTimeout, connectTimeoutMs).unref();
-    // `waitUntilStarted` reports the rejection.
+    // Prevent an unhandled rejection. Callers receive the error from `waitUntilStarted`.
     this.#complete.promise.catch(() => undefined);
   }
 

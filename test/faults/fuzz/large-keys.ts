@@ -1,4 +1,5 @@
-// Well-formed keys with very large parameters. The numbers are not prime: finding that out is the expensive part.
+// Builds well-formed cryptographic keys with very large parameters. The parameters are not prime, but a parser needs a
+// lot of CPU time to detect that.
 import { createHash } from 'node:crypto';
 
 const bigEndian = (value: number, bytes: number): Buffer =>

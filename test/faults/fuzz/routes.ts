@@ -60,7 +60,10 @@ const writableFields = mounted.flatMap((mount) =>
     ),
 );
 
-/** Long runs of these make careless parsers and regular expressions backtrack. None forms an address. */
+/**
+ * Strings that cause backtracking in naive parsers and regular expressions when repeated. None forms a network address
+ * that the server could connect to.
+ */
 const repeatedUnits = [
   'a',
   ' ',
@@ -101,7 +104,7 @@ function generateLargestValue(generator: FuzzGenerator, spec: FieldSpec<unknown>
       spec.parse('field', value);
       return value;
     } catch {
-      // Try half the size.
+      // The field rejected the value, so retry with half the size.
     }
   }
   return unit;

@@ -68,7 +68,8 @@ class MeasuringClient implements ScenarioClient {
     const target = { address: this.#node.http, caFile: '', agent: this.#agent, withinMs: 60_000 };
     const headers = method === 'PATCH' ? { 'Content-Type': 'application/merge-patch+json' } : {};
     const response = await adminCall({ ...target, method, path, token, headers, ...(body && { body }) });
-    // The probe's timer fires before the node reads another request.
+    // Send a second request, so that stall-probe.ts has logged any event loop stall from the first one before the log
+    // is read.
     await adminCall({ ...target, method: 'GET', path: 'sys/health' });
     const stallMs = this.#readLongestStallMs();
     this.sent++;

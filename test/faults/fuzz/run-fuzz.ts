@@ -73,7 +73,7 @@ async function sendAll(
       const exchange = generateExchange(generator, cluster.rootToken);
       recent.set(turn, formatExchange(exchange));
       recent.delete(turn - 4 * concurrency);
-      // Peer traffic uses the first node's key, so send it to the other nodes.
+      // Peer traffic impersonates the first node with its TLS key, so send it to the other nodes.
       await sendExchange(
         generator.pick(exchange.port === 'peer' && others.length > 0 ? others : cluster.nodes),
         exchange,

@@ -5,7 +5,7 @@ import { buildDsaPrivateKey, buildPgpDsaKey, buildRsaKeyPair } from './large-key
 
 export type JsonBody = { readonly [name: string]: unknown };
 
-/** Requests use the root token by default. */
+/** HTTP client for the fuzz scenarios. Requests use the root token by default. */
 export interface ScenarioClient {
   /** Sends a request that the node may refuse. */
   send(method: string, path: string, body?: JsonBody, token?: string): Promise<AdminResponse>;
@@ -65,7 +65,8 @@ async function largePolicies(client: ScenarioClient): Promise<void> {
   ];
   for (const shape of shapes) {
     const names = await writePolicies(client, times(20, shape));
-    // Depending on the shape, four or nine policies are close to the size limit of an ACL.
+    // Depending on their content, four or nine of these policies come close to the limit on a token's total policy
+    // size.
     for (const count of [4, 9, 20]) {
       const token = await createToken(client, names.slice(0, count));
       await client.send('GET', 'sys/internal/ui/resultant-acl', undefined, token);
@@ -163,7 +164,10 @@ async function certificateNames(client: ScenarioClient): Promise<void> {
   await client.send('POST', 'pki/issue-many/globs', { requests: times(4, () => request) });
 }
 
-/** Issuers with one subject and one key are all candidate parents of each intermediate. */
+/**
+ * Makes chain building expensive by importing many root CAs with the same subject and key pair, each a possible parent
+ * of every intermediate.
+ */
 async function issuerChains(client: ScenarioClient): Promise<void> {
   for (const mount of ['source', 'bundle']) await client.write(`sys/mounts/${mount}`, { type: 'pki' });
   const certificates = [await client.write('source/root/generate/internal', { ...ecRoot, key_bits: 521 })];

@@ -32,7 +32,10 @@ export interface Grant {
   readonly revoke: (client: Client) => Promise<unknown>;
 }
 
-/** Grant factories by revocation method. Each creates its own resources under the given name. */
+/**
+ * Functions that grant access, keyed by the way it is later revoked. Each creates its own tokens, policies or roles
+ * under the given name.
+ */
 export interface GrantFactories {
   readonly [change: string]: (client: Client, name: string) => Promise<Grant>;
 }

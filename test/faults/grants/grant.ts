@@ -9,19 +9,22 @@ import type { Grant, GrantFactories } from './access-probe.ts';
 const grants: GrantFactories = { ...tokenGrants, ...identityGrants, ...loginGrants, ...leaseGrants };
 
 /**
- * Names of the ways to revoke access. Their count is coprime to 60, so that the trials combine each with every node
- * fault.
+ * Names of the ways to revoke access. The revocation test repeats its fault schedule periodically, so keep the number
+ * of names coprime to 60 to pair each with every fault.
  */
 export const revocationMethods: readonly string[] = Object.keys(grants);
 
-/** Creates a grant that is revoked by the method `change`. `name` must be unique. */
+/**
+ * Grants access that can later be revoked in the way named by `change`, one of `revocationMethods`. `name` must be
+ * unique.
+ */
 export async function createGrant(client: Client, change: string, name: string): Promise<Grant> {
   const make = grants[change];
   if (make === undefined) throw new Error(`unknown revocation method "${change}"`);
   return await make(client, name);
 }
 
-/** Writes the probe secret and enables the auth methods and the SSH engine that grants use. */
+/** Writes the test secret and enables the auth methods and the SSH engine that the revocation tests use. */
 export async function prepareGrants(client: Client): Promise<void> {
   await requestOrThrow(client, ['write', probePath, { data: { held: 'back' } }]);
   for (const type of ['approle', 'userpass']) await requestOrThrow(client, ['write', `sys/auth/${type}`, { type }]);

@@ -4,7 +4,7 @@ import { requestOrThrow } from './request-or-throw.ts';
 import { buildReadProbe, writePolicy } from './token-grants.ts';
 import type { Grant, GrantFactories } from './access-probe.ts';
 
-/** Grants in which an entity can read the probe secret only through group membership. */
+/** Revocation test cases in which an entity can read the test secret only through group membership. */
 export const identityGrants: GrantFactories = {
   'group left': async (client, name) =>
     await createGroupGrant(client, name, (group) => ['write', group, { member_entity_ids: [] }]),

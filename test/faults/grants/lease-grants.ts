@@ -3,7 +3,7 @@ import { requestOrThrow } from './request-or-throw.ts';
 import { probePath } from './token-grants.ts';
 import type { GrantFactories, AccessProbe } from './access-probe.ts';
 
-/** Grants for leases and wrapping tokens, which are invalidated before they expire. */
+/** Revocation test cases that invalidate a lease or a wrapping token before it expires. */
 export const leaseGrants: GrantFactories = {
   'lease revoked': async (client) => {
     const lease_id = await getLease(client);

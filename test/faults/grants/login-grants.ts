@@ -5,7 +5,7 @@ import { buildReadProbe, writePolicy } from './token-grants.ts';
 import type { GrantFactories, AccessProbe } from './access-probe.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
 
-/** Grants for login credentials and the tokens they produce. Roles and users are named after the grant. */
+/** Revocation test cases for login credentials and the tokens issued for them. */
 export const loginGrants: GrantFactories = {
   'role bound to another network': async (client, name) => {
     const login = await createAppRole(client, name);

@@ -6,7 +6,7 @@ import type { GrantFactories, AccessProbe } from './access-probe.ts';
 export const probePath = 'secret/data/probe';
 const createTokenRule = 'path "auth/token/create" { capabilities = ["update"] }';
 
-/** Grants for tokens, each with its own policy. */
+/** Revocation test cases that revoke a token or restrict its policy. */
 export const tokenGrants: GrantFactories = {
   'token revoked': async (client, name) => {
     const { token } = await createReaderToken(client, name);

@@ -142,7 +142,10 @@ function findOverdue(
     .map((name) => `${name} is still listed after its end`);
 }
 
-/** Reports unknown tokens that no lost response explains. Ignores the root token. */
+/**
+ * Reports tokens that no client holds and that cannot have come from a request whose response was lost. Ignores the
+ * root token.
+ */
 async function findUnexplainedTokens(
   client: Client,
   accessors: readonly string[],

@@ -7,8 +7,8 @@ export interface RequestSpan {
 export type LifetimeVerdict = 'ok' | 'died early' | 'lives too long';
 
 /**
- * Tolerance for log time. All nodes share this machine's clock, but the leader estimates their median from past
- * reports, and a lagging estimate delays expiry.
+ * Allowed difference between this machine's clock and the timestamps in the Raft log. The leader estimates the time
+ * from the nodes' earlier clock reports, so it can lag and delay expiry.
  */
 const clockToleranceMs = 1_000;
 /** Maximum time after which an abandoned request can still be applied. Matches the node's request timeout. */

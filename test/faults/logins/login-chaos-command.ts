@@ -10,7 +10,7 @@ const usage = `usage: npm run test:system -- chaos services [--services N] [--pe
   --keep            keep the cluster's directory and logs
 `;
 
-/** `npm run test:system -- chaos services`: answers the exit code. */
+/** Runs `npm run test:system -- chaos services` and returns the exit code. */
 export async function runLoginChaosCommand(args: readonly string[]): Promise<number> {
   const options = readOptions(args);
   if (typeof options === 'string') {

@@ -13,12 +13,12 @@ export interface UnownedCredential {
   readonly createdMs: number;
 }
 
-/** Tolerance for creation times, which are whole seconds of log time. */
+/** Tolerance for reported creation times, which come from the cluster's clock and are rounded to whole seconds. */
 const clockToleranceMs = 2_000;
 
 /**
- * Returns the credentials that no lost request explains. Each request explains at most one, and the candidate that ends
- * first is matched first.
+ * Returns the credentials that cannot have been created by a request whose response was lost. Each such request
+ * accounts for at most one credential, and requests are matched in order of their end time.
  */
 export function findUnexplainedCredentials(
   credentials: readonly UnownedCredential[],

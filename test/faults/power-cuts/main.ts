@@ -1,4 +1,5 @@
-// npm run test:system -- power-cuts: every byte that was not synced is dropped, on the whole cluster at once; nothing acknowledged may be lost.
+// `npm run test:system -- power-cuts` discards unsynced data on all nodes at once and checks that no acknowledged write
+// is lost.
 import { parseArgs } from 'node:util';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { writeReport } from '../write-report.ts';

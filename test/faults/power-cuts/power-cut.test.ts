@@ -15,7 +15,8 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { compileShim, getShimUnavailableReason } from './compile-shim.ts';
 import { type PowerCutModel, cutPower, type DiskBaseline, powerOn } from './power-cut.ts';
 
-// Each test runs a process that kills itself with SIGKILL, then uses the shim's records to simulate a power cut.
+// Each test runs a process that kills itself with SIGKILL, then simulates a power cut using the fsync calls recorded by
+// unsynced.c.
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'power-cut-')));
 const reason = getShimUnavailableReason();
 let shim: string;

@@ -30,7 +30,7 @@ export interface PowerCutModel {
 
 export interface PowerCutCounts {
   readonly syncs: number;
-  /** Number of directory entries that the cut removed. `namesBack` counts those it restored. */
+  /** Number of directory entries lost in the power cut. `namesBack` counts deleted entries that reappeared. */
   readonly namesLost: number;
   readonly namesBack: number;
   readonly bytesLost: number;

@@ -141,7 +141,10 @@ static void copy(int from, int to, off_t at, off_t until) {
   }
 }
 
-/* Updates the shadow copy to the file's size at sync start. Small files may change in place, so are copied whole. */
+/*
+ * Saves a copy of the file's synced content, up to its size when the sync began. Small files may change in place, so
+ * they are copied whole.
+ */
 static void shadow(int file, const struct stat *stat) {
   char path[PATH_MAX + 64];
   struct stat before;

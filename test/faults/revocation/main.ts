@@ -1,4 +1,5 @@
-// npm run test:system -- revocation: what was revoked or tightened holds at once, on every node, paused and lagging ones included.
+// `npm run test:system -- revocation` checks that revocations and policy restrictions apply immediately on every node,
+// including paused and lagging ones.
 import { parseArgs } from 'node:util';
 import { trialFaults } from './trial-fault.ts';
 import { runRevocationTrials } from './run-trials.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { runRevocationTrials } from './run-trials.ts';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
-// `npm run test:system -- revocation` makes a thousand of these.
+// Runs 30 trials. `npm run test:system -- revocation` runs 1,000.
 test('denies revoked access on every node, including paused and lagging ones, for every revocation method', async () => {
   const result = await runRevocationTrials({ trials: 30, seed: 7, basePort: nextBasePort() }, () => undefined);
   expect(result.violations).toEqual([]);

@@ -104,7 +104,7 @@ async function runTrials(proxied: ProxiedCluster, { options, random, report }: R
 
 const reportEvery = 50;
 
-/** Sets up the cluster and returns a decoy probe whose token is never revoked. */
+/** Sets up the cluster and returns a read request whose token is never revoked. */
 async function prepare(proxied: ProxiedCluster): Promise<AccessProbe> {
   const client = openNodeClient(proxied.cluster, await proxied.cluster.waitForLeader(), 'grpc');
   try {

@@ -23,7 +23,8 @@ export interface TrialContext {
   /** Root client for each node, by node name. */
   readonly clients: ReadonlyMap<string, Client>;
   /**
-   * A probe that stays authorized. It starts a read before the revocation, which later probes must not be batched with.
+   * A read whose token is never revoked. It is sent just before the revocation, to check that later requests do not
+   * reuse its stale Raft read index.
    */
   readonly decoy: AccessProbe;
 }
@@ -91,8 +92,8 @@ async function recordProbe(probeClient: ProbeClient, probe: AccessProbe, when: s
 }
 
 /**
- * Waits until a node accepts a new grant. Retries while there is no leader, but throws on a denial, since the grant was
- * acknowledged.
+ * Waits until a node honors newly granted access. Retries while there is no leader, but throws on a denial, because the
+ * cluster has already acknowledged the grant.
  */
 async function waitUntilServed(probeClient: ProbeClient, probe: AccessProbe): Promise<void> {
   const deadline = performance.now() + serveWithinMs;

@@ -6,7 +6,10 @@ import { parseArgs } from 'node:util';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { runUpgrade } from './run-upgrade.ts';
 
-/** The last commit with the previous fact version. Move it when `newestFactVersion` is raised. */
+/**
+ * The last commit that uses the previous version of the log record (fact) format. Update it when `newestFactVersion` is
+ * raised.
+ */
 const previousRevision = '9449e753e2bb1fc4dafff7260bbb33df7253789c';
 const root = join(import.meta.dirname, '..', '..', '..');
 const usage = `usage: npm run test:system -- upgrade [--from REVISION]

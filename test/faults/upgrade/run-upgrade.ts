@@ -8,7 +8,8 @@ import { exerciseEngines } from './use-engines.ts';
 import { WriteLoad } from './write-load.ts';
 
 /**
- * Writes per node that take at least three seconds, enough for the once-per-second reports of build and state digest.
+ * Number of writes per node that takes at least three seconds, so that the nodes have time to exchange their versions
+ * and state checksums, which they do every second.
  */
 const writesForReports = 150;
 const exitWithinMs = 60_000;
@@ -95,7 +96,10 @@ function requireHealthy({ nodes }: DevCluster): void {
   }
 }
 
-/** Returns whether the first node records facts of the newest version. Version 4 counts wrong TOTP codes. */
+/**
+ * Returns whether the cluster uses the newest log format. Tests this by checking that wrong TOTP codes are
+ * rate-limited, which requires format version 4.
+ */
 async function recordsNewFacts(cluster: DevCluster, mount: string): Promise<boolean> {
   const node = cluster.nodes[0] ?? assert.fail();
   await cluster.call(node, 'POST', `sys/mounts/${mount}`, { type: 'totp' });

@@ -27,7 +27,7 @@ async function mountJwtAuth(target: AdvisoryTarget, role: object): Promise<(jwt:
   return async (jwt) => await target.status('POST', `auth/${mount}/login`, { token: '', body: { role: 'web', jwt } });
 }
 
-/** Advisories for JWT login. */
+/** Regression tests for published vulnerabilities in JWT login. */
 export const jwtAdvisories: readonly Advisory[] = [
   {
     name: 'rejects forged and malformed JWTs (CVE-2020-16250, B67)',

@@ -28,7 +28,7 @@ async function countTokens(target: AdvisoryTarget): Promise<number> {
   return Array.isArray(keys) ? keys.length : 0;
 }
 
-/** Advisories for AppRole login. */
+/** Regression tests for published vulnerabilities in AppRole login. */
 const roleAdvisories: readonly Advisory[] = [
   {
     name: 'accepts a single-use secret ID once, and only on an exact match (CVE-2025-6014, B71)',
@@ -111,7 +111,7 @@ const userCount = 4;
 /** Maximum ratio between median login latencies. Skipping the password hash exceeds it, but machine load does not. */
 const latencyRatioMax = 3;
 
-/** Advisories for userpass login. */
+/** Regression tests for published vulnerabilities in userpass login. */
 const passwordAdvisories: readonly Advisory[] = [
   {
     name: 'returns the same error for known and unknown users (CVE-2025-6011)',

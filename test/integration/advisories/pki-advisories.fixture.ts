@@ -37,7 +37,7 @@ const deceptiveNames = [
   'a@evil.org@a.example.com',
 ];
 
-/** Advisories for the PKI engine. */
+/** Regression tests for published vulnerabilities in PKI engines. */
 export const pkiAdvisories: readonly Advisory[] = [
   {
     name: 'denies issuer changes to a read-only token (CVE-2023-0665)',

@@ -15,7 +15,7 @@ async function createUserAndLogIn(
 
 const rootVariants = ['root', 'Root', ' root', 'root\u0000', 'ROOT '];
 
-/** Advisories for ACL policies. */
+/** Regression tests for published vulnerabilities in ACL policies. */
 export const policyAdvisories: readonly Advisory[] = [
   {
     name: 'applies a deny rule to every case variant of its path (CVE-2026-89322, CVE-2026-93335)',

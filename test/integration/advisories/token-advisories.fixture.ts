@@ -19,7 +19,7 @@ async function createWrappingToken(target: AdvisoryTarget, ttl: string): Promise
   return getStringField(body['wrap_info'] ?? {}, 'token');
 }
 
-/** Advisories for tokens, leases and response wrapping. */
+/** Regression tests for published vulnerabilities in tokens, leases and response wrapping. */
 export const tokenAdvisories: readonly Advisory[] = [
   {
     name: 'restricts a child token to the bound CIDRs of its parent (Vault 1.0.2)',

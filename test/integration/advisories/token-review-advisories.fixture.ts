@@ -48,7 +48,7 @@ function findResponder(request: unknown): Responder {
   return responder;
 }
 
-/** Advisories for Kubernetes login through the TokenReview API. */
+/** Security regression tests for Kubernetes login through the TokenReview API. */
 export const tokenReviewAdvisories: readonly Advisory[] = [
   {
     name: 'accepts a service account only after a complete, successful TokenReview (B70)',

@@ -70,7 +70,7 @@ async function getMountStatus(
   return mount === undefined ? 'gone' : mount.closing === true ? 'closing' : 'open';
 }
 
-/** Advisories for revoking a mount's credentials on unmount. */
+/** Regression tests for published vulnerabilities that left credentials valid after an unmount. */
 export const unmountAdvisories: readonly Advisory[] = [
   {
     name: 'revokes all leases before removing a mount, even if the leader is killed (CVE-2020-7220, CVE-2026-42186)',

@@ -3,7 +3,7 @@ import { type RecordedChainHead, verifyAuditTrail } from '@lockstep/audit/verify
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// Verifies a node's audit files against the chain heads recorded in the cluster.
+// Verifies a node's hash-chained audit files against the latest line hashes (chain heads) stored in the cluster.
 let node: RealNode;
 beforeAll(async () => {
   node = await openRealNode();
@@ -44,7 +44,8 @@ test('detects a flipped bit, a removed line, reordered lines and truncation', as
   };
   expect(await problems(lines)).toBe('');
   const last = known.at(-1)?.sequence ?? 0;
-  // Corrupt the last recorded line. No line follows it, so only the recorded head can reveal the change.
+  // Corrupt the last audit line. No later line contains its hash, so only the hash stored in the cluster can reveal the
+  // change.
   const upToLast = lines.slice(0, last);
   const bytes = Buffer.from(upToLast.join(''));
   const at = bytes.lastIndexOf('"path":"') + 9;

@@ -11,7 +11,7 @@ import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // Tests client-visible behavior that spans several components, on one shared three-node cluster.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-callers-'));
-/** Time for two sweep intervals and one election. */
+/** Time allowed for two background cleanup runs and one election. */
 const sweepTimeoutMs = 20_000;
 let cluster: DevCluster;
 
@@ -132,7 +132,7 @@ test('sweeps expired tokens and the data of disabled mounts', async () => {
     const { data } = await requestOk('LIST', 'auth/token/accessors');
     const swept = await Promise.all(cluster.nodes.map(async (node) => await countSweptKeys(node)));
     const isGone = isObject(data) && Array.isArray(data['keys']) && !data['keys'].includes(accessor);
-    // Three secrets are at least three keys, and the token is one more.
+    // Expect at least four deleted storage keys: one for each of the three secrets and one for the token.
     return isGone && Math.max(...swept) >= 4;
   };
   await expect.poll(isSwept, { timeout: sweepTimeoutMs, interval: 250 }).toBe(true);

@@ -98,7 +98,7 @@ test('creates and recreates the ballast file only when plenty of space is free',
   expect(statSync(file)).toMatchObject({ size: ballastBytes });
   await setFreeSpace(180 * MiB, 'full');
   rmSync(file);
-  // The node must not reclaim the space that the operator just freed.
+  // The node must not recreate its reserve (ballast) file in the space that the operator just freed.
   await setFreeSpace(600 * MiB, 'low');
   expect(existsSync(file)).toBe(false);
   await setFreeSpace(2 ** 40, 'ok');

@@ -1,5 +1,5 @@
 // Simulates a stalled disk when loaded with `node --import`. While a file named HANG exists next to the node's
-// configuration, writes to the Raft log's marker file block, and so do all votes and later log writes.
+// configuration, writes to the Raft log's metadata file block, which also blocks votes and later log writes.
 import { existsSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 const config = process.argv[process.argv.indexOf('--config') + 1] ?? '';
 const flag = join(dirname(config), 'HANG');
-/** Size of one slot in the log's marker file, used to recognize writes to it. */
+/** Size of one record in the Raft log's metadata file. Writes to that file are recognized by this length. */
 const slotBytes = 40;
 
 const handle = await open('/dev/null');

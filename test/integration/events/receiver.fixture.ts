@@ -5,7 +5,7 @@ import type { ReceivedEvent } from '../../support/subscriber.fixture.ts';
 export const webhookSigningKey: Buffer = Buffer.from('a signing key of thirty-two bytes');
 
 export interface WebhookReceiver extends AsyncDisposable {
-  /** The fields of a webhook that posts here. */
+  /** Configuration fields for a webhook that delivers to this receiver. */
   readonly fields: { readonly url: string; readonly ca_cert: string; readonly secret: string };
   readonly requests: readonly { readonly headers: IncomingHttpHeaders; readonly body: string }[];
   /** The last path segment of each event received. */

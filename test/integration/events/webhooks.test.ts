@@ -153,7 +153,8 @@ test('a restore ends subscriptions, and pauses webhooks until an operator resume
   expect((await fetch(url, { method: 'POST', headers, body })).ok).toBe(true);
   await put('1');
   expect(await listener.ended()).toMatch(/^1008 .*no longer stored/);
-  // A new subscription works until its token expires. The leader checks its webhooks several times meanwhile.
+  // Wait for a subscription with a 3 s token to expire, which gives the leader time to check its webhooks several
+  // times.
   const short = await node.call('POST', 'auth/token/create', { body: { ttl: 3 } });
   await (await subscribeToEvents(node, 'none', (short.body['auth'] as { client_token: string }).client_token)).ended();
   await expectStatus('a', { state: 'paused' });

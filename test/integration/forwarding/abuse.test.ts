@@ -4,7 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// Harmful clients and a hostile old Vault. The old Vault here accepts everything, so each refusal is the node's own.
+// Tests request forwarding with malicious clients and a hostile source Vault. The fake source Vault accepts every
+// request, so any rejection comes from Lockstep.
 const forwardingToken = 'hvs.forwarding';
 let node: RealNode;
 let received: IncomingMessage[] = [];

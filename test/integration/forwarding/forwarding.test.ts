@@ -94,7 +94,7 @@ test(
       client_token: string;
     };
     expect((await node.call('PUT', 'secret/data/large', { token: writer.client_token, body: large })).status).toBe(200);
-    // The old Vault's root token has no privileges here.
+    // The source Vault's root token has no privileges in Lockstep.
     expect((await node.call('GET', 'sys/mounts', { token: old.rootToken })).status).toBe(403);
     await old.call('POST', 'auth/token/revoke-accessor', { accessor });
     await expect
@@ -257,7 +257,8 @@ test(
       return await Promise.all(both);
     };
     expect(await served()).toEqual([200, 200]);
-    // Each flood overflows its queue. Together they stay below the listener's limit on unauthenticated connections.
+    // Send enough invalid tokens to each path to overflow its request queue, while staying below the listener's limit
+    // on unauthenticated connections.
     const flood = Object.entries({ 'secret/data/a': 400, 'there/a': 600 }).flatMap(([path, length]) =>
       Array.from({ length }, (_, n) => node.call('GET', path, { token: `hvs.made-up-${n}` })),
     );

@@ -88,7 +88,7 @@ test('a client that stops reading blocks no write, loses nothing, and has no que
     }
   };
   await readAll(paused);
-  // Events that were queued before the revocation would all have arrived.
+  // The stream must fail with PERMISSION_DENIED instead of delivering all events queued before the token was revoked.
   await expect(readAll(revoked)).rejects.toMatchObject({ code: status.PERMISSION_DENIED });
   paused.call.cancel();
 });

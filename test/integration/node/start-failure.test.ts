@@ -65,7 +65,8 @@ describe('startup on a full disk', () => {
   });
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  // LevelDB's first files are larger than 30 bytes; our own pointer to them is not.
+  // A limit of 0 fails the node's first write. A limit of 30 bytes allows its small pointer file but fails LevelDB's
+  // first files.
   test.for([0, 30])('exits with 74 if files are limited to %i bytes', async (bytes, context) => {
     if (!hasPrlimit) context.skip('prlimit is not installed');
     const files = await openClusterFiles({ directory, nodes: 1, basePort: nextBasePort(), plainHttp: true });

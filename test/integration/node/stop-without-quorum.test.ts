@@ -14,7 +14,8 @@ import { RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 test('a node stops without waiting out a background write that is never applied', { timeout: 120_000 }, async () => {
   const { leader, token, stopFollowers } = await openCluster();
   await stopFollowers();
-  // This rejection needs no quorum. The node then tries to record its audit chain head in the log.
+  // Send a request that is rejected without a quorum but still audited. The node then starts a background Raft write of
+  // its latest audit hash.
   expect((await leader.call('OPTIONS', 'sys/mounts', { token })).status).toBe(405);
   const started = performance.now();
   await leader.stop();
@@ -23,7 +24,8 @@ test('a node stops without waiting out a background write that is never applied'
 
 test('a stopping node responds to a write that cannot reach a quorum', { timeout: 120_000 }, async () => {
   const { leader, token, stopFollowers } = await openCluster();
-  // The handler fetches these keys after its read and before its write. The quorum is lost in between.
+  // The handler fetches the JWKS URL between reading state and writing. Delay that response to lose the quorum in
+  // between.
   const fetched = Promise.withResolvers<ServerResponse>();
   await using issuer = await startWebhookReceiver(fetched.resolve);
   await leader.call('POST', 'sys/auth/jwt', { token, body: { type: 'jwt' } });
@@ -35,7 +37,7 @@ test('a stopping node responds to a write that cannot reach a quorum', { timeout
   const started = performance.now();
   const [{ status }] = await Promise.all([written, leader.stop()]);
   expect(performance.now() - started).toBeLessThan(stopMsMax - stoppingWaitMs);
-  // 503 if the leader noticed the loss before it appended the write.
+  // The status is 503 if the leader noticed the loss of quorum before it appended the write.
   expect([409, 503]).toContain(status);
 });
 

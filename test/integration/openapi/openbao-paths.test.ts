@@ -24,7 +24,10 @@ const endpoints: readonly Endpoint[] = read('./testdata/openbao-paths.txt')
     return operations.map((operation) => ({ operation: operation as Operation, path }));
   });
 
-/** The first column of the page's table, from rows that give a reason: `[operation ]path`, where `*` is any text. */
+/**
+ * The "Absent paths" section of the compatibility page. Its table lists unsupported endpoints as `[operation ]path`,
+ * where `*` matches any text.
+ */
 const table =
   read('../../../docs/reference/compatibility.md')
     .split('\n## ')

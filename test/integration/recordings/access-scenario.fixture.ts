@@ -205,7 +205,7 @@ const plugins: readonly SystemFact[] = [
   { type: 'pluginDeregistered', name: 'recorded', version: 'v1.2.3' },
 ];
 
-/** Reads whose responses later versions must reproduce. */
+/** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
 export const accessQueries: readonly RecordedRequest[] = [
   'sys/plugins/catalog/database/recorded',
   'auth/people/users/ada',

@@ -44,7 +44,7 @@ export async function runLdapScenario(
   );
 }
 
-/** Reads whose responses later versions must reproduce. */
+/** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
 export const ldapQueries: readonly RecordedRequest[] = [
   'auth/ldap/config',
   'auth/ldap/users/ada',

@@ -81,7 +81,7 @@ export async function runLoginScenario(
   }
 }
 
-/** Reads whose responses later versions must reproduce. */
+/** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
 export const loginQueries: readonly RecordedRequest[] = [
   'auth/approle/role/web',
   'auth/approle/role/web/role-id',

@@ -36,7 +36,7 @@ export async function createRecording(folder: string, name: string): Promise<voi
 
 async function recordIn(directory: string, target: { readonly folder: string; readonly name: string }): Promise<void> {
   const clusterId = `recorded-${target.name}`;
-  // Derive the key from the name to make clear that it is not a secret.
+  // Derive the static seal key from the recording's name, to make clear that it is not a secret.
   const staticKey = createHash('sha256').update(`lockstep ${clusterId}`).digest();
   const bootstrap = await prepareClusterInitialization({
     clusterId,

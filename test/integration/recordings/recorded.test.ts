@@ -188,7 +188,10 @@ describe('the set of recordings', () => {
     });
     return (await Promise.all(each)).flat();
   };
-  /** Highest fact number to probe, well above any number in use. */
+  /**
+   * Highest protobuf field number to try when listing an engine's log record (fact) types. Well above any number in
+   * use.
+   */
   const factNumberMax = 200;
   const isKnown = (codec: Pick<Codec<unknown>, 'decode'>, number: number): boolean => {
     try {

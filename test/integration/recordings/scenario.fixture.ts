@@ -26,8 +26,8 @@ import {
 } from '../../support/recorded-node.fixture.ts';
 
 /**
- * What happens in a recording: every kind of fact, entry and expectation that there is. Whoever adds one adds it here, and
- * records anew (npm run generate -- recording); recordings of before stay.
+ * Produces every type of fact, log entry and expectation, for backward compatibility tests. When you add a type, add it
+ * here and run `npm run generate -- recording`. Keep the earlier recordings.
  */
 export class RecordingScenario {
   readonly #node: RecordedNode;
@@ -253,7 +253,7 @@ export class RecordingScenario {
     });
   }
 
-  /** Records transactions whose expectations fail, so that they have no effect. */
+  /** Appends transactions whose preconditions fail, so that the log contains entries with no effect. */
   async #recordConflicts(): Promise<void> {
     const mount = this.#mountId('secret/data');
     const fact: FactRecord = { mount: rootMounts.system, factVersion: 1, fact: raiseFactVersion(1) };

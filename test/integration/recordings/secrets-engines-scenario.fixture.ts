@@ -49,7 +49,7 @@ export async function runSecretsEnginesScenario(send: SendRequest): Promise<void
   await write('totp/code/ada', { code: 'wrong!' });
 }
 
-/** Reads whose responses later versions must reproduce. */
+/** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
 export const secretsEngineQueries: readonly RecordedRequest[] = [
   'plain/app/db',
   'transit/keys/app',

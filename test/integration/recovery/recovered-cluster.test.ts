@@ -19,7 +19,7 @@ const directory = mkdtempSync(join(tmpdir(), 'lockstep-recover-'));
 /** Generous timeout for cold starts and elections on a busy machine. */
 const readyTimeoutMs = 120_000;
 const pollIntervalMs = 50;
-/** The recovering machine's clock is far behind the log's. */
+/** Wall-clock time during recovery, deliberately far earlier than the timestamps in the Raft log. */
 const nowMs = Date.UTC(2020, 0, 1, 3);
 let cluster: ClusterFiles;
 let nodes: readonly Node[];

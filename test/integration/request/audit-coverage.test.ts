@@ -13,7 +13,7 @@ import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.
 // Every response has an audit line, even if the listener rejects the request. If no line can be written, the request
 // fails.
 let node: RealNode;
-/** Marker that takes the place of a secret in rejected requests. */
+/** Recognizable string sent in place of a secret, to detect leaks from rejected requests. */
 const canary = 'CANARY-5f2b0c1e';
 
 beforeAll(async () => {

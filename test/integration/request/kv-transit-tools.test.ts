@@ -55,7 +55,7 @@ test('transit encryption does not write to the log', async () => {
   const requests = 30;
   for (let at = 0; at < requests; at++)
     expect((await node.call('POST', 'transit/encrypt/quick', { body: { plaintext: 'YQ==' } })).status).toBe(200);
-  // A few entries are expected, because audit chain heads are replicated twice a second.
+  // A few Raft log entries are expected, because the node stores its latest audit log hash twice a second.
   expect((await lastIndex()) - before).toBeLessThan(requests);
 });
 

@@ -88,7 +88,7 @@ test(
     errorResponses.length = 0;
     for (const [path, body] of secretInputs) {
       await send('POST', path, body());
-      // A parser may quote what it could not read.
+      // Send malformed bodies, because a parser's error message may quote its input.
       await send('POST', path, `{"password": "${canary()}", ${canary()}}`);
       await send('POST', path, JSON.stringify(canary()));
       await send('POST', path, { ...body(), ttl: canary() });

@@ -54,7 +54,7 @@ const sensitiveRoutes = [
 ];
 
 function needsSudo(operation: Operation, path: string): boolean {
-  // Policies see lists with their trailing slash.
+  // Policies match the path of a list request with a trailing slash.
   const input = operation === 'list' ? `${path}/` : path;
   if (vaultSudoPaths.some((pattern) => matches(pattern, path) || matches(pattern, input))) return true;
   if (sensitiveRoutes.includes(`${operation} ${path}`)) return true;

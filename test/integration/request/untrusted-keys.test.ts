@@ -25,7 +25,7 @@ afterAll(() => node.close());
 const dsa = dsaPrivateKey(256);
 const forged = forgePrivateKey(generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey);
 const lowOrder = pem('PUBLIC KEY', identitySpki);
-/** Satisfies the verification equation for every message under the identity key. */
+/** An Ed25519 signature that is valid for every message if the public key is the curve's identity point. */
 const signature = [ed25519Algorithm, bitString(Buffer.concat([identityPoint, Buffer.alloc(32)]))];
 const csr = pem(
   'CERTIFICATE REQUEST',

@@ -95,7 +95,7 @@ test("OpenBao's generate-root-token paths require a token and use the response e
   const { nonce, otp } = Object((await callOk('PUT', `${at}/attempt`, {}))['data']);
   expect(otp).toHaveLength(36);
   expect(await callOk('PUT', `${at}/update`, { nonce, key: keys[0] })).toMatchObject({ data: { progress: 1 } });
-  // Both paths refer to the same attempt.
+  // `sys/generate-root` and `sys/generate-root-token` report the same root token generation attempt.
   expect(await callOk('GET', 'sys/generate-root/attempt')).toMatchObject({ nonce, progress: 1 });
   await callOk('DELETE', `${at}/attempt`);
   expect(await callOk('GET', `${at}/attempt`)).toMatchObject({ data: { started: false } });

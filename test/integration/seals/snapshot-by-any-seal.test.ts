@@ -40,7 +40,8 @@ test(
     const { node } = saved;
     await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
     await node.call('POST', 'secret/data/a', { body: { data: { value: 'kept' } } });
-    // Concurrent writes are encrypted with the old keys but may follow the restore in the log.
+    // Write during the restore. These writes use the old encryption keys but may be ordered after the restore in the
+    // Raft log.
     const controller = new AbortController();
     const writers = Array.from({ length: 4 }, async (_, writer) => {
       while (!controller.signal.aborted) await other.call('POST', `cubbyhole/${writer}`, { body: { a: 1 } });

@@ -109,7 +109,7 @@ test.each([
   const { data } = (await restore()) as { data: { index: number; snapshot_index: number; sealed?: boolean } };
   expect(await value()).toBe('saved');
   expect(data.index).toBeGreaterThan(before);
-  // Audit checkpoints may have advanced the log since the restore.
+  // Background writes of the audit log's hash may have advanced the Raft log since the restore.
   expect(data.index).toBeLessThanOrEqual(await appliedIndex());
   expect([data.snapshot_index > 0, data.sealed ?? false]).toEqual([true, false]);
 });

@@ -30,7 +30,8 @@ export function checkAcknowledgement(node: NodeView, reply: Acknowledgement, lea
     () => `node ${id} answered in term ${term}; on its disk: ${durable.term}`,
   );
   if (durable.term > term) {
-    // The same write also persisted a later term, so the entry only needs to have been durable at some point.
+    // The node has already persisted a later term, whose leader may have overwritten the entry. Require only that the
+    // entry was durable at some point.
     assertInvariant(
       '10 an entry is durable before it is acknowledged',
       leaderTerm === undefined || wasEverDurable(node, index, leaderTerm),
@@ -39,8 +40,8 @@ export function checkAcknowledgement(node: NodeView, reply: Acknowledgement, lea
     return;
   }
   const ownTerm = log.termAt(index);
-  // Without the leader, use the node's own log. Skip the term check if a later entry replaced this one, because the
-  // reply is then stale.
+  // If the leader's log is unavailable, take the entry's term from the node's own log. Skip the term check if an entry
+  // from a later term has replaced it, because the reply is then stale.
   const isReplaced = ownTerm !== undefined && ownTerm > term;
   const entryTerm = leaderTerm ?? (isReplaced ? undefined : ownTerm);
   assertInvariant(

@@ -3,9 +3,7 @@ import type { NodeLoad } from '@lockstep/core/driver/node-load';
 import type { RaftLimits } from '@lockstep/core/raft/limits';
 import { assertInvariant } from '../violation.ts';
 
-/**
- * Largest entry that simulated clients can produce in one turn. A single entry may exceed a byte limit by this much.
- */
+/** Largest log entry that simulated clients can produce. A buffer may exceed its byte limit by one such entry. */
 const entryBytesMax = 32_768;
 
 const rule = '29 every queue is bounded';
@@ -15,7 +13,8 @@ export function checkBounds(status: NodeLoad, limits: RaftLimits): void {
   const { raft, proposalsWaiting } = status;
   const assertWithin = (label: string, value: number, max: number): void =>
     assertInvariant(rule, value <= max, () => `node ${raft.id}: ${label} is ${value}, at most ${max} is allowed`);
-  // Unapplied entries may not be durable, so they stay in memory. The leader's admission limit bounds them instead.
+  // Skip the memory limit if all in-memory entries are unapplied, since those cannot be evicted. The leader's limit on
+  // new proposals bounds them instead.
   const isTailPinned = raft.tailFirstIndex > raft.applied;
   assertWithin('the in-memory log size', isTailPinned ? 0 : raft.tailBytes, limits.tailBytesMax);
   assertWithin('the uncommitted byte count', raft.uncommittedBytes, limits.uncommittedBytesMax + entryBytesMax);

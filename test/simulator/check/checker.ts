@@ -71,7 +71,7 @@ export class InvariantChecker {
     this.#node(id).isPoisoned = true;
   }
 
-  /** Checks a `Ready` produced by a node's Raft core. */
+  /** Checks one batch of output (`Ready`) from a node's Raft core against the safety invariants. */
   onReady(id: NodeId, ready: Ready): void {
     const node = this.#node(id);
     const { persist } = ready;
@@ -102,7 +102,8 @@ export class InvariantChecker {
   onWriteStart(id: NodeId, batches: readonly PersistBatch[]): void {
     const node = this.#node(id);
     node.unsynced.push(...batches);
-    // Sequence 0 is the driver's recovery write at startup, which never appears in a `Ready`.
+    // Batch 0 is written during startup recovery and bypasses `onReady`, so apply it to the checker's copy of the log
+    // here.
     for (const batch of batches) {
       if (batch.sequence !== 0) continue;
       node.log.apply(batch);
@@ -329,7 +330,8 @@ export class InvariantChecker {
       lastTerm !== undefined,
       () => `node ${id} committed ${commit}; its log ends at ${log.lastIndex}`,
     );
-    // In the turn of its election, a node may have advanced its commit index while still a follower.
+    // Apply the leader's commit rule only if the node was already leader in the previous event loop turn. A newly
+    // elected node may have advanced its commit index as a follower.
     const hasLed = last?.role === 'leader' && last.term === ready.term && ready.role === 'leader';
     if (hasLed)
       assertInvariant(

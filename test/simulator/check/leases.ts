@@ -9,7 +9,10 @@ export interface ReadLease {
   readonly index: number;
 }
 
-/** Asserts that no other node holds a read lease that misses a newly committed index. */
+/**
+ * Asserts that, when a node commits an entry, no other node holds a lease that would let it serve reads without that
+ * entry.
+ */
 export function checkLeases(
   committer: { readonly node: NodeId; readonly commit: number },
   leases: readonly ReadLease[],

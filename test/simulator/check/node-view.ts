@@ -34,8 +34,8 @@ export interface NodeView {
   /** Time of the last heartbeat from a current leader, or undefined if there was none since startup. */
   lastHeartbeatMs: number | undefined;
   /**
-   * Cause of the next campaign: an election timeout (`own`) or the simulator (`forced`, then `done` until the next
-   * heartbeat).
+   * Cause of the node's next election: `own` for its election timeout, or `forced` by the simulator. After a forced
+   * election starts, the value is `done` until the next heartbeat.
    */
   campaign: 'own' | 'forced' | 'done';
   /** The leader's match index for each peer at the last check. */

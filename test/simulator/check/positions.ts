@@ -31,7 +31,7 @@ function checkOrder({ id, log, applied }: NodeView, { raft: status, hasMore }: N
   );
   assertInvariant(
     '12 positions are in order',
-    // A turn that reaches its iteration limit leaves entries for the next turn to persist.
+    // If the event loop turn ended with work left over, some entries have not been passed to storage yet.
     lastIndex === log.lastIndex || (hasMore && lastIndex > log.lastIndex),
     () => `node ${id}: the core's log ends at ${lastIndex}, but its Ready output ends at ${log.lastIndex}`,
   );

@@ -12,7 +12,7 @@ export class ReadIndexChecker {
   #now = 0;
   #term = 0;
   readonly #requestedAt = new Map<number, number>();
-  /** Logical time at which each read position was first sent in a heartbeat of this term. */
+  /** Logical time at which each ReadIndex round number was first sent in a heartbeat of the current term. */
   readonly #sent = new Map<number, number>();
   /** Send time of the latest heartbeat that each peer acknowledged. */
   readonly #acknowledged = new Map<NodeId, number>();

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mutants of the driver's proposal handling. */
+/** Deliberate bugs in the Raft driver's proposal handling, which the simulator must detect. */
 export const driverMutants: readonly Mutant[] = [
   {
     name: 'resend-unknown',

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mutants of leader election. */
+/** Deliberate bugs in leader election, which the simulator must detect. */
 export const electionMutants: readonly Mutant[] = [
   {
     name: 'vote-without-log-check',

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mutants of log persistence, recovery, snapshots and compaction. */
+/** Deliberate bugs in log persistence, recovery, snapshots and compaction, which the simulator must detect. */
 export const logMutants: readonly Mutant[] = [
   {
     name: 'stable-without-sequence',

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mutants of membership changes and quorum calculation. */
+/** Deliberate bugs in membership changes and quorum calculation, which the simulator must detect. */
 export const membershipMutants: readonly Mutant[] = [
   {
     name: 'learners-counted',

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mutants of linearizable reads, leases and log time. */
+/** Deliberate bugs in linearizable reads, read leases and log timestamps, which the simulator must detect. */
 export const readMutants: readonly Mutant[] = [
   {
     name: 'stale-term-read-acks',

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mutants of log replication and commit. */
+/** Deliberate bugs in log replication and commit, which the simulator must detect. */
 export const replicationMutants: readonly Mutant[] = [
   {
     name: 'commit-old-term',

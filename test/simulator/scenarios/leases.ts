@@ -3,7 +3,10 @@ import { TestCluster } from '@lockstep/core/raft/test-cluster.fixture';
 import type { Message } from '@lockstep/core/raft/types';
 import { assertInvariant } from '../violation.ts';
 
-/** The lease lasts nine ticks, because the first of a follower's ten election ticks may come immediately. */
+/**
+ * The 90 ms read lease is one tick shorter than the election timeout, because a follower's first tick can occur right
+ * after a heartbeat.
+ */
 const [electionTicks, tickMs, lengthMs] = [10, 10, 90];
 
 /** Three Raft cores with read leases, an established leader and a manual clock. */

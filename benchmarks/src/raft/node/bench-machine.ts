@@ -7,7 +7,7 @@ import { PendingWrites } from '@lockstep/server/apply/pending-writes';
 import { emptyState, type BenchState, StateFiles } from './state-files.ts';
 
 const headBytes = 12;
-/** Preallocated outcomes, more than the maximum number of transactions in an entry. */
+/** A reusable array of successful outcomes, long enough for all transactions of any log entry. */
 const applied = Array.from({ length: 4096 }, () => ({ kind: 'applied', results: [] }) as const);
 
 /**

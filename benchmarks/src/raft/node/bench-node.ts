@@ -127,7 +127,10 @@ export class BenchNode {
     return node;
   }
 
-  /** Logs unexpected events that may distort the results, and counts stalls that cost leadership. */
+  /**
+   * Logs unexpected events that may distort the results, and counts how often a disk stall made this node lose
+   * leadership.
+   */
   #logEvent(event: string, fields: object): void {
     if (event === 'disk-stalled') this.#stalledMs = performance.now();
     if (event === 'not-leader' && performance.now() - this.#stalledMs < stallWindowMs) this.#stallsThatCostLeadership++;

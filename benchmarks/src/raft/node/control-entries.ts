@@ -6,8 +6,8 @@ const perTurn = 256;
 const inFlightMax = 4_096;
 
 /**
- * Appends up to `count` control entries, stopping early if one is refused or leadership is lost. Returns the number
- * appended.
+ * Fills the Raft log with up to `count` entries of type `control`, which are not batched. Stops early if one is
+ * rejected or leadership is lost. Returns the number appended.
  */
 export async function appendControlEntries(
   node: ConsensusNode,

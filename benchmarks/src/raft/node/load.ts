@@ -4,12 +4,12 @@ import { Histogram } from '@lockstep/test/support/histogram';
 import { type RaftLoadOptions, type RaftLoadStats, monotonicNowMs } from '../protocol.ts';
 import type { BenchStateMachine } from './bench-machine.ts';
 
-/** Minimum gap between acknowledgements that is reported. */
+/** Intervals without a completed operation are reported if they last at least this long. */
 const gapMsMin = 50;
 /** Delay before retrying a failed operation. */
 const retryDelayMs = 5;
 
-/** Minimum scheduling interval of an open loop, equal to the timer resolution. */
+/** Minimum timer interval when sending at a fixed rate, equal to the timer resolution. */
 const offerMs = 1;
 
 /**
@@ -45,7 +45,9 @@ export class RaftLoad {
     return { ...this.#counts, measuredMs: warmMs, histogram: this.#histogram.counts, gaps: this.#gaps };
   }
 
-  /** Starts the operations that are due since `fromMs`, except for the `begun` already started. */
+  /**
+   * Starts enough operations to maintain a rate of `perSecond` since `fromMs`. `begun` is the number started so far.
+   */
   #offer(perSecond: number, fromMs: number, begun: number): void {
     if (this.#isStopped) return;
     const due = Math.floor(((performance.now() - fromMs) * perSecond) / 1000);
@@ -53,7 +55,7 @@ export class RaftLoad {
     setTimeout(() => this.#offer(perSecond, fromMs, due), Math.max(offerMs, 1000 / perSecond));
   }
 
-  /** Starts the next operation in a closed loop. An open loop is driven by its timer instead. */
+  /** Starts the next operation if the load has fixed concurrency. A fixed-rate load is driven by a timer instead. */
   #next(): void {
     if ('inFlight' in this.#options.pace) this.#begin();
   }

@@ -130,7 +130,7 @@ class FileSink implements AuditSink {
   }
 
   async #rotate(): Promise<void> {
-    // Rotate even if truncation fails, because a new file may still be writable.
+    // Rotate even if a partially written line cannot be removed, because a new file may still be writable.
     await this.#truncatePartialLine().catch(() => undefined);
     const openNew = (): Promise<FileHandle> => this.#switchFile();
     const before = await (this.#rotation?.rotate(this.#target.inode, openNew) ?? openNew());
@@ -138,7 +138,10 @@ class FileSink implements AuditSink {
     await before.close();
   }
 
-  /** Rotates the file if due. On failure, keeps the current file: an oversized file is better than lost lines. */
+  /**
+   * Rotates the file if it has reached its size or age limit. On failure, keeps the current file: an oversized file is
+   * better than lost lines.
+   */
   async #rotateIfDue(bytes: number): Promise<void> {
     if (this.#rotation?.isDue(this.#target, bytes) !== true) return;
     await this.#rotate().catch((error: unknown) => this.#rotation?.recordFailure(error));
@@ -173,7 +176,7 @@ class FileSink implements AuditSink {
 
   async #append(lines: Buffer): Promise<void> {
     await this.#checkNotRemoved();
-    // Retry an earlier failed truncation. Nothing is appended until it succeeds.
+    // Remove any partial line left by an earlier failed write. Nothing is appended until it is gone.
     await this.#truncatePartialLine();
     const { file, endsMidLine } = this.#target;
     const bytes = endsMidLine ? Buffer.concat([Buffer.from('\n'), lines]) : lines;
@@ -192,7 +195,7 @@ class FileSink implements AuditSink {
     }
   }
 
-  /** Throws if the file was deleted. Checks only every `removalCheckMs`, to save system calls. */
+  /** Throws if the file was deleted. Checks only every `deletedFileCheckIntervalMs`, to save system calls. */
   async #checkNotRemoved(): Promise<void> {
     if (this.#isRemoved) return await (await this.#switchFile()).close();
     const nowMs = this.#nowMs();

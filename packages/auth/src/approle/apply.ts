@@ -13,8 +13,9 @@ import {
 import { accessorKey, deletedRoleKey, roleIdKey, saltKey, secretIdKey, usesKey } from './keys.ts';
 
 /**
- * Applies an AppRole fact. Returns the data that an idempotent retry needs: a reference to an issued secret ID, so that
- * the retry can replace it, or the record of an exhausted secret ID, so that the same login can succeed again.
+ * Applies an AppRole fact to the mount's state. The result is saved in case the client retries the request with the
+ * same idempotency key: it identifies a newly issued secret ID, so that the retry can replace it, or holds a secret ID
+ * whose last use was consumed, so that the retried login still succeeds.
  */
 export function apply(state: WritableState, fact: AppRoleFact, at: AppliedAt): JsonObject | undefined {
   switch (fact.type) {

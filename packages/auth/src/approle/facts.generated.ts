@@ -2,7 +2,7 @@
 import * as wire from '@lockstep/contract/wire';
 import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract/token-terms.generated';
 
-/** The key for hashing role IDs and secret IDs. Generated with the mount's first role. */
+/** Records the salt for hashing role IDs and secret IDs, which is generated with the mount's first role. */
 export interface SaltGenerated {
   readonly salt: Uint8Array;
 }
@@ -41,7 +41,7 @@ export const appRoleCodec: wire.MessageCodec<AppRole> = wire.message({
   legacyFieldNames: wire.repeatedText(11),
 });
 
-/** Invalidates the role's secret IDs, which are then deleted in batches. */
+/** Deletes a role. Its secret IDs become invalid immediately and are then deleted in batches. */
 export interface RoleDeleted {
   readonly name: string;
 }
@@ -67,7 +67,7 @@ export interface IssuedSecretId {
   readonly accessor: string;
   readonly createdMs: number;
   readonly ttlSeconds: number;
-  /** Exclusive; 0 means no expiry. */
+  /** Time from which the secret ID is invalid, or 0 if it never expires. */
   readonly expiresMs: number;
   /** Maximum number of uses, or 0 for unlimited. */
   readonly numUses: number;

@@ -6,7 +6,7 @@ import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.
 import { hashId } from './id-hash.ts';
 import { accessorKey, saltKey, secretIdKey, usesKey } from './keys.ts';
 
-/** A valid secret ID, with the expectation that it is unchanged when the decision is applied. */
+/** A valid secret ID, with a precondition that aborts the transaction if its record changes before the commit. */
 export interface FoundSecretId {
   readonly issued: IssuedSecretId;
   readonly unchanged: Expectation;
@@ -24,8 +24,8 @@ export function findSecretId(
 }
 
 /**
- * Returns the secret ID if an earlier attempt of the same idempotent login exhausted it. Otherwise a lost response
- * would lock out a client with a single-use secret ID.
+ * Finds a secret ID whose last use was consumed by an earlier login request with the same idempotency key. This lets a
+ * client with a single-use secret ID retry a login whose response was lost.
  */
 export function findConsumedByEarlierAttempt(
   call: Call,

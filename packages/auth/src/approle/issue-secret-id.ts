@@ -103,7 +103,10 @@ function listSupersededHashes(call: Call, { uid }: AppRole): readonly string[] {
   );
 }
 
-/** A retry must not undo the destruction, expiry or use of the secret ID that it replaces. */
+/**
+ * Throws if the secret ID was destroyed, has expired or was used. A retried issue request replaces that secret ID, and
+ * must not turn it into a fresh one.
+ */
 function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): readonly Expectation[] {
   const [record, uses] = [observe(call.state, secretIdKey(name)), observe(call.state, usesKey(name))];
   if (!isSecretIdLive(call, record.value) || uses.value !== undefined)

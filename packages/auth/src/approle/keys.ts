@@ -1,9 +1,9 @@
 /**
- * State keys of an AppRole mount. `<uid>` is unique to each role, so a role recreated under the same name inherits no
- * secret IDs. `<hash>` is a keyed hash, never the ID itself.
+ * Storage keys of an AppRole mount. `uid` is a random ID of the role, so a role recreated under the same name inherits
+ * no secret IDs. `hash` is the HMAC of a role ID or secret ID.
  */
 
-/** State key of the HMAC key that hashes role IDs and secret IDs. */
+/** Storage key of the secret salt used to hash role IDs and secret IDs. */
 export const saltKey = 'salt';
 
 /** Returns the index key that maps a role ID hash to the role's state key. */
@@ -11,7 +11,7 @@ export function roleIdKey(hash: string): string {
   return `role-id/${hash}`;
 }
 
-/** Returns the key of a secret ID's record. The same key schedules its expiry. */
+/** Returns the storage key of a secret ID's record, which also identifies its expiry timer. */
 export function secretIdKey({ uid, hash }: { readonly uid: string; readonly hash: string }): string {
   return `${secretIdPrefix(uid)}${hash}`;
 }
@@ -29,14 +29,14 @@ export function accessorKey(uid: string, accessor: string): string {
   return `${accessorPrefix(uid)}${accessor}`;
 }
 
-/** Returns the key of a limited-use secret ID's use count and last-use time. */
+/** Returns the storage key that records how often a limited-use secret ID was used, and when it was last used. */
 export function usesKey({ uid, hash }: { readonly uid: string; readonly hash: string }): string {
   return `uses/${uid}/${hash}`;
 }
 
 export const deletedRolePrefix = 'gone/';
 
-/** Returns the key that schedules the cleanup of a deleted role's secret IDs. No value is stored under it. */
+/** Returns the identifier of the timer that purges a deleted role's secret IDs. No value is stored under it. */
 export function deletedRoleKey(uid: string): string {
   return `${deletedRolePrefix}${uid}`;
 }

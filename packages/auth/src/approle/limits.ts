@@ -15,7 +15,7 @@ export const metadataValueLengthMax = 512;
 /** Maximum secret IDs of a deleted role purged per transaction, which keeps the log entry to a few kilobytes. */
 export const purgeBatchSizeMax = 100;
 /**
- * Retry window for a login with an exhausted secret ID, counted from the first retry. Equals the lifetime of an
- * idempotency key.
+ * How long a client may keep retrying a login that consumed a secret ID's last use, counted from the first retry.
+ * Equals the lifetime of an idempotency key.
  */
 export const spentRetryMsMax = 600_000;

@@ -43,7 +43,8 @@ export function logIn(
       issued === undefined || issued.numUses === 0
         ? []
         : [...restoreForRetry(call, issued, unspent), buildUseFact(issued)],
-    // The last use deletes the secret ID, so a concurrent login fails this expectation.
+    // The last use deletes the secret ID. Requiring its record to be unchanged stops two concurrent logins from sharing
+    // that use.
     expects: secretId === undefined ? [found.unchanged] : [found.unchanged, secretId.unchanged],
     reply: {},
     login: buildGrant(role, {
@@ -59,18 +60,24 @@ function invalidCredentialsError(): LockstepError {
   return new LockstepError('invalid-input', 'invalid role or secret ID');
 }
 
-/** Reports whether a restore or recovery may have lost uses of the secret ID. It then counts as spent. */
+/**
+ * Reports whether a limited-use secret ID predates the last snapshot restore or recovery. Its use count may have been
+ * rolled back, so it must be rejected.
+ */
 function mayHaveLostUses(call: Call, { numUses, createdMs }: IssuedSecretId): boolean {
   return numUses > 0 && createdMs < call.cluster.rollback().timeMs;
 }
 
-/** Restores an exhausted secret ID for one use during a retry. Consuming it again lets the next retry find it too. */
+/**
+ * Recreates a used-up secret ID with one use, for a retried login. The login consumes that use at once, which saves the
+ * secret ID for any further retry.
+ */
 function restoreForRetry(
   call: Call,
   issued: IssuedSecretId,
   unspent: FoundSecretId | undefined,
 ): readonly AppRoleFact[] {
-  // Each retry extends the idempotency record, so without an expiry the secret ID would work forever.
+  // Limit the retry window. Otherwise a client could log in forever by repeating the same idempotency key.
   const expiresMs = Math.min(issued.expiresMs || Number.POSITIVE_INFINITY, call.now + spentRetryMsMax);
   return unspent === undefined ? [{ type: 'secretIdIssued', ...issued, numUses: 1, expiresMs }] : [];
 }
@@ -100,7 +107,8 @@ function buildGrant(role: AppRole, login: AppRoleLogin): LoginGrant {
   return {
     alias: { name: role.roleId, metadata },
     groups: [],
-    // As in OpenBao: secret_id_bound_cidrs restricts the login, so one host can obtain a token for another.
+    // As in OpenBao, the token's CIDR blocks do not restrict the login address, so one host can obtain a token for
+    // another.
     allowsAnyLoginAddress: true,
     displayName: '',
     metadata,

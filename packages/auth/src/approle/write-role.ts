@@ -67,7 +67,10 @@ function getOrCreateSalt(call: Call): {
   return { value: salt, facts: [{ type: 'saltGenerated', salt }], expects: [{ kind: 'absent', key: saltKey }] };
 }
 
-/** Throws if another role in the mount has this role ID. Returns the expectation that the ID is still unused. */
+/**
+ * Throws if another role in the mount has this role ID. Returns a precondition that the ID is still unused at commit
+ * time.
+ */
 function requireUniqueRoleId(
   call: Call,
   { roleIdHash, before }: { readonly roleIdHash: string; readonly before: AppRole | undefined },

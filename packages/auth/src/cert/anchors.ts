@@ -6,7 +6,10 @@ import { trustedCertificateCodec } from './facts.generated.ts';
 
 const getCache = memoizeParser((): { anchors?: readonly PathCertificate[] } => ({}));
 
-/** Returns the trust anchors of the role at `key`. Yields after parsing them, because one request may read every role. */
+/**
+ * Returns the trusted certificates of the role stored at `key`. Yields to the event loop after parsing them, because
+ * one login may load every role.
+ */
 export async function loadAnchors(state: ReadableState, key: string): Promise<readonly PathCertificate[]> {
   const stored = state.get(key);
   if (stored === undefined) return [];

@@ -27,11 +27,13 @@ const indexCrl = memoizeParser((stored) => {
   return { issuerName: canonicalName(issuer), serials: new Set(entries.map(({ serial }) => serial)) };
 });
 
-/** Loads the mount's CRLs. Returns a revocation check and the expectation that the CRLs are unchanged. */
+/**
+ * Loads the mount's CRLs. Returns a revocation check, and a precondition that the CRLs are unchanged at commit time.
+ */
 export async function loadRevocations(
   call: Call,
 ): Promise<{ readonly isRevoked: (certificate: PathCertificate) => boolean; readonly unchanged: Expectation }> {
-  // Capture the version first, so that a CRL written during the read invalidates the decision.
+  // Read the CRL version first, so that the login is re-evaluated if a CRL changes while the CRLs are loading.
   const crlsUnchanged = expectUnchanged(call.state, crlVersionKey);
   const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsMax });
   const lists = keys.flatMap((key) => {
@@ -70,7 +72,7 @@ function buildCrlFact(
 ): CertFact & StoredCrl {
   const der = toCrlDer(of.bytes);
   const { issuer, nextUpdateMs } = readCrl(der, 'crl');
-  // Rejects a malformed name now, instead of at every login.
+  // Throws on a malformed issuer name now, instead of at every login.
   canonicalName(issuer);
   const soonest = call.now + crlRefreshMsMin;
   const next = Math.min(Math.max(nextUpdateMs ?? soonest, soonest), call.now + crlRefreshMsMax);

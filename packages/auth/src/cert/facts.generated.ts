@@ -8,7 +8,7 @@ export interface TrustedCertificate {
   /** One or more PEM certificates. */
   readonly certificate: string;
   readonly displayName: string;
-  /** Matched against the common name, DNS names and email addresses. */
+  /** Name patterns, matched against the client certificate's common name, DNS names and email addresses. */
   readonly allowedNames: readonly string[];
   readonly commonNames: readonly string[];
   readonly dnsSans: readonly string[];
@@ -17,7 +17,7 @@ export interface TrustedCertificate {
   readonly organizationalUnits: readonly string[];
   readonly terms: StoredTokenTerms | undefined;
   readonly legacyFieldNames: readonly string[];
-  /** `oid:value` or `hex:oid:bytes`, where `*` matches any text. */
+  /** Extensions that the client certificate must have, as `oid:value` or `hex:oid:bytes`. `*` matches any text. */
   readonly requiredExtensions: readonly string[];
   /** Extensions whose values are copied into token metadata. */
   readonly metadataExtensions: readonly string[];
@@ -64,7 +64,7 @@ export interface CertConfig {
   /** Allows renewal without the certificate that was used to log in. */
   readonly renewsWithoutCertificate: boolean;
   readonly hasAliasMetadata: boolean;
-  /** 0 selects Vault's default. */
+  /** Maximum number of cached OCSP responses, or 0 for Vault's default. */
   readonly ocspCacheSize: number;
 }
 export const certConfigCodec: wire.MessageCodec<CertConfig> = wire.message({
@@ -79,7 +79,7 @@ export interface StoredCrl {
   /** URL from which the CRL is refreshed. Empty for an uploaded CRL. */
   readonly url: string;
   readonly der: Uint8Array;
-  /** The time of the next fetch; 0 means never. */
+  /** Time at which the CRL is next fetched from its URL, or 0 for never. */
   readonly refreshMs: number;
 }
 export const storedCrlCodec: wire.MessageCodec<StoredCrl> = wire.message({

@@ -6,5 +6,8 @@ export function crlKey(name: string): string {
   return `${crlPrefix}${name}`;
 }
 
-/** Empty marker rewritten on every CRL change, so that a login checked against outdated CRLs is retried. */
+/**
+ * Storage key that is rewritten whenever any CRL changes. A login compares its version to detect concurrent CRL
+ * updates.
+ */
 export const crlVersionKey = 'crl-edition';

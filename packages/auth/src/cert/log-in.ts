@@ -61,8 +61,8 @@ function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], nowMs: 
 }
 
 /**
- * Verifies the presented chain against a role. Returns the expectations that the result depends on, or undefined if the
- * chain is not trusted.
+ * Verifies the client's certificate chain against a role. Returns preconditions that the role and CRLs are unchanged at
+ * commit time, or undefined if the chain is not trusted.
  */
 async function verifyAgainstRole(
   call: Call,
@@ -70,7 +70,7 @@ async function verifyAgainstRole(
   { leaf, certificate, names, chains }: PresentedChain,
 ): Promise<readonly Expectation[] | undefined> {
   const paths = (await loadAnchors(call.state, roleKey(role.name))).flatMap((anchor) => chains.build(anchor));
-  // Patterns are matched only against a certificate that the role's CA has issued.
+  // Check the chain first, so that an untrusted certificate cannot trigger costly wildcard matching.
   if (paths.length === 0 || !hasAllowedNames(names, role) || !hasExtensions(leaf, role.requiredExtensions))
     return undefined;
   const revoked = await loadRevocations(call);

@@ -20,7 +20,10 @@ const folder = (process.env['PATH'] ?? '')
 const needsCrlCoverage = /^Invalid(?!BasicSelfIssued).*(CRL|cRL|distributionPoint|onlyContains|onlySomeReasons)/;
 const invalid = /^Invalid|^DifferentPoliciesTest(4|5|7|8|9|12)EE/;
 const unsupported = /^ValidDSA/;
-/** Valid in RFC 5280, but OpenBao rejects subdomains of an excluded email or URI host. */
+/**
+ * Test cases that RFC 5280 accepts but OpenBao rejects, because it also excludes subdomains of an excluded email or URI
+ * host.
+ */
 const belowExcludedHost = /^Valid(RFC822nameConstraintsTest25|URInameConstraintsTest36)EE/;
 const needsCrls = /Revoked|LongSerial|BasicSelfIssued/;
 const crlFiles = /^(GoodCACRL|LongSerial|BasicSelfIssued)/;

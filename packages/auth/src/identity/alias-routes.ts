@@ -100,8 +100,9 @@ interface MembershipChanges {
 }
 
 /**
- * Ends the memberships that a changed or deleted alias granted, and removes an alias that `after` replaces.
- * Advancing the epoch takes one fact for any number of members. Record these facts before the alias's own.
+ * Ends the group memberships granted through an alias that is being changed or deleted, and removes any alias that
+ * `after` replaces. Incrementing a group's `memberEpoch` invalidates all its login-granted memberships in one write.
+ * The returned facts must precede the alias change itself.
  */
 function resetGroups(call: Call, before: Alias | undefined, after: Alias | undefined): MembershipChanges {
   if (before?.isGroupAlias === false) return leaveExternalGroups(call, before, after);
@@ -118,7 +119,10 @@ function resetGroups(call: Call, before: Alias | undefined, after: Alias | undef
   return { facts, expects: ids.map((id) => expectUnchanged(call.state, groupKey(id))) };
 }
 
-/** An entity that loses its alias on a mount leaves that mount's groups, because no later login could remove it. */
+/**
+ * Removes an entity from an auth mount's external groups when it loses its alias on that mount. Memberships are
+ * otherwise updated only at login, which the entity can no longer do there.
+ */
 function leaveExternalGroups(call: Call, before: Alias, after: Alias | undefined): MembershipChanges {
   const { ownerId: entityId, mountAccessor } = before;
   if (after?.ownerId === entityId && after.mountAccessor === mountAccessor) return { facts: [], expects: [] };

@@ -110,7 +110,10 @@ function storeAlias(state: WritableState, stored: Alias): undefined {
   linkToOwner(state, stored);
 }
 
-/** Adds aliases to the case-insensitive index. An older alias is added when it or its entity is next written. */
+/**
+ * Adds aliases to the case-insensitive name index. An alias that predates the index is added when it or its entity is
+ * next written.
+ */
 function indexAliases(
   state: WritableState,
   ids: readonly string[],
@@ -130,7 +133,9 @@ function unindexAlias(state: WritableState, stored: Alias): void {
   if (id !== undefined && Buffer.from(stored.id).equals(id)) state.delete(foldedAliasKey(stored));
 }
 
-/** Updates only the alias record. Concurrent logins depend only on its index keys, so they do not conflict. */
+/**
+ * Updates an alias's metadata without rewriting its name index entries, which would conflict with concurrent logins.
+ */
 function updateAliasMetadata(state: WritableState, update: Pick<Alias, 'id' | 'metadata' | 'updatedMs'>): undefined {
   const before = read(state, aliasKey(update.id), aliasCodec);
   if (before === undefined) return;

@@ -16,7 +16,7 @@ export interface Entity {
   readonly id: string;
   readonly name: string;
   readonly metadata: readonly Pair[];
-  /** Granted in addition to the token's policies. */
+  /** Policies granted to the entity's tokens in addition to their own. */
   readonly policies: readonly string[];
   /** Denies all requests by the entity's tokens. */
   readonly isDisabled: boolean;
@@ -52,7 +52,7 @@ export interface Alias {
   readonly mountAccessor: string;
   /** The ID of the entity or group. */
   readonly ownerId: string;
-  /** Reported by the auth method at the last login. */
+  /** Metadata that the auth method reported at the last login. */
   readonly metadata: readonly Pair[];
   readonly customMetadata: readonly Pair[];
   readonly createdMs: number;
@@ -75,7 +75,7 @@ export const aliasCodec: wire.MessageCodec<Alias> = wire.message({
 export interface Group {
   readonly id: string;
   readonly name: string;
-  /** An auth method determines the members. */
+  /** Whether an auth method, such as LDAP, determines the group's members. */
   readonly isExternal: boolean;
   readonly metadata: readonly Pair[];
   readonly policies: readonly string[];
@@ -85,7 +85,7 @@ export interface Group {
   readonly revision: number;
   /** The alias of an external group, or empty. */
   readonly aliasId: string;
-  /** Incremented when the alias changes. Entities that joined in an earlier epoch are no longer members. */
+  /** Counter that is incremented when the group's alias changes, which invalidates all earlier entity memberships. */
   readonly memberEpoch: number;
 }
 export const groupCodec: wire.MessageCodec<Group> = wire.message({
@@ -132,7 +132,7 @@ export interface OidcKeyVersion {
   readonly jwk: string;
   /** PKCS #8 private key. Empty once the version is retired. */
   readonly pkcs8: Uint8Array;
-  /** The end of the verification period; 0 for the current and next versions. */
+  /** Time until which a retired key version can verify tokens. 0 for the current and next versions. */
   readonly expiresMs: number;
 }
 export const oidcKeyVersionCodec: wire.MessageCodec<OidcKeyVersion> = wire.message({
@@ -151,7 +151,10 @@ export interface OidcKey {
   readonly rotationSeconds: number;
   readonly verificationSeconds: number;
   readonly nextRotationMs: number;
-  /** The retired versions, the signing version, and the next version, which is published before it signs. */
+  /**
+   * Versions of the signing key: retired ones, the current one, and the next one, whose public key is published in
+   * advance.
+   */
   readonly versions: readonly OidcKeyVersion[];
 }
 export const oidcKeyCodec: wire.MessageCodec<OidcKey> = wire.message({
@@ -171,12 +174,12 @@ export const oidcKeyDeletedCodec: wire.MessageCodec<OidcKeyDeleted> = wire.messa
   name: wire.text(1),
 });
 
-/** A client's identity across auth methods. Used both in the log and in the state. */
+/** A role for issuing OIDC identity tokens. Used both in the log and in the state. */
 export interface OidcRole {
   readonly name: string;
   readonly key: string;
   readonly clientId: string;
-  /** JSON with `{{…}}` placeholders, or empty. */
+  /** Template for additional claims: JSON with `{{…}}` placeholders, or empty. */
   readonly template: string;
   readonly ttlSeconds: number;
 }
@@ -195,9 +198,9 @@ export const oidcRoleDeletedCodec: wire.MessageCodec<OidcRoleDeleted> = wire.mes
   name: wire.text(1),
 });
 
-/** A role for issuing OIDC identity tokens. Used both in the log and in the state. */
+/** Settings shared by all OIDC identity tokens. Used both in the log and in the state. */
 export interface OidcConfig {
-  /** Empty means the cluster's address. */
+  /** Issuer URL for identity tokens. If empty, the cluster's address is used. */
   readonly issuer: string;
 }
 export const oidcConfigCodec: wire.MessageCodec<OidcConfig> = wire.message({

@@ -35,7 +35,10 @@ export function aliasNameKey(alias: {
   return `${alias.isGroupAlias ? 'group' : 'entity'}-known-as/${alias.mountAccessor}/${alias.name}`;
 }
 
-/** Returns the lowercase index key for an alias whose name contains capitals. Written since fact version 4. */
+/**
+ * Returns the case-insensitive index key for an alias whose name contains capital letters. The index exists since log
+ * format (fact) version 4.
+ */
 export function foldedAliasKey(alias: Parameters<typeof aliasNameKey>[0]): string {
   return `folded-${aliasNameKey({ ...alias, name: foldAliasName(alias.name) })}`;
 }
@@ -54,21 +57,24 @@ export function aliasLookupKeys(alias: Parameters<typeof aliasNameKey>[0]): read
   ];
 }
 
-/** Folds only reversible case pairs, so that a look-alike such as the Kelvin sign cannot claim another user's entity. */
+/**
+ * Lowercases an alias name, except for letters that do not round-trip. Otherwise a look-alike such as the Kelvin sign
+ * would become `k` and match another user's alias.
+ */
 export function foldAliasName(name: string): string {
   return name.replaceAll(/\p{Lu}/gu, (upper) =>
     upper.toLowerCase().toUpperCase() === upper ? upper.toLowerCase() : upper,
   );
 }
 
-/** Returns the key that stores the direct group memberships of an entity or group. */
+/** Returns the storage key of the list of groups that an entity or group directly belongs to. */
 export function membershipsKey(memberId: string): string {
   return `in/${memberId}`;
 }
 
 /**
- * Returns the key prefix of a group's members. Each value is the group's `memberEpoch` when the member joined, or empty
- * for 0.
+ * Returns the storage key prefix of a group's members. Each value is the group's membership generation (`memberEpoch`)
+ * at the time the member joined; empty means 0.
  */
 export function membersPrefix(groupId: string): string {
   return `members/${groupId}/`;

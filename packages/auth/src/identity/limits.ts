@@ -8,9 +8,9 @@ export const metadataValueLengthMax = 512;
 export const nameLengthMax = 512;
 /** Maximum policies per entity or group. */
 export const policiesMax = 64;
-/** Direct memberships of one member. */
+/** Maximum number of groups that an entity or group can directly belong to. */
 export const groupsPerMemberMax = 128;
-/** Direct and inherited groups of one entity. Every request reads them all. */
+/** Maximum number of direct and inherited groups per entity. Each of the entity's requests reads them all. */
 export const effectiveGroupsMax = 512;
 /** Maximum members added or removed by one request. */
 export const memberChangesMax = 1_000;
@@ -23,8 +23,8 @@ export const oidcNamesMax = 1_000;
 /** Maximum allowed client IDs per signing key. */
 export const clientIdsMax = 1_000;
 /**
- * Maximum published versions of a signing key. Scheduled rotation needs about ten, since a version expires within ten
- * periods.
+ * Maximum published versions of an OIDC signing key. Automatic rotation needs about ten, because a retired version
+ * stays published for at most ten rotation periods.
  */
 export const keyVersionsMax = 32;
 /** Cache lifetime of the JWKS. The next key is published well before it is used to sign. */

@@ -15,7 +15,7 @@ export async function listRecords<T>(
   read: (name: string) => T | undefined,
 ): Promise<readonly T[]> {
   const records: T[] = [];
-  // Keys hold names in lower case.
+  // Names are lowercase in storage keys, so the pagination cursor must be too.
   let last = after.toLowerCase();
   for (;;) {
     const names = await listPage(call.state, prefix, { after: last, limit }, listResultsMax);

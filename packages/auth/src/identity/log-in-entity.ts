@@ -41,7 +41,8 @@ export function resolveLoginEntity(of: {
   else if (JSON.stringify(existing.metadata) !== JSON.stringify(metadata))
     facts.push({ type: 'aliasMetadataUpdated', id: existing.id, metadata, updatedMs: now });
   facts.push(...diffExternalGroups(state, { mountAccessor, groups: login.groups, entityId }));
-  // A concurrent alias change must not admit the entity to the group's new epoch.
+  // Require these groups to be unchanged at commit time, so that the entity cannot join through a group alias that was
+  // changed concurrently.
   const groupKeys = facts.flatMap((fact) => (fact.type === 'membersChanged' ? [groupKey(fact.groupId)] : []));
   return {
     entityId,
@@ -76,10 +77,10 @@ export function diffExternalGroups(
   const { mountAccessor, entityId } = of;
   const reportedIds = [...new Set(of.groups)]
     .flatMap((name) => findAliasByName(state, { mountAccessor, name, isGroupAlias: true }) ?? [])
-    // Earlier versions left replaced aliases in the state.
+    // Ignore aliases that their group no longer uses; older releases did not delete them.
     .filter(({ id, ownerId }) => readGroup(state, ownerId)?.aliasId === id)
     .map(({ ownerId }) => ownerId);
-  // Dropping the excess could drop a deny rule.
+  // Reject the login instead of ignoring the extra groups, because one of them may carry a deny policy.
   if (reportedIds.length > groupsPerMemberMax)
     throw new LockstepError('failed-precondition', `a login may match at most ${groupsPerMemberMax} group aliases`);
   const present = listDirectGroups(state, entityId).filter((group) => group.isExternal);

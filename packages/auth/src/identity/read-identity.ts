@@ -70,7 +70,9 @@ export function findGroupByName(state: PointReader, name: string): Group | undef
   return id === undefined ? undefined : readGroup(state, id);
 }
 
-/** The groups that a member is in itself; one that is gone is left out. Does not read the groups in `known`. */
+/**
+ * Returns the groups that an entity or group directly belongs to. Skips deleted groups and those already in `known`.
+ */
 export function listDirectGroups(
   state: PointReader,
   memberId: string,
@@ -85,30 +87,33 @@ export function listDirectGroups(
 }
 
 /**
- * Reports whether a recorded membership is still valid. An entity's external membership ends with the alias that
- * granted it.
+ * Reports whether a stored group membership is still valid. An entity's membership in an external group ends when the
+ * group's alias is changed or deleted.
  */
 export function isCurrentMember(state: PointReader, parent: Group, memberId: string): boolean {
   if (!parent.isExternal) return true;
   const joined = parent.memberEpoch === 0 ? undefined : state.get(membersPrefix(parent.id) + memberId);
   const epoch = joined === undefined || joined.length === 0 ? 0 : readCounter(joined);
-  // Member groups are set by an operator and do not depend on the alias.
+  // Subgroups are assigned by an operator, so they stay members even if the parent group's alias changes.
   return (parent.aliasId !== '' && epoch === parent.memberEpoch) || readGroup(state, memberId) !== undefined;
 }
 
 export interface Identity {
   readonly entity: Entity;
   readonly aliases: readonly Alias[];
-  /** Those that the entity is in itself first, then those that it is in through others. Incomplete if longer than `effectiveGroupsMax`. */
+  /**
+   * The entity's direct groups, followed by its inherited groups. Incomplete if longer than
+   * `effectiveGroupsPerEntityMax`.
+   */
   readonly groups: readonly Group[];
   /**
-   * State keys that were read, excluding the entity's aliases. Decisions that use this identity must expect them
-   * unchanged.
+   * Storage keys read to resolve this identity, excluding the entity's aliases. A write that relies on the identity
+   * must check at commit time that they are unchanged.
    */
   readonly keys: readonly string[];
   /**
-   * State keys of the aliases. Any login may update them, so only decisions that use alias data should expect them
-   * unchanged.
+   * Storage keys of the entity's aliases. They are listed separately because any login may update them, so only writes
+   * that use alias data should check them for conflicts.
    */
   readonly aliasKeys: readonly string[];
 }

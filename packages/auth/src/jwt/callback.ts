@@ -83,7 +83,8 @@ function validateIdTokenClaims(
   requireAudience(claims, [config.clientId]);
   if (claims['azp'] !== undefined && claims['azp'] !== config.clientId)
     throw invalidTokenError('invalid authorized party (azp) claim: token was issued to another client');
-  // The device flow has no nonce. Its code can be redeemed only with our client secret.
+  // Skip the nonce check for the OAuth device flow, which has no nonce. Its device code can be redeemed only with our
+  // client secret.
   if (flow.mode !== 'device' && claims['nonce'] !== flow.nonce)
     throw invalidTokenError('invalid nonce claim: token was issued for another login');
   if (role.boundAudiences.length > 0) requireAudience(claims, role.boundAudiences);

@@ -25,7 +25,7 @@ const clientNonce = textField({
   default: '',
   max: nameLengthMax,
 });
-// The field limit is generous so that an oversized token gets the same error as any malformed token.
+// Allow twice the JWT length limit here, so that the JWT parser rejects an oversized token with its usual error.
 const jwtField = textField({ description: 'Signed JWT', default: '', max: 2 * tokenLengthMax });
 const authUrlFields = {
   role,

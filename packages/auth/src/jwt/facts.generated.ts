@@ -4,7 +4,7 @@ import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract
 
 /** The mount's source of trust: public keys, a JWKS URL or OIDC discovery. */
 export interface JwtConfig {
-  /** PEM. */
+  /** PEM public keys for verifying JWT signatures. */
   readonly publicKeys: readonly string[];
   readonly jwksUrl: string;
   readonly jwksCa: string;
@@ -15,7 +15,10 @@ export interface JwtConfig {
   readonly defaultRole: string;
   readonly clientId: string;
   readonly clientSecret: string;
-  /** Authenticates the state of browser logins. Regenerated whenever the configuration is written. */
+  /**
+   * Secret key that authenticates the OAuth `state` parameter of browser logins. Regenerated whenever the configuration
+   * is written.
+   */
   readonly flowKey: Uint8Array;
   readonly hasNamespaceInState: boolean;
   /** Whether to query Entra ID for a user's groups if there are too many to fit in the token. */
@@ -39,7 +42,7 @@ export const jwtConfigCodec: wire.MessageCodec<JwtConfig> = wire.message({
 
 export interface ClaimMapping {
   readonly claim: string;
-  /** The token metadata key. */
+  /** Name of the token metadata field that receives the claim's value. */
   readonly key: string;
 }
 export const claimMappingCodec: wire.MessageCodec<ClaimMapping> = wire.message({
@@ -53,7 +56,7 @@ export interface JwtRole {
   readonly kind: string;
   readonly boundAudiences: readonly string[];
   readonly boundSubject: string;
-  /** A JSON object, or empty. */
+  /** Claim values that the JWT must have, as a JSON object. Empty if there are none. */
   readonly boundClaims: string;
   readonly matchesGlobs: boolean;
   readonly claimMappings: readonly ClaimMapping[];
@@ -71,7 +74,7 @@ export interface JwtRole {
   readonly terms: StoredTokenTerms | undefined;
   /** Fields that were last set through their deprecated API names. */
   readonly legacyFieldNames: readonly string[];
-  /** `client`, `direct` or `device`. Empty means `client`. */
+  /** OIDC callback mode: `client`, `direct` or `device`. Empty means `client`. */
   readonly callbackMode: string;
   /** Client polling interval, or 0 for the default. */
   readonly pollSeconds: number;
@@ -122,7 +125,7 @@ export const confirmedLoginCodec: wire.MessageCodec<ConfirmedLogin> = wire.messa
   expiresMs: wire.uint(3),
 });
 
-/** The client has collected the login, or the login has expired. */
+/** Deletes an approved OIDC login after the client has retrieved it or it has expired. */
 export interface ConfirmedLoginDeleted {
   readonly id: string;
 }
@@ -159,7 +162,7 @@ export interface JwtLogin {
   readonly user: string;
   readonly groups: readonly string[];
   readonly metadata: readonly MetadataPair[];
-  /** Set if the role's policy names contain claim templates. Otherwise the role's policies apply. */
+  /** Policy names with the JWT's claims substituted. Set only if the role uses policy templates. */
   readonly policies: readonly string[];
   /** The role's policy names before claims were substituted. Empty if the role uses no templates. */
   readonly policyTemplates: readonly string[];

@@ -30,13 +30,13 @@ interface FlowParams {
 
 /** An OIDC login in progress. */
 export interface OidcFlow extends Omit<FlowParams, 'clientNonce'> {
-  /** Storage ID of the flow. It cannot be derived from the state without the flow key. */
+  /** ID under which the confirmed login is stored. It is an HMAC of the OAuth state, so clients cannot compute it. */
   readonly id: string;
   /** PKCE code verifier (RFC 7636). */
   readonly codeVerifier: string;
   /** Nonce that binds the ID token to this flow. */
   readonly nonce: string;
-  /** Secret value that appears only in the confirmation page. */
+  /** Anti-forgery token embedded in the confirmation page. Submitting it proves that the user confirmed the login. */
   readonly confirmation: string;
   readonly matchesClientNonce: (clientNonce: string) => boolean;
 }

@@ -22,10 +22,11 @@ export function buildLoginFromClaims(role: JwtRole, claims: JsonObject): JwtLogi
   };
 }
 
-/** Builds the grant from the role's current token settings. */
+/** Builds the login result, from which the server issues a token, using the role's current token settings. */
 export function buildGrant(role: JwtRole, login: JwtLogin): LoginGrant {
   const terms = restoreTokenTerms(role.terms);
-  // The claims are not stored, so the templates cannot be evaluated again.
+  // Reject renewal if a policy name template was changed or removed. The JWT's claims are not stored, so new templates
+  // cannot be rendered.
   if (login.policyTemplates.some((template) => !terms.policies.includes(template)))
     throw new LockstepError('failed-precondition', `the policies of role "${role.name}" have changed; log in again`);
   const metadata = Object.fromEntries([...login.metadata.map(({ key, value }) => [key, value]), ['role', role.name]]);

@@ -8,7 +8,10 @@ import { jwt } from './engine.ts';
 const url = 'https://issuer.test';
 const [first, second] = [await generateKeyPair('ES256'), await generateKeyPair('ES256')];
 
-/** Returns a mount that has cached the first key, and the document that the issuer serves at every URL. */
+/**
+ * Returns a mount that has cached the issuer's first signing key, and the discovery and JWKS document that the fake
+ * issuer serves.
+ */
 async function setUp(config: { readonly [field: string]: string }) {
   const published = { issuer: url, jwks_uri: `${url}/keys`, keys: [await exportJWK(first.publicKey)] };
   const mount = tryEngine(jwt, { random: randomBytes, fetch: () => Promise.resolve(Response.json(published)) });

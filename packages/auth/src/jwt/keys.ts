@@ -3,7 +3,10 @@
  */
 export const configKey = 'config';
 
-/** Returns the key of a confirmed login that awaits its client. The same key schedules its expiry. */
+/**
+ * Returns the storage key of an OIDC login that the user has confirmed in the browser but the polling client has not
+ * yet collected.
+ */
 export function confirmedLoginKey(id: string): string {
   return `agreed/${id}`;
 }

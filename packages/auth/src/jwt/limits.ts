@@ -2,9 +2,9 @@
 export const roleListMax = 256;
 /** Maximum length of a role's bound claims as JSON. They are compared at every login. */
 export const boundClaimsLengthMax: number = 16 * 1024;
-/** Maximum claim mappings per role. With the role name, they fill a token's 64 metadata entries. */
+/** Maximum claim-to-metadata mappings per role. A token holds 64 metadata entries, and the role name uses one. */
 export const claimMappingsMax = 63;
-/** Maximum groups per JWT. Large directories send a few hundred and link to the rest. */
+/** Maximum groups in a JWT's groups claim. Identity providers typically send at most a few hundred. */
 export const groupsMax = 1000;
 /** Maximum length of a group, user or claim name. */
 export const nameLengthMax = 512;
@@ -12,9 +12,9 @@ export const nameLengthMax = 512;
 export const flowTimeoutMs = 300_000;
 /** Default polling interval for direct and device logins, as in Vault. */
 export const defaultPollSeconds = 5;
-/** Random bytes in each flow's state and in the mount's flow key. */
+/** Number of random bytes in an OIDC login's `state` parameter, and in the HMAC key that authenticates it. */
 export const flowRandomBytes = 32;
-/** Maximum code exchanges cached per node (see exchange-code.ts). */
+/** Maximum results of OAuth authorization code exchanges cached per node. */
 export const cachedExchangesMax = 1000;
 /** Maximum length of a provider URL or redirect URI. */
 export const urlLengthMax = 2048;

@@ -11,7 +11,7 @@ export interface FakeApiServer extends TlsServer {
   readonly accounts: ServiceAccounts;
   /** Makes all later requests hang until the server closes. */
   readonly hang: () => void;
-  /** Paths that even the reviewer may not read. */
+  /** API paths that return 403 even for the privileged token reviewer account. */
   readonly forbidden: Set<string>;
   /** Request paths, in order of arrival. */
   readonly requestedPaths: readonly string[];

@@ -17,7 +17,7 @@ export interface KubernetesCluster {
   /** Bearer token for the API server. If undefined, the client's own token is used. */
   readonly reviewerToken: string | undefined;
   readonly config: KubernetesConfig;
-  /** Expectation that the configuration is unchanged when the decision is applied. */
+  /** Precondition that the mount's configuration is unchanged when the login commits. */
   readonly unchanged: Expectation;
 }
 

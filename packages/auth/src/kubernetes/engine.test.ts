@@ -136,7 +136,7 @@ describe('API server requests', () => {
     await configure({}, server);
     const jwt = await server.accounts.token('shop/web');
     server.hang();
-    // Logins read the pod's files first, so any of them may be the last to arrive.
+    // Each login first reads files asynchronously, so it is unpredictable which one exceeds the concurrency limit.
     const waiting = Array.from({ length: concurrentReviewsMax + 1 }, () => captureError(logIn(jwt)));
     expect(await Promise.race(waiting)).toContain('unavailable: too many logins are waiting');
     expect((await mount.request('read', 'role/web')).data).toBeDefined();

@@ -14,7 +14,8 @@ const route = createRouteFactory<KubernetesFact>();
 const nameFields = { name: roleNameField };
 const loginFields = {
   role: textField({ description: 'Role name', default: '' }),
-  // The field limit is generous so that an oversized token gets the same error as any invalid token.
+  // Allow twice the JWT length limit here, so that the JWT parser rejects an oversized token like any other invalid
+  // one.
   jwt: textField({ description: "The service account's token", default: '', max: 2 * tokenLengthMax }),
 };
 

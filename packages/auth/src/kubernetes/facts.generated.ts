@@ -5,11 +5,11 @@ import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract
 /** Connection settings for the Kubernetes API server. Empty fields default to the values in the node's own pod. */
 export interface KubernetesConfig {
   readonly host: string;
-  /** PEM. */
+  /** PEM CA certificate for verifying the Kubernetes API server. */
   readonly caCertificate: string;
-  /** Sent to the API server with each TokenReview. */
+  /** Bearer token that authenticates TokenReview requests to the API server. */
   readonly reviewerToken: string;
-  /** PEM. If any are set, one of them must have signed the token. */
+  /** PEM public keys. If any are set, one of them must verify the service account token. */
   readonly publicKeys: readonly string[];
   readonly ignoresPod: boolean;
   readonly issuer: string;
@@ -33,7 +33,7 @@ export interface KubernetesRole {
   readonly namespaces: readonly string[];
   /** A Kubernetes LabelSelector as JSON. */
   readonly namespaceSelector: string;
-  /** Empty means the API server's audience. */
+  /** Required audience of the service account token. Empty means the API server's audience. */
   readonly audience: string;
   /** Source of the alias name: serviceaccount_uid or serviceaccount_name. */
   readonly aliasNameSource: string;
@@ -75,7 +75,7 @@ export interface KubernetesLogin {
   readonly namespace: string;
   readonly accountName: string;
   readonly accountUid: string;
-  /** The login JWT, a credential. Empty for tokens issued before fact version 4. */
+  /** The service account JWT presented at login, which is secret. Empty for tokens issued before fact version 4. */
   readonly jwt: string;
 }
 export const kubernetesLoginCodec: wire.MessageCodec<KubernetesLogin> = wire.message({

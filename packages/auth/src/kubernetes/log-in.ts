@@ -112,7 +112,10 @@ async function fetchNamespaceLabels(
   return isObject(labels) ? labels : {};
 }
 
-/** Returns the role's current grant, if the login JWT is still valid and the role still allows its service account. */
+/**
+ * Renews a token with the role's current settings, if the login JWT is still valid and the role still allows its
+ * service account.
+ */
 export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<KubernetesFact>> {
   const login = kubernetesLoginCodec.decode(held.payload);
   const found = roles.find(call.state, login.roleName);

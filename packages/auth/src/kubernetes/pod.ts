@@ -8,7 +8,10 @@ export interface Connection {
   readonly url: string | undefined;
   readonly ca: string | undefined;
   readonly token: string | undefined;
-  /** The mount would use the pod's token, but its host may not receive it. */
+  /**
+   * True if this pod's service account token was not used because the configured API server is not trusted to receive
+   * it.
+   */
   readonly isPodTokenWithheld: boolean;
 }
 
@@ -42,7 +45,10 @@ export async function resolveConnection(
   return { ...connection, isPodTokenWithheld: true };
 }
 
-/** Compares whole URLs: a path or query could direct the token to any other endpoint of the API server. */
+/**
+ * Reports whether `url` is an HTTPS URL in `allowed`. Whole URLs are compared, because an added path or query could
+ * send the pod's token to another endpoint.
+ */
 function isListed(url: string, allowed: readonly string[]): boolean {
   const normalize = (text: string): string => URL.parse(text)?.href.replace(/\/$/, '') ?? '';
   const target = normalize(url);

@@ -21,7 +21,10 @@ export function usesUserSearch({ discoversDn, bindDn, bindPassword }: LdapConfig
 interface Attempt {
   readonly name: string;
   readonly password: string;
-  /** Called with the directory's name for the entry that a search found, before the password is tried. */
+  /**
+   * Reports whether the user may attempt a login, that is, is not locked out. Called with the username stored in LDAP,
+   * before the password is checked.
+   */
   readonly mayTry: (name: string) => boolean;
 }
 

@@ -21,7 +21,7 @@ export interface LdapConfig {
   /** Searches for users with an anonymous bind. */
   readonly discoversDn: boolean;
   readonly anonymousGroupSearch: boolean;
-  /** PEM. */
+  /** PEM CA certificate for verifying the LDAP server. */
   readonly caCertificate: string;
   readonly clientCertificate: string;
   readonly clientKey: string;
@@ -32,7 +32,7 @@ export interface LdapConfig {
   readonly tlsMax: string;
   readonly connectSeconds: number;
   readonly requestSeconds: number;
-  /** 0 disables paging. */
+  /** Number of results per page of an LDAP search, or 0 to disable paging. */
   readonly pageSize: number;
   /** Alias dereferencing mode: never, finding, searching or always. */
   readonly dereferences: string;
@@ -40,7 +40,10 @@ export interface LdapConfig {
   /** Uses the login name as the alias, instead of the name in the directory. */
   readonly usernameAsAlias: boolean;
   readonly terms: StoredTokenTerms | undefined;
-  /** The page size was written as -1. It acts like 0, but Terraform must read back what it wrote. Since fact version 3. */
+  /**
+   * Whether the client set the page size to -1. This disables paging like 0, but is stored separately so that Terraform
+   * reads back the value it wrote. Requires fact version 3.
+   */
   readonly isPagingDisabled: boolean;
 }
 export const ldapConfigCodec: wire.MessageCodec<LdapConfig> = wire.message({

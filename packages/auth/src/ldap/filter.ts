@@ -43,7 +43,7 @@ export function buildDn({ attribute, name, base }: { attribute: string; name: st
 export function extractCommonName(value: string): string {
   const [, name] = /^\s*cn\s*=((?:\\.|[^\\,+])*)/i.exec(value) ?? [];
   if (name === undefined) return value;
-  // One pass: an escaped backslash must not start another escape.
+  // Decode hex and character escapes in a single pass, so that a decoded backslash cannot start another escape.
   return name
     .trim()
     .replaceAll(

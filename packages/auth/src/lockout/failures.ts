@@ -5,7 +5,7 @@ import { type FailedLogin, type Failures, failuresCodec } from './facts.generate
 
 export const failuresPrefix = 'failures/';
 
-/** Returns the case-insensitive key of a user's failed-login counter. */
+/** Returns the storage key of a user's failed-login counter. Usernames are case-insensitive. */
 export function failuresKey(name: string): string {
   return `${failuresPrefix}${name.toLowerCase()}`;
 }

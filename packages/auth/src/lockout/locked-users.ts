@@ -4,7 +4,7 @@ import { userpassFacts } from '../userpass/facts.generated.ts';
 import { failuresPrefix, isLockedOut } from './failures.ts';
 import { lockedUsersMax } from './limits.ts';
 
-/** Lists the mount's locked-out users, scanning at most `lockedUsersMax` failure records. */
+/** Lists the mount's locked-out users, scanning at most `lockedUsersListedMax` failed-login records. */
 export async function listLockedUsers(call: Pick<Call, 'mount' | 'now' | 'state'>): Promise<readonly string[]> {
   const keys = await call.state.keys({ prefix: failuresPrefix, limit: lockedUsersMax });
   return keys.map((key) => key.slice(failuresPrefix.length)).filter((name) => isLockedOut(call, name));

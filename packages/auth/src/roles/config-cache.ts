@@ -1,8 +1,8 @@
 import type { Call } from '@lockstep/contract/engine';
 
 /**
- * Returns this node's cache `name` for the current version of the state at `configKey`. Every write to that key starts a new cache on every
- * node, even if it stores the same value. Use this instead of `call.keep` for data that is trusted because of a configuration.
+ * Returns a node-local cache that is discarded whenever the configuration stored at `configKey` is rewritten, even with
+ * the same value. Use it for data that is trusted only because of that configuration, such as an issuer's public keys.
  */
 export function getConfigScopedCache<T>(
   call: Pick<Call, 'keep' | 'state'>,
@@ -11,7 +11,8 @@ export function getConfigScopedCache<T>(
 ): T {
   const version = call.state.version(configKey);
   const slot = call.keep(name, () => ({ version, cache: create() }));
-  // Replaced, not cleared: a request in flight may still add to the previous cache.
+  // Create a new cache instead of clearing the old one, because a request that uses the old configuration may still
+  // write to it.
   if (slot.version !== version) Object.assign(slot, { version, cache: create() });
   return slot.cache;
 }

@@ -4,17 +4,17 @@ import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import type { Codec } from '@lockstep/contract/wire';
 import { roleKey } from './role-name.ts';
 
-/** A role with the expectation that it is still the same when the decision is applied. */
+/** A role, with a precondition that aborts the transaction if the role changes before the commit. */
 export interface FoundRole<R> {
   readonly role: R;
   readonly unchanged: Expectation;
 }
 
 export interface RoleReader<R> {
-  /** Ignores the case of the name. */
+  /** Looks up a role by name, ignoring case. */
   readonly find: (state: ReadableState, name: string) => FoundRole<R> | undefined;
   readonly findByKey: (state: ReadableState, key: string) => FoundRole<R> | undefined;
-  /** Like `find`, but throws `not-found` without a word, as Vault answers reads. */
+  /** Like `find`, but throws `not-found` with an empty message if the role does not exist, as Vault does. */
   readonly require: (state: ReadableState, name: string) => FoundRole<R>;
 }
 

@@ -47,7 +47,10 @@ export function resolveLegacyFields(given: TermValues & OldValues): TermValues {
   };
 }
 
-/** Returns the legacy names under which fields were last written, so that reads can return them too. */
+/**
+ * Returns the deprecated field names (such as `ttl` for `token_ttl`) that were used to set the role, so that read
+ * responses can include them.
+ */
 export function trackLegacyNames(before: readonly string[], given: TermValues & OldValues): readonly string[] {
   return oldNames.filter(
     (name) => given[newNames[name]] === undefined && (given[name] !== undefined || before.includes(name)),

@@ -3,11 +3,11 @@
  * thousand characters.
  */
 export const tokenLengthMax: number = 32 * 1024;
-/** Maximum keys per issuer. All are tried if a token has no key ID. */
+/** Maximum public keys per JWT issuer. All are tried if a token has no key ID. */
 export const keysMax = 32;
 /** Maximum length of a PEM bundle: about twice the size of 32 RSA-4096 public keys. */
 export const pemLengthMax: number = 64 * 1024;
-/** Cache lifetime of fetched keys, which bounds how long a withdrawn key is accepted. */
+/** Cache lifetime of an issuer's public keys (JWKS), which bounds how long a withdrawn key is still accepted. */
 export const keysFreshMs = 300_000;
 /** Maximum age of cached keys while their issuer is unreachable. */
 export const keysStaleMs = 3_600_000;

@@ -33,8 +33,8 @@ export class RemoteDocument<T> {
   }
 
   /**
-   * Returns the document, refetching it if it is older than `freshMs`. If the fetch fails, returns a copy younger than
-   * `keysStaleMs` or throws `unavailable`.
+   * Returns the document, refetching it if it is older than `freshMs`. If the fetch fails, returns a cached copy
+   * younger than `staleJwksAgeMsMax` or throws `unavailable`.
    */
   async get(call: Call, source: DocumentSource, freshMs: number): Promise<T> {
     const sourceKey = JSON.stringify([source.url, source.ca]);
@@ -99,7 +99,8 @@ export async function fetchCandidateKeys(
 }
 
 /**
- * Parses a JWKS. An empty set means that the issuer withdrew its keys; treating it as an outage would keep them in use.
+ * Parses a JWKS. An empty key set is valid and means that the issuer withdrew its keys. Treating it as a failed fetch
+ * would keep the cached keys in use.
  */
 function readKeySet(jwks: unknown): readonly VerificationKey[] | undefined {
   return isObject(jwks) && Array.isArray(jwks['keys']) ? parseJwks(jwks) : undefined;

@@ -50,7 +50,8 @@ export async function createToken(
   const params = applyRoleSettings(requested, { role: mode.role, parent, address: call.from?.address ?? '' });
   requireAlias(request.entity_alias, mode.role);
   const isBatchWanted = params.type === 'batch';
-  // The decision runs once for validation before the alias is resolved, so a rejected request creates no entity.
+  // With an entity alias, `decide` is first called as a dry run. Resolving the alias may create an entity, which an
+  // invalid request must not do.
   const decide = (aliasEntityId: string): Decision<TokenFact> =>
     isBatchWanted
       ? createBatch(call, params, { parent, mode, host, aliasEntityId })
@@ -238,8 +239,8 @@ function createBatch(
 }
 
 /**
- * Rejects fields that require sudo, for both token types. A role does not waive this check; it sets orphan status and
- * period itself.
+ * Rejects `id`, `no_parent` and `period` unless the caller has sudo. With a token role, `no_parent` is not checked,
+ * because the role overrides it.
  */
 function checkSudoFields({ caller }: Call, request: CreateRequest, mode: CreationMode): void {
   if (caller?.hasSudo === true) return;

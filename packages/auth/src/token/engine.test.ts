@@ -282,7 +282,7 @@ describe('create', () => {
     expect((await store.create(store.root)).policies).toEqual(['root']);
   });
 
-  // NT-052: the requested TTL is capped by the mount's maximum (768h) and the token's explicit maximum.
+  // The requested TTL is capped by the mount's maximum (768h) and the token's explicit maximum.
   it.each<[Body, number, number]>([
     [{}, 768 * 3600, 0],
     [{ ttl: '2h' }, 7200, 0],
@@ -452,7 +452,7 @@ describe('renew', () => {
     expect(await store.captureError(periodic.clientToken, 'write', 'renew-self')).toBe('denied: permission denied');
   });
 
-  // NT-054: a renewal must not revive a concurrently revoked token.
+  // A renewal must not revive a concurrently revoked token.
   it('conflicts with a revocation that commits first', async () => {
     const { store, user } = await withUser();
     store.authenticateAs(user);

@@ -2,7 +2,7 @@
 import * as wire from '@lockstep/contract/wire';
 import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract/token-terms.generated';
 
-/** Recorded once, when the cluster is initialized. */
+/** Records the salt for hashing tokens. It is generated once, when the cluster is initialized. */
 export interface TokenSaltGenerated {
   /** Secret HMAC key of 32 random bytes. */
   readonly salt: Uint8Array;
@@ -23,17 +23,17 @@ export const metaPairCodec: wire.MessageCodec<MetaPair> = wire.message({
 export interface IssuedToken {
   readonly id: string;
   readonly accessor: string;
-  /** Sorted, without duplicates. */
+  /** Policy names, sorted and without duplicates. */
   readonly policies: readonly string[];
   readonly displayName: string;
   readonly meta: readonly MetaPair[];
   readonly createdMs: number;
-  /** Exclusive. 0 means no expiry, for root tokens only. */
+  /** Time from which the token is invalid, or 0 for a root token that never expires. */
   readonly expiresMs: number;
   readonly ttlSeconds: number;
-  /** 0 means no limit. */
+  /** Hard limit on the token's lifetime, or 0 for none. */
   readonly explicitMaxTtlSeconds: number;
-  /** 0 if the token is not periodic. */
+  /** Renewal period, or 0 if the token is not periodic. */
   readonly periodSeconds: number;
   /** Maximum number of uses, or 0 for unlimited. */
   readonly numUses: number;
@@ -42,17 +42,20 @@ export interface IssuedToken {
   readonly path: string;
   /** ID of the parent token. Empty for an orphan. */
   readonly parentId: string;
-  /** Distinguishes the parent from a later token with the same custom ID. */
+  /** Accessor of the parent token, which distinguishes it from a later token with the same custom ID. */
   readonly parentAccessor: string;
   /** The number of ancestors. */
   readonly depth: number;
-  /** The token is indexed by parent and by login mount. False for older tokens. */
+  /**
+   * Whether the token appears in the lookup indexes by parent token and by auth mount. False for tokens issued by
+   * earlier versions.
+   */
   readonly isIndexed: boolean;
   /** Auth mount that issued the token. Empty if another token created it. */
   readonly loginMount: string;
-  /** Passed to the login mount's engine on renewal. */
+  /** Opaque login data that is passed back to the auth method when the token is renewed. */
   readonly loginPayload: Uint8Array;
-  /** Measured from issuance; 0 selects the mount's maximum. */
+  /** Maximum lifetime of the token since issuance, or 0 to use the mount's maximum. */
   readonly maxTtlSeconds: number;
   /** Restricts the token to these networks. Empty allows all. */
   readonly boundCidrs: readonly string[];
@@ -98,7 +101,7 @@ export const tokenRenewedCodec: wire.MessageCodec<TokenRenewed> = wire.message({
   renewedMs: wire.uint(3),
 });
 
-/** Also revokes all descendants, unless the children are orphaned. */
+/** Revokes a token and, unless `orphans_children` is set, all its descendants. */
 export interface TokenRevoked {
   readonly id: string;
   readonly orphansChildren: boolean;

@@ -14,7 +14,7 @@ import { toMetaPairs } from './token-metadata.ts';
 import type { TokenHost } from './token-host.ts';
 import { readSalt, deriveTokenId } from './token-id.ts';
 
-/** A token issued for a login: the fact for the token mount, and the response. */
+/** A token issued for a login: the record to commit to the token store, and the response for the client. */
 export interface LoginToken {
   /** Undefined for a batch token, which is not stored. */
   readonly record: { readonly fact: Buffer; readonly expect: Expectation } | undefined;
@@ -72,7 +72,7 @@ export function issueLoginToken(of: {
     parentAccessor: '',
     depth: 0,
     loginMount: mount.id,
-    // The payload may hold a credential, and only renewal needs it.
+    // Omit the auth method's renewal data from batch tokens: it may contain a credential, and they cannot be renewed.
     loginPayload: makesBatch ? tokenDefaults.loginPayload : login.payload,
     boundCidrs: terms.bindsToAddress ? [toHostCidr(of.address)] : terms.boundCidrs,
     entityId: of.entityId,

@@ -1,13 +1,13 @@
-/** State keys of the token mount. `<id>` is a token's keyed hash, never the token itself. */
+/** Storage keys of the token store. A token's `id` is its HMAC, never the token itself. */
 
-/** State key of the HMAC key that derives token IDs. */
+/** Storage key of the secret salt used to derive token IDs. */
 export const saltKey = 'salt';
 
 export const accessorPrefix = 'accessor/';
 
 export const tokenPrefix = 'token/';
 
-/** Returns the key of a token's record. */
+/** Returns the storage key of a token's record. */
 export function tokenKey(id: string): string {
   return `${tokenPrefix}${id}`;
 }
@@ -17,7 +17,7 @@ export function accessorKey(accessor: string): string {
   return `${accessorPrefix}${accessor}`;
 }
 
-/** Returns the key of a limited-use token's use counter. */
+/** Returns the storage key of a limited-use token's use counter. */
 export function usesKey(id: string): string {
   return `uses/${id}`;
 }
@@ -32,7 +32,7 @@ export function loginPrefix(mount: string): string {
   return `login/${mount}/`;
 }
 
-/** Returns the key of an empty marker that is set once a token has children, leases or cubbyhole data. */
+/** Returns the storage key whose presence indicates that a token has child tokens, leases or cubbyhole data. */
 export function hasDependentsKey(id: string): string {
   return `held/${id}`;
 }
@@ -40,8 +40,8 @@ export function hasDependentsKey(id: string): string {
 export const pendingCleanupPrefix = 'ended/';
 
 /**
- * Returns the marker key of a revoked token whose dependents await cleanup. The value is `releasesChildren` if its
- * children stay valid.
+ * Returns the storage key that queues a revoked token for cleanup of its child tokens, leases and cubbyhole. The value
+ * is the string `releasesChildren` if the child tokens stay valid.
  */
 export function pendingCleanupKey(id: string): string {
   return `${pendingCleanupPrefix}${id}`;
@@ -56,14 +56,14 @@ export function roleKey(name: string): string {
 export const duePrefix = 'due/';
 
 /**
- * Returns a key in the sweeper's expiry index. Padding to 15 digits preserves numeric order until the year 33658.
- * Values are empty.
+ * Returns a storage key in the index of tokens by expiry time. The time is zero-padded so that keys sort
+ * chronologically. Values are empty.
  */
 export function dueKey(expiresMs: number, id: string): string {
   return `${duePrefix}${String(expiresMs).padStart(15, '0')}/${id}`;
 }
 
-/** Extracts the expiry time, in epoch milliseconds, from a key built by `dueKey`. */
+/** Extracts the expiry time, in epoch milliseconds, from a key built by `expiryIndexKey`. */
 export function parseDueTime(key: string): number {
   return Number(key.slice(duePrefix.length, duePrefix.length + 15));
 }

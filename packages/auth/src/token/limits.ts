@@ -8,7 +8,7 @@ export const saltBytes = 32;
 export const tokenLengthMax = 256;
 /** Maximum ancestors per token. Every request checks all of them. */
 export const ancestorsMax = 16;
-/** Maximum policies per token. Every request reads and depends on all of them. */
+/** Maximum policies per token. All of them are loaded to authorize each request. */
 export const policiesPerTokenMax = 64;
 /**
  * Maximum metadata entries per token, which appear in every audit record. Matches OpenBao's limit for custom metadata.

@@ -38,8 +38,8 @@ export function findTokenByAccessor(state: TokenState, accessor: string, nowMs: 
 }
 
 /**
- * Reports whether the token and all its ancestors are valid at `nowMs`. Uses only point reads, so it is safe to call
- * from apply.
+ * Reports whether the token and all its ancestors are valid at `nowMs`. It needs no range scans, so it can be called
+ * while a log entry is applied.
  */
 export function isTokenAlive(state: TokenState, id: string, nowMs: number): boolean {
   return lookupToken(state, id, nowMs).kind === 'alive';
@@ -80,8 +80,8 @@ export function getTokenLineage(state: TokenState, token: Token): readonly Token
 }
 
 /**
- * Reports whether a restore or recovery at `rollbackMs` may have lost uses of a limited-use token, such as a wrapping token. It then counts
- * as spent.
+ * Reports whether a limited-use token predates the snapshot restore or recovery at `rollbackMs`. Its use count may have
+ * been rolled back, so it must be treated as used up.
  */
 export function mayBeUsedUp({ numUses, createdMs }: Token, rollbackMs: number): boolean {
   return numUses > 0 && createdMs < rollbackMs;
@@ -111,8 +111,9 @@ export function getRemainingUses(state: TokenState, token: Token): number {
 }
 
 /**
- * Returns the fact that consumes one use, or undefined for an unlimited token. Every request, even a read, must record
- * it before responding. The expectation prevents concurrent requests from exceeding the limit.
+ * Returns the fact that consumes one of a token's uses, or undefined for an unlimited token. Every request, even a
+ * read, must commit it before responding. The accompanying precondition stops concurrent requests from exceeding the
+ * limit.
  */
 export function buildTokenUse(token: Token): { readonly fact: Buffer; readonly expect: Expectation } | undefined {
   if (token.numUses === 0) return undefined;

@@ -72,7 +72,10 @@ async function resolveRenewalBounds(
   return { mount: call.mount, bounds: { ttlSeconds, periodSeconds, explicitMaxTtlSeconds } };
 }
 
-/** Returns the current terms of the token's role. Throws if the role is gone or no longer allows the token's policies. */
+/**
+ * Returns the current token settings of the token's role. Throws if the role was deleted or no longer allows the
+ * token's policies.
+ */
 function revalidateRole(call: Call, token: Token): TokenTerms {
   const role = readRole(call, token.role);
   if (role === undefined)

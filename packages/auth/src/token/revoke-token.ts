@@ -4,7 +4,7 @@ import { isBatchToken } from './batch-token.ts';
 import type { TokenFact } from './facts.generated.ts';
 import type { Token } from './lookup.ts';
 
-/** Revokes a token and all its descendants atomically, or only the token if `releasesChildren` is set. */
+/** Revokes a token and all its descendants atomically, or only the token if `orphansChildren` is set. */
 export function revokeToken(
   token: Token | undefined,
   options: { readonly orphansChildren: boolean },

@@ -5,7 +5,10 @@ import type { TokenRole } from './facts.generated.ts';
 import { policiesPerTokenMax } from './limits.ts';
 import type { Token } from './lookup.ts';
 
-/** Reports whether the role has policy allow or deny lists. If not, the caller's own policies are the limit. */
+/**
+ * Reports whether the token role has policy allow or deny lists. Without them, a new token is limited to its creator's
+ * policies.
+ */
 export function restrictsPolicies(role: TokenRole): boolean {
   const { allowedPolicies, disallowedPolicies, allowedGlobs, disallowedGlobs } = role;
   return [allowedPolicies, disallowedPolicies, allowedGlobs, disallowedGlobs].some((list) => list.length > 0);

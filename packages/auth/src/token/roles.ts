@@ -41,7 +41,10 @@ export function readRole(call: Pick<Call, 'state'>, role: string): TokenRole | u
   return stored === undefined ? undefined : withLowerCasePolicies(tokenRoleCodec.decode(stored));
 }
 
-/** Policy names are case-insensitive. Folding on read also covers roles that earlier versions stored. */
+/**
+ * Lowercases the role's policy names, which are case-insensitive. This happens on read, so that it also covers roles
+ * stored by older releases.
+ */
 function withLowerCasePolicies(role: TokenRole): TokenRole {
   const fold = (names: readonly string[]): readonly string[] => [...new Set(names.map((one) => one.toLowerCase()))];
   return {

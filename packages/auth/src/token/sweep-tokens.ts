@@ -7,7 +7,7 @@ import { lookupToken, mayBeUsedUp } from './lookup.ts';
 /** Facts that delete one batch of invalid tokens, and the cursor for the next batch. */
 export interface TokenSweepBatch {
   readonly facts: readonly Buffer[];
-  /** Expectations that the tokens have not changed since the scan. */
+  /** Preconditions that the tokens have not changed since the scan. */
   readonly expects: readonly Expectation[];
   /** Key at which the next scan resumes. */
   readonly next: string;
@@ -35,8 +35,9 @@ export async function findExpiredTokens(
 }
 
 /**
- * Scans the next `limit` tokens for those that are permanently invalid before their expiry: an ancestor is invalid,
- * their uses are exhausted, or a restore at `rollbackMs` may have lost uses. `next` is '' when the scan is complete.
+ * Scans the next `limit` tokens and returns revocations for those that became invalid before expiring: an ancestor is
+ * invalid, no uses remain, or a snapshot restore at `rollbackMs` may have reset the use count. `next` is '' when the
+ * scan is complete.
  */
 export async function findInvalidatedTokens(
   state: ReadableState,

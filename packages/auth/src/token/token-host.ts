@@ -23,7 +23,7 @@ export interface TokenHost {
   readonly renewLogin: (call: Call, token: Token, incrementSeconds: number) => Promise<RenewedLogin>;
 }
 
-/** An auth method's current terms for a token that passed revalidation. */
+/** The auth method's current token settings, returned when it approves a token renewal. */
 export interface RenewedLogin {
   readonly mount: MountView;
   readonly login: Pick<LoginGrant, 'terms'>;

@@ -6,7 +6,7 @@ import { type FailedLogin, failedLoginCodec } from '../lockout/facts.generated.t
 /** A userpass account. Used both in the log and in the state. */
 export interface User {
   readonly name: string;
-  /** Distinguishes the user from a later user with the same name. */
+  /** Unique ID that distinguishes this user from a later user with the same name. */
   readonly uid: string;
   /** Argon2id or bcrypt hash string, including the algorithm and cost parameters. */
   readonly passwordHash: string;

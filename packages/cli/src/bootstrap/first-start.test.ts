@@ -132,7 +132,7 @@ test('does not bootstrap if an attacker relays the other nodes’ ports to the f
 });
 
 test('the other nodes finish the setup if the bootstrap node is killed', { timeout: withinMs }, async () => {
-  // Make the last object invalid, so that the setup stalls.
+  // Make the last resource in the cluster file invalid, so that the first-start setup cannot finish yet.
   const early = example
     .replace('policies:\n', `policies:${operatorPolicy}`)
     .replace('token_ttl: 1h }', 'token_policies: [operator] }');

@@ -7,7 +7,10 @@ import { CliError, localError } from '../failure.ts';
 import { formatJson } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Builds `audit heads`, which prints the latest hash of each audit chain for storage outside the cluster. */
+/**
+ * Builds `audit heads`, which prints the latest hash of each hash-chained audit log. A saved copy can later reveal
+ * truncation.
+ */
 export function auditHeadsCommand(connect: Connect): Command {
   return command('heads', 'show the latest audit line of each node and device, for use with audit verify --heads', [
     'lockstep audit heads > heads.json',
@@ -22,7 +25,10 @@ export interface AuditHeadsOptions {
   readonly offline?: boolean;
 }
 
-/** Loads the audit chain heads from a file or the cluster. Warns and returns undefined if the cluster request fails. */
+/**
+ * Loads the latest recorded hash of each audit log from a file or the cluster. Warns and returns undefined if the
+ * cluster request fails.
+ */
 export async function loadAuditHeads(
   options: AuditHeadsOptions,
   context: { readonly connect: Connect; readonly terminal: Terminal; readonly self: Command },

@@ -48,7 +48,7 @@ export function auditQueryCommand(connect: Connect, terminal: Terminal): Command
     });
 }
 
-/** A matching request, with the API's field names. */
+/** An audited request that matches the query, with the field names of `sys/audit-query`. */
 type AuditMatch = { readonly [name: string]: string };
 
 async function searchFiles(

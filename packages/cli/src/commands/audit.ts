@@ -9,7 +9,7 @@ import { auditDeviceCommands } from './audit-devices.ts';
 import { auditHeadsCommand, type AuditHeadsOptions, loadAuditHeads } from './audit-heads.ts';
 import { auditFilesHelp, auditQueryCommand, withFileErrors } from './audit-query.ts';
 
-/** Builds `audit`, which manages audit devices and verifies and searches their logs. */
+/** Builds the `lockstep audit` command, which manages audit devices and verifies and searches their logs. */
 export function auditCommand(connect: Connect, terminal: Terminal, exitWith: (code: number) => void): Command {
   const cmd = command('audit', 'manage audit devices, and verify and search audit logs', []);
   for (const device of auditDeviceCommands(connect)) cmd.addCommand(device);
@@ -29,7 +29,8 @@ function verifyCommand(connect: Connect, terminal: Terminal, exitWith: (code: nu
     .option('--offline', 'verify without heads; a truncated log is not detected')
     .action(async (files: readonly string[], options: AuditHeadsOptions, self: Command) => {
       const format = readFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
-      // Load the heads first, so that the files read afterwards must contain them.
+      // Load the latest recorded hashes before reading the audit files. Otherwise a line written in between would be
+      // reported as missing.
       const heads = await loadAuditHeads(options, { connect, terminal, self });
       const { sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
       const { verifyAuditTrail } = await import('@lockstep/audit/verify-trail');

@@ -7,7 +7,10 @@ import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts
 
 const configuration = 'sys/storage/raft/autopilot/configuration';
 
-/** Builds `cluster autopilot`, which shows member health and configures automatic membership changes. */
+/**
+ * Builds the `lockstep cluster autopilot` command, which shows member health and configures automatic membership
+ * changes.
+ */
 export function autopilotCommand(connect: Connect): Command {
   const cmd = command('autopilot', 'show member health, and configure automatic promotion and removal', [
     'lockstep cluster autopilot state',
@@ -17,7 +20,7 @@ export function autopilotCommand(connect: Connect): Command {
   return cmd.addCommand(state(connect)).addCommand(config(connect));
 }
 
-/** Builds `operator raft autopilot`, the Vault-compatible form of `cluster autopilot`. */
+/** Builds the `lockstep operator raft autopilot` command, the Vault-compatible form of `cluster autopilot`. */
 export function raftAutopilotCommand(connect: Connect): Command {
   const cmd = command('autopilot', 'Vault-compatible autopilot commands', [
     'lockstep operator raft autopilot state',

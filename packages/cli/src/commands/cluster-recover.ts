@@ -17,7 +17,7 @@ interface RecoverCommandOptions extends GlobalOptions {
   readonly yesLoseUnreplicatedWrites?: boolean;
 }
 
-/** Builds `cluster recover`, which works offline on a stopped node's data directory. */
+/** Builds the `lockstep cluster recover` command, which works offline on a stopped node's data directory. */
 export function recoverCommand(terminal: Terminal): Command {
   return command('recover', 'recover from a permanent loss of quorum by making this stopped node the only member', [
     'lockstep cluster recover --config /etc/lockstep/node.json -dry-run',

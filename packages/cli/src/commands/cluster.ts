@@ -10,7 +10,7 @@ import { autopilotCommand } from './cluster-autopilot.ts';
 import { bootstrapCommand } from './cluster-bootstrap.ts';
 import { recoverCommand } from './cluster-recover.ts';
 
-/** Builds `cluster`, which manages cluster membership. */
+/** Builds the `lockstep cluster` command, which manages cluster membership. */
 export function clusterCommand(connect: Connect, terminal: Terminal): Command {
   const cmd = command('cluster', 'manage cluster members', [
     'lockstep cluster members',

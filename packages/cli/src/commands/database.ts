@@ -5,7 +5,7 @@ import { formatJson } from '../output.ts';
 
 const exitCheckFailed = 2;
 
-/** Builds `database`, which tests a role against the real database. */
+/** Builds the `lockstep database` command, which tests a role against the real database. */
 export function databaseCommand(connect: Connect, exitWith: (code: number) => void): Command {
   const database = command('database', 'test database credentials', ['lockstep database try postgresql app']);
   database.addCommand(

@@ -34,7 +34,8 @@ export function clusterFileCommands(connect: Connect): readonly Command[] {
       async (options: FileOptions, self: Command) => {
         const session = connect(self);
         const steps = await planFile(session, options).catch((error: unknown) => {
-          // Exit code 2 means drift here, so a server's error must not use it.
+          // `lockstep drift` exits with 2 when the cluster differs from the file, so report server errors with exit
+          // code 1 instead.
           throw error instanceof CliError ? localError(error.message, error.hint) : error;
         });
         printPlan(session, steps);

@@ -21,7 +21,7 @@ interface DevOptions {
 
 const nodesMax = 9;
 
-/** Builds `dev`. Server code is imported lazily so that other commands start faster. */
+/** Builds the `lockstep dev` command. Server code is imported lazily so that other commands start faster. */
 export function devCommand(terminal: Terminal): Command {
   return command('dev', 'run a local development cluster', [
     'lockstep dev',

@@ -11,7 +11,7 @@ import { formatJson, formatValue } from '../output.ts';
 
 const exitProblem = 2;
 
-/** Builds `doctor`, which reports current and upcoming problems and suggests a fix for each. */
+/** Builds the `lockstep doctor` command, which reports current and upcoming problems and suggests a fix for each. */
 export function doctorCommand(connect: Connect): Command {
   return command('doctor', 'check the cluster for current and upcoming problems; exits with 2 if it finds a problem', [
     'lockstep doctor',
@@ -28,7 +28,10 @@ export function doctorCommand(connect: Connect): Command {
     });
 }
 
-/** Runs as many checks as the cluster can serve. `sys/health` needs neither a token nor a quorum, so it comes first. */
+/**
+ * Runs the cluster checks and returns their findings. Starts with `sys/health`, which works even without a token or a
+ * quorum.
+ */
 async function checkCluster(api: Api): Promise<readonly Finding[]> {
   const read = async (path: string): Promise<JsonObject> => (await api.call('read', path)).data ?? {};
   const now = new Date();

@@ -5,7 +5,7 @@ import { command, type Connect } from '../command.ts';
 import { exitRemoteError, CliError, localError } from '../failure.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Delay between reconnection attempts. All attempts together outlast a node restart. */
+/** Delay between reconnection attempts. With `retriesMax` attempts, this allows enough time for a node to restart. */
 const retryDelayMs = 1_000;
 const retriesMax = 60;
 
@@ -15,7 +15,7 @@ interface Options {
   readonly count?: string;
 }
 
-/** Builds `events`, which streams cluster events. */
+/** Builds the `lockstep events` command, which streams cluster events. */
 export function eventsCommand(connect: Connect): Command {
   return command('events', 'subscribe to events: changed secrets, expiring certificates, stuck leases', []).addCommand(
     command('subscribe', 'print events as they happen, one line of JSON each', [

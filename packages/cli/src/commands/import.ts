@@ -35,7 +35,7 @@ interface ImportOptions extends GlobalOptions {
   readonly trustTimestamps?: boolean;
 }
 
-/** Builds `import vault`, which copies data from a Vault or OpenBao server. */
+/** Builds the `lockstep import vault` command, which copies data from a Vault or OpenBao server. */
 export function importCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   const vault = command(
     'vault',
@@ -109,7 +109,8 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
   if (!Number.isInteger(parallel) || parallel < 1 || parallel > concurrencyMax)
     throw localError(`--parallel must be from 1 to ${concurrencyMax}, not "${options.parallel}"`);
   const { VAULT_ADDR, VAULT_TOKEN, VAULT_CACERT, ...environment } = terminal.environment;
-  // In this command, VAULT_ADDR, VAULT_TOKEN and VAULT_CACERT apply only to the source.
+  // In this command, VAULT_ADDR, VAULT_TOKEN and VAULT_CACERT describe the Vault server to import from, not the
+  // Lockstep cluster.
   const settings = readSettings(options, { ...terminal, environment });
   const address = options.from ?? VAULT_ADDR;
   if (address === undefined) throw localError('no source Vault is specified', 'Set VAULT_ADDR or --from.');
@@ -119,7 +120,8 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
       : (await readSource(options.fromTokenFile, terminal.readStdin)).trim();
   const caFile = options.fromCaCert ?? VAULT_CACERT;
   const from = createClientFromSettings({ ...settings, address, token, caFile, serverName: undefined }, 'VAULT_TOKEN');
-  // Write to the local mount even if its requests are being forwarded.
+  // The header makes Lockstep store the writes itself, even if it currently forwards the mount's requests to the source
+  // Vault.
   const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN', { 'X-Vault-No-Request-Forwarding': 'true' });
   if (from.address === to.address)
     throw localError(`the source and the destination are both ${to.address}`, 'Set LOCKSTEP_ADDR or --address.');

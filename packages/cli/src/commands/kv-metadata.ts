@@ -13,7 +13,7 @@ interface PutOptions extends MountOption {
   readonly customMetadata?: readonly string[];
 }
 
-/** Builds `kv metadata`, which manages a secret's versions and settings. */
+/** Builds the `lockstep kv metadata` command, which manages a secret's versions and settings. */
 export function kvMetadataCommand(connect: Connect): Command {
   return command('metadata', "manage a secret's versions and settings", [])
     .addCommand(get(connect))

@@ -9,7 +9,7 @@ import { parseVersionList, parseWholeNumber } from '../option-values.ts';
 import { kvMetadataCommand } from './kv-metadata.ts';
 import { resolveKvV2Path, resolveKvLocation, kvSubcommand, type MountOption, requireKvV2 } from './kv-path.ts';
 
-/** Builds `kv`, which reads and writes secrets in KV version 1 and 2 mounts. */
+/** Builds the `lockstep kv` command, which reads and writes secrets in KV version 1 and 2 mounts. */
 export function kvCommand(connect: Connect): Command {
   return command('kv', 'read and write key/value secrets', [
     'lockstep kv put secret/app/db user=app password=@password.txt',

@@ -9,7 +9,7 @@ interface RevokeOptions {
   readonly sync?: boolean;
 }
 
-/** Builds `lease`, which inspects, renews and revokes leases. */
+/** Builds the `lockstep lease` command, which inspects, renews and revokes leases. */
 export function leaseCommand(connect: Connect): Command {
   return command('lease', 'manage leases', [
     'lockstep lease lookup database/creds/web/4pSj…',

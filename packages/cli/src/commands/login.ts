@@ -19,7 +19,7 @@ interface LoginOptions {
   readonly field?: string;
 }
 
-/** Builds `login`, which obtains or verifies a token and stores it for later commands. */
+/** Builds the `lockstep login` command, which obtains or verifies a token and stores it for later commands. */
 export function loginCommand(connect: Connect): Command {
   return command('login', 'log in, and store the token in ~/.vault-token for later commands', [
     'lockstep login',

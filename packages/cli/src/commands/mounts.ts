@@ -38,12 +38,12 @@ const auth: MountCategory = {
   examples: { enable: ['approle', '-path=people oidc'], at: 'approle' },
 };
 
-/** Builds `secrets`, which manages secrets engine mounts. */
+/** Builds the `lockstep secrets` command, which manages secrets engine mounts. */
 export function secretsCommand(connect: Connect): Command {
   return mountsCommand(connect, secrets, 'manage secrets engines');
 }
 
-/** Builds `auth`, which manages auth method mounts. */
+/** Builds the `lockstep auth` command, which manages auth method mounts. */
 export function authCommand(connect: Connect): Command {
   return mountsCommand(connect, auth, 'manage auth methods');
 }

@@ -9,7 +9,7 @@ interface PkiOptions {
   readonly field?: string;
 }
 
-/** Builds `pki`, which manages certificates. Extra `key=value` arguments are passed to the API. */
+/** Builds the `lockstep pki` command, which manages certificates. Extra `key=value` arguments are passed to the API. */
 export function pkiCommand(connect: Connect): Command {
   return command('pki', 'issue and manage certificates', [
     'lockstep secrets enable -max-lease-ttl=87600h pki',

@@ -15,7 +15,7 @@ import { exitLocalError, localError } from '../failure.ts';
 import { formatJson } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Builds `plugin`, which creates and tests database plugins without a server. */
+/** Builds the `lockstep plugin` command, which creates and tests database plugins without a server. */
 export function pluginCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   const plugin = command('plugin', 'create and test database plugins', [
     'lockstep plugin new ledger',

@@ -12,7 +12,7 @@ interface FileOutcome extends PolicyTestResult {
   readonly file: string;
 }
 
-/** Builds `policy test`, which checks policy files against expectations without a server. */
+/** Builds the `lockstep policy test` command, which checks policy files against expectations without a server. */
 export function policyTestCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('test', 'test policy files against expectations, without a server', [
     'lockstep policy test web.test.hcl',

@@ -4,7 +4,7 @@ import { isObject, readSource } from '../api.ts';
 import { command, type Connect } from '../command.ts';
 import { formatGrid, formatJson, printResponse, printKeys, formatValue, formatTable } from '../output.ts';
 
-/** Builds `policy`, which manages ACL policies. */
+/** Builds the `lockstep policy` command, which manages ACL policies. */
 export function policyCommand(connect: Connect, test: Command): Command {
   const write = command('write', 'create or replace a policy', [
     'lockstep policy write web web.hcl',

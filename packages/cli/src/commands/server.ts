@@ -16,7 +16,7 @@ interface ServerOptions {
   readonly joinTokenFile?: string;
 }
 
-/** Builds `server`, which runs one node. */
+/** Builds the `lockstep server` command, which runs one node. */
 export function serverCommand(terminal: Terminal): Command {
   return command('server', 'run one node', [
     'lockstep server --config /etc/lockstep/node.json',

@@ -141,7 +141,7 @@ test('snapshot test restores a snapshot into a temporary node', async () => {
   const verified = await lockstep(['snapshot', 'test', `--config=${config}`, file]);
   expect(verified).toEqual({ code: 0, out: `${file} was restored, opened, and served\n`, err: '' });
   await checkBucketBackup(settings, config);
-  // Use a seal key that differs from the snapshot's.
+  // Configure a different auto-unseal key from the one that protects the snapshot.
   const other = join(folder, 'other', 'node.json');
   mkdirSync(dirname(other));
   copyFileSync(config, other);

@@ -23,7 +23,9 @@ import { type UnsealMethod, withRestoredNode } from '../snapshots/temporary-node
 import { restorePaths } from '../snapshots/restore-paths.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Builds `snapshot`, which saves, verifies and restores encrypted snapshots of the cluster state. */
+/**
+ * Builds the `lockstep snapshot` command, which saves, verifies and restores encrypted snapshots of the cluster state.
+ */
 export function snapshotCommand(connect: Connect, terminal: Terminal): Command {
   const cmd = command('snapshot', 'save, verify and restore encrypted snapshots of the cluster state', [
     'lockstep snapshot save backup.snapshot',
@@ -97,7 +99,8 @@ function backup(connect: Connect, terminal: Terminal): Command {
     terminal.print(`saved ${store.location}/${name}\n`);
     const { testRestore: configFile } = options;
     if (configFile !== undefined) {
-      // Read the snapshot back, so that the test covers the stored copy.
+      // Download the snapshot from the backup store, so that the trial restore checks the copy that was actually
+      // stored.
       await withLocalCopy(store, name, async (file) => await testRestore(terminal, file, configFile));
       await withStoreErrors(async () => await markBackupVerified(store, name));
       terminal.print('verified: it was restored, opened, and served\n');

@@ -29,7 +29,7 @@ interface TokenSelectorOptions {
   readonly increment?: string;
 }
 
-/** Builds `token`, which creates, inspects, renews and revokes tokens. */
+/** Builds the `lockstep token` command, which creates, inspects, renews and revokes tokens. */
 export function tokenCommand(connect: Connect): Command {
   return command('token', 'manage tokens', [
     'lockstep token create -policy=web -ttl=8h',

@@ -3,7 +3,7 @@ import type { NodeResponse, Api } from '../api.ts';
 import { command, type Connect } from '../command.ts';
 import { printResponse } from '../output.ts';
 
-/** Builds `unwrap`, which retrieves the response stored under a wrapping token. */
+/** Builds the `lockstep unwrap` command, which retrieves the response stored under a wrapping token. */
 export function unwrapCommand(connect: Connect): Command {
   return command('unwrap', 'unwrap a response with its single-use wrapping token', [
     'lockstep unwrap hvs.…',

@@ -6,7 +6,7 @@ import { formatGrid, formatJson, formatValue } from '../output.ts';
 
 const path = 'sys/cluster/upgrade';
 
-/** Builds `upgrade`, which checks or finishes a rolling upgrade. */
+/** Builds the `lockstep upgrade` command, which checks or finishes a rolling upgrade. */
 export function upgradeCommand(connect: Connect): Command {
   const cmd = command('upgrade', 'check or finish a rolling upgrade', [
     'lockstep upgrade status',

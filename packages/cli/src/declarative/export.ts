@@ -96,8 +96,8 @@ const curveBits: { readonly [curve: string]: number } = { prime256v1: 256, secp3
 const hourMs = 3_600_000;
 
 /**
- * Returns a CA's key type, key size and TTL. Without them, a new cluster would create an RSA CA that expires in 32
- * days.
+ * Returns a CA's key type, key size and TTL. If the export omitted them, applying it would create a CA with the
+ * defaults: RSA, valid for 32 days.
  */
 function keyAndLifetime({ publicKey, validFrom, validTo }: X509Certificate): JsonObject {
   const { modulusLength, namedCurve = '' } = publicKey.asymmetricKeyDetails ?? {};
@@ -141,7 +141,9 @@ function getWritableFields(current: JsonObject, { fields }: WritablePath): JsonO
   return omitEmpty(Object.fromEntries(different), [0, '0s']);
 }
 
-/** Exports groups and their member entities. Other entities are created at login. */
+/**
+ * Exports groups and their member entities. Entities outside any group are omitted, because logging in recreates them.
+ */
 async function exportGroups(api: Api): Promise<JsonObject> {
   const all: { [name: string]: JsonObject } = {};
   const read = async (path: string): Promise<JsonObject> =>

@@ -41,7 +41,7 @@ export function readClusterFile(file: string, environment: ValueSources['environ
   const bySection: { [S in Section]?: readonly DeclaredResource[] } = {};
   for (const { key, value } of document.contents.items) {
     const section = String(key);
-    // This section lists the nodes. Only `lockstep server -f` reads it.
+    // The `cluster` section lists nodes rather than resources. Only `lockstep server -f` reads it.
     if (section === 'cluster') continue;
     if (!isSection(section))
       throw localError(
@@ -60,7 +60,7 @@ export function readClusterFile(file: string, environment: ValueSources['environ
   return sortByDependency(bySection);
 }
 
-/** Removes redundant slashes, so that `--prune` can match the name with the server's. */
+/** Removes redundant slashes from a resource name, so that `--prune` recognizes it in the server's listings. */
 function normalizeName(key: unknown, place: string): string {
   if (isScalar(key) && typeof key.value === 'symbol')
     throw localError(`${place}: << merges fields, not whole sections`);

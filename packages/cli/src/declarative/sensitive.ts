@@ -5,7 +5,10 @@ const sensitiveName =
 /** Matches private keys, and `user:password@host`, `password=…` or `secret=…` unless the value is a template. */
 const sensitiveText = /:(?!\{\{)[^\s:@/]+@|(?:password|secret)=(?!\{\{)|PRIVATE KEY/i;
 
-/** Whether a field looks like a credential. A plan ends up in CI logs, so it hides these even when the file has them in plain text. */
+/**
+ * Returns whether a field looks like a credential. `lockstep plan` hides such values, because its output often ends up
+ * in CI logs.
+ */
 export function isSensitive(field: string, value: Json | undefined): boolean {
   if (typeof value === 'boolean' || value === undefined || value === null) return false;
   if (sensitiveName.test(field)) return true;

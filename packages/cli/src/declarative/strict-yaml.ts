@@ -8,8 +8,8 @@ export interface StrictYaml {
 }
 
 /**
- * Parses YAML and rejects values that it would silently alter. Errors give the line but never quote the file, which may
- * contain secrets.
+ * Parses YAML and rejects values that parsing would silently change, such as `0123`. Errors give the line number but
+ * never quote the file, which may contain secrets.
  */
 export function parseStrictYaml(file: string, text: string): StrictYaml {
   const lines = new LineCounter();

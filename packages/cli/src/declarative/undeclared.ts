@@ -5,7 +5,10 @@ import type { DeclaredResource } from './read-file.ts';
 
 /** Mount types that store secrets, which `--prune` never deletes. */
 const secretTypes = new Set(['kv', 'cubbyhole']);
-/** List paths of irreplaceable data, by mount type. A mount with any such data is never pruned. */
+/**
+ * For each mount type, the API paths that list its secrets or cryptographic keys. `--prune` never deletes a mount in
+ * which any of these lists has entries.
+ */
 const irreplaceable: { readonly [type: string]: readonly string[] } = {
   kv: ['', 'metadata'],
   transit: ['keys'],

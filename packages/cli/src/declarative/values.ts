@@ -12,11 +12,17 @@ export interface ValueSources {
 interface ValueContext {
   readonly place: string;
   readonly references: ValueSources;
-  /** If true, every nested map must be a reference. Resources other than secrets may contain literal maps. */
+  /**
+   * Whether the resource is a KV secret. In a secret, a map value must be an `env`, `file` or `generate` reference;
+   * other resources may also contain plain maps.
+   */
   readonly isSecret: boolean;
 }
 
-/** Prefix that marks a generated value, which never replaces an existing one. */
+/**
+ * Internal prefix of random values produced by `{ generate: LENGTH }`. Such a value is written only if the field has no
+ * value yet.
+ */
 const generated = '\0generated';
 const [drawnMin, drawnMax] = [8, 1024];
 

@@ -3,14 +3,17 @@ import { type Api, isObject } from '../api.ts';
 
 /** An API path that can be both read and written, according to the cluster's OpenAPI document. */
 export interface WritablePath {
-  /** The collection path, such as `auth/approle/role`, or the full path of a singleton. */
+  /** Path of a collection, such as `auth/approle/role`, or of a single object, such as `pki/config/urls`. */
   readonly folder: string;
   readonly isFolder: boolean;
   /** JSON Schemas of the writable fields. */
   readonly fields: JsonObject;
 }
 
-/** Paths that have their own cluster file section, are created by other requests, or contain secrets. */
+/**
+ * API paths left out of the cluster file's `objects` section, because they have their own section, are created by other
+ * requests, or contain secrets.
+ */
 const excludedPaths = [
   /^sys\/(?!policies\/password\/|quotas\/)/,
   /^identity\/(?!oidc\/)/,

@@ -48,7 +48,10 @@ function changedPassword(path: string): CopyableResource {
   return { path, copy: async ({ report }) => report.addFinding(path, 'cannot-move', reason) };
 }
 
-/** Imports a key that the destination lacks. An encrypt request may have created it implicitly. */
+/**
+ * Imports a transit key if the target cluster does not have it. An encrypt request can create a key implicitly on the
+ * source Vault.
+ */
 async function importKeyIfNew(migration: Migration, mount: string, name: string): Promise<void> {
   if ((await migration.to.request('GET', `${mount}keys/${name}`)) === undefined)
     await importTransitKey(migration, mount, name);

@@ -7,7 +7,10 @@ import { forEachConcurrently, type Migration, listNames, reportLostRestriction }
 import { isEmpty } from './objects.ts';
 import { type MigrationClient, getString } from './migration-client.ts';
 
-/** The attributes that a login gets through one entity alias or group alias. They contain no ids, which differ between the servers. */
+/**
+ * The policies, groups and metadata that a user gets by logging in through one entity alias or group alias. IDs are
+ * left out, because they differ between the source and target servers.
+ */
 interface Access {
   readonly path: string;
   readonly attributes: JsonObject;
@@ -49,7 +52,7 @@ async function readAccess(
   }
   for (const entity of (await readAll(migration, server, 'identity/entity/id')).values())
     for (const alias of getObjects(entity, 'aliases').filter((item) => item['mount_accessor'] === accessor)) {
-      // A login recomputes the membership of its own method's external groups.
+      // Ignore external groups that belong to this auth method, because their membership is recomputed at every login.
       const memberships = getStrings(entity, 'direct_group_ids').filter((id) => {
         const source = groups.get(id)?.['alias'];
         return !isObject(source) || source['mount_accessor'] !== accessor;
@@ -74,7 +77,10 @@ function withAncestors(groups: ById, ids: readonly string[]): JsonObject {
   );
 }
 
-/** Omits empty values, so that an entity created by a login equals no entity. */
+/**
+ * Returns an entity's or group's non-empty attributes. Omitting empty ones makes a blank, automatically created entity
+ * compare equal to a missing one.
+ */
 function getAttributes(object: JsonObject, more: JsonObject = {}): JsonObject {
   const { disabled, metadata } = object;
   const attributes = { disabled, metadata, policies: getStrings(object, 'policies').toSorted(), ...more };

@@ -84,7 +84,7 @@ async function importGroup(migration: Migration, name: string): Promise<boolean>
   const hasAllMembers =
     members.length + inner.length ===
     getStrings(source, 'member_entity_ids').length + getStrings(source, 'member_group_ids').length;
-  // A dry run has not created the members.
+  // Missing group members are expected in a dry run, because it creates nothing on the target.
   if (!hasAllMembers && !migration.isDryRun) return false;
   await putObject(migration, { path, wanted: desired });
   return true;

@@ -4,8 +4,8 @@ import { journalPollMs } from './limits.ts';
 import { type MigrationClient, getString } from './migration-client.ts';
 
 /**
- * Collects the paths that clients write to a forwarded mount. Every path up to `cursor` is pending or was returned by
- * `take`.
+ * Reads the server's journal of writes that were forwarded to the source Vault, so that the importer can copy those
+ * paths again. Paths are buffered until `take` returns them.
  */
 export class JournalReader {
   readonly #server: MigrationClient;
@@ -25,8 +25,8 @@ export class JournalReader {
   }
 
   /**
-   * A target client that throws once the journal is lost. Another switch may then have completed, so copying could
-   * overwrite live data.
+   * A client for the target cluster that rejects all requests once polling the write journal has failed. Another
+   * importer may have finished migrating the mount by then, so further copying could overwrite live data.
    */
   get guardedServer(): MigrationClient {
     return {
@@ -55,8 +55,8 @@ export class JournalReader {
   }
 
   /**
-   * Polls the journal while `work` runs, so that the server's ring buffer does not overflow. Settles only after `work`
-   * does.
+   * Polls the journal of forwarded writes until `work` finishes, so that the server's fixed-size buffer does not
+   * overflow.
    */
   async pollDuring(work: Promise<void>): Promise<void> {
     const ended = Promise.allSettled([work]).then(() => true);

@@ -2,20 +2,26 @@ import type { JsonObject } from '@lockstep/client/client';
 
 /** Describes how to import a kind of role or configuration that is read and written at the same path. */
 export interface ObjectKind {
-  /** Mount-relative path: the collection for `many`, the object for `one`. */
+  /** Path of the collection or single object, relative to the mount. */
   readonly path: string;
   readonly is: 'one' | 'many';
   /** Converts a read response to a write request, if their formats differ. */
   readonly toRequest?: (read: JsonObject) => JsonObject;
   /** Returns the name of a field that the object uses but Vault does not return, if any. */
   readonly writeOnlyField?: (read: JsonObject) => string | undefined;
-  /** If true, the object is imported only if its write-only field is supplied. */
+  /**
+   * If true, the object is imported only if the operator supplies the field that Vault does not return, such as a
+   * password.
+   */
   readonly requiresWriteOnlyField?: boolean;
   /** The reason why this kind cannot be imported. */
   readonly unsupportedReason?: string;
   /** A child path that is copied with the object, such as `role-id`. */
   readonly subresource?: string;
-  /** A child list of credentials that only the source can verify, and the message to report. */
+  /**
+   * A subpath that lists credentials which cannot be exported, such as AppRole secret IDs, and the message to report if
+   * any exist.
+   */
   readonly sourceOnlyList?: { readonly path: string; readonly reason: string };
 }
 

@@ -183,7 +183,7 @@ async function findVersionConflict(
   const newestThere = source.at(-1)?.number ?? 0;
   if (Number(target?.['current_version'] ?? 0) > newestThere)
     return `it has newer versions here than version ${newestThere} in the old Vault`;
-  // The target has only outdated versions that the source has already dropped.
+  // If the two histories share no version, the source Vault has already discarded every version that the target has.
   if (
     migration.replaces === true &&
     targetVersions.size > 0 &&

@@ -1,27 +1,39 @@
-/** Default number of concurrent requests per server. Keeps both busy without starving other clients. */
+/**
+ * Default number of concurrent requests that the importer sends to each server, low enough to leave capacity for other
+ * clients.
+ */
 export const concurrencyDefault = 16;
 export const concurrencyMax = 64;
-/** Maximum bytes of secret versions per import request. The server accepts 50% more. */
+/** Maximum bytes of secret data per import request, safely below the server's size limit. */
 export const batchBytesMax = 1_000_000;
 /** Maximum attempts per request, with exponential backoff, to outlast a leader change or a busy Vault. */
 export const attemptsMax = 6;
 export const initialBackoffMs = 200;
 export const responseTimeoutMs = 60_000;
 /**
- * Time for in-flight forwarded writes to finish after new ones are paused. A write that finishes after the switch gets
- * 409.
+ * Time to wait, after pausing new writes to a mount, for writes already forwarded to the source Vault to finish. A
+ * write that finishes after Lockstep takes over the mount fails with HTTP 409.
  */
 export const writeDrainMs = 1_500;
 /**
- * Maximum duration of the write pause. Paused writes wait 20 s, so if the importer dies they still reach the source
- * without an error.
+ * Maximum time for which client writes are paused while Lockstep takes over a mount from the source Vault. It is
+ * shorter than the 20 s that a paused write can wait, so no write fails if the importer crashes.
  */
 export const holdSeconds = 15;
-/** Interval between journal polls. The journal retains 4,096 writes, so this supports 20,000 writes per second. */
+/**
+ * Interval at which the importer polls the server's journal of forwarded writes. The journal retains 4,096 writes, so
+ * this supports 20,000 writes per second.
+ */
 export const journalPollMs = 200;
-/** Number of remaining changed paths at which catch-up ends and writes are paused. */
+/**
+ * The importer repeatedly copies paths that clients have changed. Once a round has at most this many paths, it pauses
+ * client writes to copy the rest.
+ */
 export const heldPathsMax = 64;
-/** Maximum rounds of copying concurrent writes, both before and during the write pause. */
+/**
+ * Maximum number of times the importer recopies paths that clients changed during the import. Applies separately before
+ * and after client writes are paused.
+ */
 export const catchUpRoundsMax = 10;
 /** Page size for listing secrets with their metadata. */
 export const listPageSize = 500;

@@ -3,7 +3,7 @@ import { listPageSize } from './limits.ts';
 import { type Migration, listNames } from './migration.ts';
 import { ResponseError, type MigrationClient } from './migration-client.ts';
 
-/** A source secret, with any metadata that the listings included. Undefined metadata must be fetched separately. */
+/** A secret listed on the source Vault, with its metadata from each server if the list response included it. */
 export interface ListedSecret {
   readonly path: string;
   readonly source?: JsonObject | undefined;
@@ -58,7 +58,10 @@ async function fetchPage(server: MigrationClient, path: string, after: string): 
   return { names: keys.map(String), about: (listed?.['key_info'] ?? {}) as Page['about'] };
 }
 
-/** Returns `absent` if the page is the last one, so that a secret missing from it cannot exist. */
+/**
+ * Interprets a secret's absence from a page of list results: `absent` if this is the last page, or undefined if a later
+ * page may contain it.
+ */
 function absentFrom(page: Page | undefined): 'absent' | undefined {
   return page !== undefined && page.names.length < listPageSize ? 'absent' : undefined;
 }

@@ -10,9 +10,15 @@ export interface Migration {
   readonly isDryRun: boolean;
   /** Whether to overwrite differing target values with the source's. */
   readonly overwrites: boolean;
-  /** Whether versions with the same number and timestamp count as equal without being read. */
+  /**
+   * Whether to skip comparing the contents of secret versions that have the same number and creation time on both
+   * servers.
+   */
   readonly trustsTimestamps: boolean;
-  /** Whether to also replace conflicting version histories and keys. Set only while the mount is still forwarded. */
+  /**
+   * Whether to replace conflicting secret histories and transit keys on the target. Set only while the source Vault
+   * still serves the mount.
+   */
   readonly replaces?: boolean;
   /** Called with each resource's state as read from the source, or undefined if it does not exist. */
   readonly onRead?: (path: string, state: object | undefined) => void;
@@ -67,7 +73,10 @@ export async function withErrorReporting(
   }
 }
 
-/** Reports a restriction that this cluster would not enforce. It blocks a switch unless its path or all its fields are accepted. */
+/**
+ * Reports a security restriction of the source Vault that Lockstep would not enforce. This prevents Lockstep from
+ * taking over the mount, unless the operator lists the path or all of `fields` in `--accept-loss`.
+ */
 export function reportLostRestriction(
   { report, accepted = new Set() }: Migration,
   path: string,
@@ -78,7 +87,10 @@ export function reportLostRestriction(
   report.addFinding(path, isAccepted ? 'incomplete' : 'cannot-move', reason);
 }
 
-/** Deletes a resource that the source lacks. Has no effect except during a switchover. */
+/**
+ * Deletes a resource from the target cluster because the source Vault does not have it. Does nothing unless the
+ * migration's `replaces` option is set.
+ */
 export async function deleteFromTarget({ to, replaces }: Migration, path: string): Promise<void> {
   if (replaces === true && (await to.request('GET', path)) !== undefined) await to.request('DELETE', path);
 }

@@ -95,7 +95,10 @@ export async function putObject(
   report.count(group, 'moved');
 }
 
-/** Reports unsupported fields that may be restrictions: any that is set, and any `allow_…` field that is false. */
+/**
+ * Reports fields that Lockstep does not support and that may restrict access on the source Vault: non-empty fields, and
+ * `allow_…` fields set to false.
+ */
 function reportUnknownFields(migration: Migration, path: string, stored: JsonObject, desired: JsonObject): void {
   const known = withLegacyFieldNames(stored);
   const unknown = Object.entries(desired)

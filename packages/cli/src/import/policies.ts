@@ -10,7 +10,7 @@ const acls = 'sys/policies/acl';
 const passwords = 'sys/policies/password';
 /** Built-in policies that cannot be edited. */
 const builtIn: ReadonlySet<string> = new Set(['root', 'response-wrapping']);
-/** Vault's unedited `default` policy grants these, and Lockstep's does not. */
+/** Paths that Vault's built-in `default` policy grants but Lockstep's does not. */
 const stockPaths = ['sys/renew', 'sys/control-group/request', 'identity/oidc/provider/+/authorize'];
 /** Matches templates that use entity, alias or group ids, which change on import. */
 const idTemplate =
@@ -67,7 +67,10 @@ export async function importPolicy(migration: Migration, path: string): Promise<
   return true;
 }
 
-/** Reports the imported `deny` rules that would stop matching when the clients of this auth method log in here. */
+/**
+ * Reports imported `deny` rules that refer to the source Vault's IDs or accessors. They would stop matching once this
+ * auth method's users log in through Lockstep.
+ */
 export async function reportLostDenyRules(migration: Migration, login: Mount): Promise<void> {
   await eachPolicy(migration, acls, async (path) => {
     for (const { text, isDeny } of compile(migration, path, await readPolicyText(migration.to, path))?.templates ?? [])
@@ -99,7 +102,10 @@ function aliasPrefix({ info }: Mount): string {
   return `identity.entity.aliases.${getString(info, 'accessor')}.`;
 }
 
-/** Enables the auth method on the target to learn its accessor. Keeps the source's accessor if it cannot be enabled. */
+/**
+ * Returns the policy template prefix `identity.entity.aliases.ACCESSOR.` for an auth method on the target, enabling the
+ * method if needed. Falls back to the source Vault's accessor.
+ */
 async function resolveTargetAliasPrefix(migration: Migration, login: Mount): Promise<string> {
   const find = async () => (await listAuthMounts(migration.to)).find(({ path }) => path === login.path);
   if ((await find()) === undefined) await prepareMount(migration, login, undefined);
@@ -109,7 +115,8 @@ async function resolveTargetAliasPrefix(migration: Migration, login: Mount): Pro
 
 function reportTemplateRisks({ report }: Migration, path: string, { templates }: CompiledPolicy): void {
   for (const { text, isDeny } of templates) {
-    // The identity API itself uses the new ids.
+    // Rules that grant access to `identity/` paths keep working, because the paths and the templates both use the newly
+    // assigned IDs.
     if (!isDeny && text.startsWith('identity/')) continue;
     const reasons = [
       ...(idTemplate.test(text) ? ['ids change when clients log in here'] : []),

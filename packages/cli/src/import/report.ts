@@ -67,7 +67,7 @@ export class ImportReport {
     }
   }
 
-  /** The first `findingsMax` findings. */
+  /** The recorded findings, limited to the first `importReportFindingsMax`. */
   get findings(): readonly ImportFinding[] {
     return this.#findings;
   }

@@ -52,7 +52,7 @@ const trySwitch = (mount: string, more: Partial<Migration> = {}) =>
   switchOverMount(createMigration(more), mount, () => {});
 const readAccessor = async (mount: string) => getString(await source.request('GET', `sys/${mount}`), 'accessor');
 
-/** Creates a global object in OpenBao for the current test only. */
+/** Creates an object in OpenBao, and deletes it from both servers when the current test ends. */
 async function create(path: string, body: JsonObject): Promise<string> {
   onTestFinished(async () => {
     for (const connect of [source, target]) await connect.request('DELETE', path).catch(() => undefined);

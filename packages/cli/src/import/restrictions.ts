@@ -10,7 +10,10 @@ import { reportLostDenyRules, importPolicies } from './policies.ts';
 import { ImportReport } from './report.ts';
 import { ResponseError, type MigrationClient, getString } from './migration-client.ts';
 
-/** Fields that are not compared: they restrict no client, or the copy verifies them. Every other field must be equal. */
+/**
+ * Fields that may differ between the source Vault and Lockstep, because they do not restrict access or are already
+ * verified when copied.
+ */
 // biome-ignore format: one row for each kind of object
 const exemptFields = {
   tuning: ['description', 'options', 'force_no_cache', 'listing_visibility', 'plugin_version', 'audit_non_hmac_request_keys', 'audit_non_hmac_response_keys', 'passthrough_request_headers', 'allowed_response_headers'],
@@ -21,8 +24,8 @@ const exemptFields = {
 } as const;
 
 /**
- * Reports each restriction that the old Vault applies to a mount and that this cluster would not apply after a switch.
- * A restriction that cannot be read counts as lost. Changes nothing.
+ * Reports each security restriction that the source Vault applies to a mount and that Lockstep would not enforce after
+ * taking it over. Also reports restrictions that cannot be read. Changes nothing.
  */
 export async function checkRestrictions(migration: Migration, mount: Mount): Promise<void> {
   await checkUnsupported(migration, mount);
@@ -120,7 +123,7 @@ async function readIssuers(server: MigrationClient, mount: string): Promise<Read
   return issuers;
 }
 
-/** Runs a part of the full import without writing, and reports every object that is missing or different here. */
+/** Runs one import step as a dry run, and reports every object that is missing or different on the target cluster. */
 async function checkImported(
   migration: Migration,
   list: string,

@@ -8,7 +8,10 @@ import { ResponseError, type MigrationClient } from './migration-client.ts';
 const handled: ReadonlySet<string> = new Set(['default_lease_ttl', 'max_lease_ttl', 'force_no_cache']);
 const defaults: ReadonlySet<string> = new Set(['"default-service"', '"hidden"', '""', '[]', 'null', 'false']);
 
-/** Reports the old Vault's quotas, audit devices and mount tuning. They depend on the deployment, so the import does not copy them. */
+/**
+ * Reports the source Vault's quotas, audit devices and mount tuning. They depend on the deployment, so the import does
+ * not copy them.
+ */
 export async function reportSkippedSettings(migration: Migration): Promise<void> {
   const { from, report } = migration;
   await checkUnsupported(migration);

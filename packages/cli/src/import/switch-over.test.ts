@@ -12,8 +12,8 @@ import { ImportReport } from './report.ts';
 import { createMigrationClient, type MigrationClient, getString } from './migration-client.ts';
 import { switchOverMount } from './switch-over.ts';
 
-// Runs against a real OpenBao and a real node. Clients write at the worst time: after the last copy, once the write
-// pause has expired.
+// Tests migrating a mount from a real OpenBao to a real node. Clients write at the worst moment: after the final copy,
+// but before the node takes over the mount.
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 let old: OldVault | undefined;
 let node: RealNode;

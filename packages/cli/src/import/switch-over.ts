@@ -24,9 +24,9 @@ interface SwitchContext {
 type Digests = Map<string, string>;
 
 /**
- * Switches a forwarded mount to the target cluster. Copies the mount while clients keep writing, then pauses writes
- * only for the last journal entries, so the pause does not depend on the mount's size. If anything is missing, the
- * mount stays forwarded.
+ * Makes Lockstep serve a mount that it has been forwarding to the source Vault. Copies the mount while clients keep
+ * writing, then briefly pauses writes to copy the last changes. If anything cannot be copied, the mount stays
+ * forwarded.
  */
 export async function switchOverMount(
   base: Migration,
@@ -53,7 +53,8 @@ export async function switchOverMount(
     }
     await holdAndSwitch(context);
   } catch (error) {
-    // Forwarding a switched mount again would hide what clients have written here since.
+    // Resume writes only if the mount is still forwarded. Otherwise this request would turn forwarding back on, hiding
+    // data that clients have since written to Lockstep.
     if (await isForwarded(base, mount)) await base.to.request('POST', entry, { hold: false });
     await journal.end();
     throw error;
@@ -99,7 +100,10 @@ async function findTargetOnlyPaths({ from, to }: Migration, mount: Mount): Promi
   return paths;
 }
 
-/** Reports the secrets and roles that clients would miss if the mount were forwarded again. */
+/**
+ * Reports a mount's secrets and roles that exist in Lockstep but not in the source Vault. Clients would lose access to
+ * them if the migration were rolled back.
+ */
 export async function reportTargetOnlyPaths(migration: Migration, mountPath: string): Promise<void> {
   for (const mount of await listSourceMounts({ ...migration, report: new ImportReport(() => {}) }, mountPath))
     for (const path of await findTargetOnlyPaths(migration, mount))
@@ -126,8 +130,8 @@ async function copyChanges({ migration, mount }: SwitchContext, written: readonl
 }
 
 /**
- * Pauses writes and switches the mount. The server rejects the switch if the journal has a write after the cursor; the
- * pause only makes that unlikely.
+ * Pauses client writes, copies the remaining changes and stops forwarding the mount to the source Vault. Retries if the
+ * server reports a write that has not been copied yet.
  */
 async function holdAndSwitch(context: SwitchContext): Promise<void> {
   const { migration, mount, journal, entry, logProgress } = context;
@@ -141,7 +145,8 @@ async function holdAndSwitch(context: SwitchContext): Promise<void> {
       await migration.to.request('DELETE', entry, undefined, { cursor: journal.cursor });
       break;
     } catch (error) {
-      // The response to a first try may have been lost.
+      // The request may have succeeded even though its response was lost, so check whether forwarding has already
+      // stopped.
       if (!(await isForwarded(migration, mount))) break;
       if (!(error instanceof ResponseError) || round === catchUpRoundsMax) throw error;
     }
@@ -158,8 +163,8 @@ function requireComplete({ migration: { report }, mount }: SwitchContext): void 
 }
 
 /**
- * Scans the source after the switch for writes sent directly to it, which the journal cannot record. Does not block
- * clients.
+ * Rescans the source Vault after the migration and reports changes that were not copied because clients wrote to it
+ * directly, bypassing Lockstep.
  */
 async function findBypassingWrites({ migration, mount, logProgress }: SwitchContext, copied: Digests): Promise<void> {
   logProgress(`${mount.path}: checking the old Vault for writes that bypassed this cluster`);

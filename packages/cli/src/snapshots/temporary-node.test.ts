@@ -71,7 +71,8 @@ test('a forced restore refuses a modified file with a correct hash, and the clus
 
 test('the temporary node serves only this process, connects to nothing, and leaves nothing', async () => {
   await node.stop();
-  // Connections are accepted in order, so those of the stopped node come before this one.
+  // Send one request before counting connections. The server accepts them in order, so any left over from the stopped
+  // node are excluded from the count.
   externalServer.on('request', (_request, response) => response.end());
   await fetch(`http://${address}`);
   let connections = 0;
@@ -82,7 +83,8 @@ test('the temporary node serves only this process, connects to nothing, and leav
     const api = openApi(settings);
     expect((await api.call('read', 'secret/a')).data).toEqual({ password: 'hush' });
     expect((await api.call('read', 'sys/events/webhooks/a')).data).toMatchObject({ state: 'paused' });
-    // This token may have been revoked since the snapshot was saved.
+    // The temporary node must reject tokens stored in the snapshot, because they may have been revoked since it was
+    // saved.
     await expect(api.withToken(node.rootToken).call('read', 'secret/a')).rejects.toMatchObject({ status: 403 });
     await expect(api.withToken(undefined).call('read', 'sys/init')).rejects.toMatchObject({ status: 403 });
     return { api, identity: dirname(settings.caFile ?? '') };

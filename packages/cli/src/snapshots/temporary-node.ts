@@ -17,7 +17,10 @@ const pollIntervalMs = 100;
 const uploadTriesMax = 20;
 const logTailMax = 2_000;
 
-/** The means of decrypting a snapshot: the seals in a node configuration, or key shares requested one at a time. */
+/**
+ * How to decrypt a snapshot: with the auto-unseal settings in a node configuration, or with key shares requested one at
+ * a time.
+ */
 export type UnsealMethod =
   | { readonly by: 'seals'; readonly configFile: string }
   | { readonly by: 'shares'; readonly nextShare: (provided: number, needed: number) => Promise<string> };
@@ -86,10 +89,7 @@ async function initializeAndRestore(
   });
 }
 
-/**
- * Uploads the snapshot with retries. A newly bootstrapped node rejects restores until it has recorded its disk
- * identity.
- */
+/** Uploads the snapshot with retries, because a newly bootstrapped node rejects restores for a short time. */
 async function upload(api: Api, file: string): Promise<void> {
   for (let left = uploadTriesMax; ; left--) {
     const data = createReadStream(file);
@@ -131,8 +131,8 @@ async function openTemporaryNode(folder: string, opener: UnsealMethod): Promise<
   const { openNode } = await import('@lockstep/server/node/open-node');
   const provided = opener.by === 'seals' ? readSeals(opener.configFile) : { seal: { type: 'shamir' } };
   const { config, address } = await buildTemporaryConfig(folder, provided);
-  // Keep the configuration in memory, because a seal may have credentials. Its paths stay relative to the original
-  // file.
+  // Keep the configuration in memory, because the auto-unseal settings may contain credentials. Relative paths are
+  // still resolved against the original configuration file.
   const source = { file: opener.by === 'seals' ? opener.configFile : folder, content: config };
   const onlyTokens: Secret[] = [];
   const allow = (token: string): string => {
@@ -222,7 +222,10 @@ async function isReadable(api: Api, path: string): Promise<boolean> {
   return (await read(api, path)) !== undefined;
 }
 
-/** Only the restored state denies the temporary root token. A timeout means that the restore is still running, or failing. */
+/**
+ * Returns whether the node rejects the client's token with 403. For a token created before the restore, this shows that
+ * the node now serves the snapshot's state.
+ */
 async function isDenied(api: Api): Promise<boolean> {
   return await api.call('read', 'sys/mounts').then(
     () => false,

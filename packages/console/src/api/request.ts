@@ -62,8 +62,8 @@ export async function callApi(
 }
 
 /**
- * Browsers normalize `.` and `..` even if percent-encoded, so a crafted link could request a path other than the one
- * displayed.
+ * Matches `.` and `..` path segments. Browsers resolve these even if percent-encoded, so a crafted link could request a
+ * path other than the one displayed.
  */
 const dotSegmentPattern = /(^|\/)(\.|%2e){1,2}(\/|$)/i;
 
@@ -100,7 +100,7 @@ function parseResponse(json: unknown): ApiResponse {
   const all = isJsonObject(json) ? json : {};
   const { data, auth, warnings } = all;
   return {
-    // Some `sys/` responses have no envelope.
+    // Some `sys/` endpoints return their fields at the top level instead of under `data`.
     data: isJsonObject(data) ? data : 'request_id' in all ? {} : all,
     auth: isJsonObject(auth) ? auth : undefined,
     leaseId: asString(all['lease_id']),

@@ -27,14 +27,14 @@ const rules: AutopilotRules = {
   votersMin: 3,
 };
 
-/** Autopilot host shared by all nodes of a test cluster. */
+/** Fake implementation of autopilot's configuration and approval callbacks, shared by all nodes of a test cluster. */
 class FakeAutopilotHost implements AutopilotHost {
   currentRules: AutopilotRules | undefined;
   readonly nonVoters = new Set<number>();
   heldByRestore: string | undefined;
   readonly begun: AutopilotStep[] = [];
   readonly outcomes: AutopilotStepOutcome[] = [];
-  /** Approves or rejects a step. The default approves immediately. */
+  /** Approves or rejects a planned promotion or removal. By default, it approves immediately. */
   audit: (proceed: (isApproved: boolean) => void) => void = (proceed) => proceed(true);
 
   constructor(changes: Partial<AutopilotRules> = {}) {

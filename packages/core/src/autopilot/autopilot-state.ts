@@ -10,7 +10,7 @@ export interface AutopilotMemberState {
   readonly term: number;
   /** Time for which the member has been continuously healthy. Undefined if it is unhealthy. */
   readonly stableMs: number | undefined;
-  /** Time since the last contact, counted only while this leader was observing. */
+  /** Time since the leader last heard from the member. Time before this leader began monitoring does not count. */
   readonly sinceContactMs: number;
 }
 

@@ -12,7 +12,7 @@ import { type AutopilotStep, planNextStep } from './next-step.ts';
 import type { AutopilotRules } from './rules.ts';
 import { type HealthHistory, updateHealthHistory } from './health-history.ts';
 
-/** Result of an autopilot step. `dropped` means that the step was never proposed. */
+/** Result of a promotion or removal by autopilot. `dropped` means that the change was never proposed to Raft. */
 export type AutopilotStepOutcome =
   | { readonly kind: 'changed'; readonly index: LogIndex }
   | { readonly kind: 'refused' | 'dropped'; readonly text: string }
@@ -29,7 +29,10 @@ export interface AutopilotHost {
   readonly mayVote: (node: NodeId) => boolean;
   /** Returns the reason why autopilot is paused, or undefined if it is not. */
   readonly pauseReason: () => string | undefined;
-  /** Requests approval for a step. Must call `proceed` once. An approved step is re-evaluated before it is proposed. */
+  /**
+   * Requests approval for a promotion or removal. The implementation must call `proceed` exactly once. Autopilot then
+   * checks that the change is still needed before proposing it.
+   */
   readonly begin: (step: AutopilotStep, proceed: (isApproved: boolean) => void) => void;
   /** Reports the outcome of each step passed to `begin`, unless the node stops first. */
   readonly ended: (step: AutopilotStep, outcome: AutopilotStepOutcome) => void;
@@ -59,8 +62,8 @@ interface PendingStep {
 }
 
 /**
- * Promotes stable learners and removes dead members, one change at a time. A step is proposed only if `planNextStep`
- * selects it both before and after approval. Autopilot runs and keeps state only on the leader.
+ * Promotes stable learners and removes dead members, one change at a time. A change is proposed only if
+ * `planNextAutopilotStep` selects it both before and after approval. Autopilot runs and keeps state only on the leader.
  */
 export class Autopilot {
   readonly #options: AutopilotOptions;

@@ -19,7 +19,10 @@ export interface MemberHealthRecord {
   readonly unhealthyReason: string | undefined;
   /** Time since which the member has been continuously healthy. */
   readonly healthyMs: number | undefined;
-  /** Time of the last contact, clamped to the start of the history so that unobserved time never counts as downtime. */
+  /**
+   * Time of the last message from the member. It is never earlier than the time at which this leader began monitoring,
+   * so that unmonitored time does not count as downtime.
+   */
   readonly lastContactAtMs: number;
 }
 

@@ -80,7 +80,7 @@ function observeFor(spec: ClusterSpec, watchedMs: number, settings: AutopilotRul
   };
   const input = { view: buildView(spec), getReport, rules: settings };
   const first = updateHealthHistory(undefined, input, nowMs - watchedMs);
-  // Skip the intermediate evaluations.
+  // Pretend that the previous health check ran a second ago, instead of simulating every check in between.
   return updateHealthHistory({ ...first, atMs: nowMs - 1_000 }, input, nowMs);
 }
 

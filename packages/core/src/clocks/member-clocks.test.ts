@@ -15,7 +15,7 @@ function startCluster(ahead: Readonly<Record<number, number>> = {}): TestNodes {
   return nodes;
 }
 
-/** Returns the offset of log time from true time, in milliseconds. */
+/** Returns the difference between the leader's log timestamps and the true time, in milliseconds. */
 function measureLogTimeOffset(nodes: TestNodes, at = 1): number | string {
   let outcome: ReadOutcome | undefined;
   nodes.get(at).node.readIndex((result) => {

@@ -24,13 +24,14 @@ export interface MemberClocksOptions {
 }
 
 /**
- * Tracks the voters' wall clocks on the leader. Log time follows their median, so a single wrong clock has no effect,
- * even the leader's. Readings are anchored to the local monotonic clock and discarded if their round trip was too long.
+ * Tracks the voters' wall clocks on the leader. Log entries are timestamped with their median, so a single wrong clock
+ * has no effect, even the leader's. Each reading is stored as an offset from the local monotonic clock, and is
+ * discarded if its round trip took too long.
  */
 export class MemberClocks {
   readonly #options: MemberClocksOptions;
   readonly #readings = new Map<NodeId, Reading>();
-  /** Send time of each outstanding poll, by id. */
+  /** Send time of each recent request for the voters' clocks, by request ID. */
   readonly #pollSentMs = new Map<number, number>();
   #lastId = 0;
   #lastPollMs = Number.NEGATIVE_INFINITY;

@@ -115,7 +115,7 @@ export class DiskHealthMonitor {
     return this.#reports.getRunId(node);
   }
 
-  /** Returns false if the node's disk was rolled back or its build is outdated. */
+  /** Returns false if the node's disk was rolled back to an older copy, or its software is too old for the cluster. */
   isTrusted(node: NodeId): boolean {
     return this.#reports.isTrusted(node);
   }
@@ -166,8 +166,9 @@ export class DiskHealthMonitor {
   }
 
   /**
-   * Detects a local disk rollback. A heartbeat's commit index never exceeds the index that this node has durably
-   * acknowledged.
+   * Returns true, and reports that the local disk was rolled back, if a heartbeat's commit index is past the end of the
+   * local log. A leader never sends a commit index above what this node has acknowledged, so entries must have been
+   * lost.
    */
   #isCommitBeyondLog({ from, term, commit }: Extract<Message, { type: 'heartbeat' }>): boolean {
     const { core } = this.#options;

@@ -30,7 +30,7 @@ export class DiskStallDetector {
     return this.#isStalled;
   }
 
-  /** Whether `stallRecoveryTimeouts` election timeouts have passed without a stall. */
+  /** Whether the disk has gone without a stall for long enough that the node may start elections normally again. */
   get isStable(): boolean {
     const { clock } = this.#options;
     return !this.#isStalled && clock.nowMs() - this.#stalledMs >= this.#timeoutMs * stallRecoveryTimeouts;

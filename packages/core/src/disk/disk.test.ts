@@ -170,7 +170,8 @@ describe('a stalled disk', () => {
     const leader = findLeader(nodes);
     expect([2, 3]).toContain(leader?.id);
     expect(leader?.node.status().raft.term).toBeGreaterThan(nodes.get(1).node.status().raft.vote === 1 ? 1 : 0);
-    // Entries replicated before the stall are committed by the other nodes, so `appended` is correct.
+    // The other nodes commit entries that were replicated before the disk stalled, so a proposal reported as `appended`
+    // must have been applied.
     nodes.time.pass(electionMs);
     for (const { outcome } of [own, forwarded]) {
       if (outcome?.kind === 'appended')
@@ -238,7 +239,7 @@ describe('a stalled disk', () => {
     expect(stalls.slice(0, 2)).toEqual(['disk-stalled', 'disk-recovered']);
     expect(stalls.length).toBe(2 * nodes.get(1).node.status().diskStalls);
     expect(findLeader(nodes)?.id).not.toBe(1);
-    // The node does not campaign during the recovery period.
+    // The node does not start an election for some time after its disk recovers.
     const roleAfterCampaign = (): string => {
       nodes.get(1).node.campaign();
       nodes.time.pass(1);

@@ -22,7 +22,7 @@ export interface QuarantineOptions extends Pick<NodeOptions, 'clock' | 'log' | '
  * restart. A refuted claim is ignored.
  */
 export class Quarantine {
-  /** Reason for the quarantine, or undefined if the node is not quarantined. */
+  /** Reason why the node was taken out of service, or undefined if it is in service. */
   reason: string | undefined;
   readonly #options: QuarantineOptions;
   #unprovenClaim: { readonly reason: string; readonly untilMs: number } | undefined;
@@ -45,7 +45,10 @@ export class Quarantine {
       this.#unprovenClaim ??= { reason, untilMs: this.#options.clock.nowMs() + 2 * statusReportIntervalMs };
   }
 
-  /** Starts the quarantine once an unproven claim's wait has expired. Call once per tick. */
+  /**
+   * Takes the node out of service if a peer reported a disk rollback and the wait for that peer to authenticate has
+   * expired. Call once per tick.
+   */
   tick(): void {
     if (this.#unprovenClaim === undefined || this.#unprovenClaim.untilMs > this.#options.clock.nowMs()) return;
     this.#begin(this.#unprovenClaim.reason, false);

@@ -14,12 +14,14 @@ interface SentPosition {
  */
 export class CommitUpdateTracker {
   readonly #lastSent = new Map<NodeId, SentPosition>();
-  /** Highest index whose commit each peer is waiting for. */
+  /**
+   * For each follower, the highest log index that must commit before the follower can respond to its waiting clients.
+   */
   readonly #awaited = new Map<NodeId, number>();
 
   /**
-   * Records a proposal or read response that makes the peer wait for an index. Any deferred update is sent with that
-   * response.
+   * Records the log index in a response to a follower's write or read request. The follower now waits for that index to
+   * commit, so its commit index updates must not be delayed.
    */
   recordResponse(to: NodeId, message: PeerMessage): void {
     if (message.kind !== 'proposed' && message.kind !== 'read-index-reply') return;

@@ -55,7 +55,7 @@ export class Driver {
   readonly #messenger: PeerMessenger;
   readonly #roles: RoleTracker;
   readonly #receivers: PeerMessageHandlers;
-  /** A restored snapshot's batch that is not durable yet. */
+  /** The pending write, if any, that resets the log to an installed snapshot. */
   #restoring: { readonly sequence: number; readonly index: LogIndex } | undefined;
   #committedEntries = 0;
   #messagesDropped = 0;

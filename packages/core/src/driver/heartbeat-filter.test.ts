@@ -28,7 +28,7 @@ function heartbeatReply(readPosition: number): Message {
   return { ...toLeader, type: 'heartbeat-reply', readPosition };
 }
 
-/** Returns a filter whose peer has confirmed read position 0 and acknowledged entries. */
+/** Returns a filter whose peer has already acknowledged one heartbeat and some entries. */
 function createActiveFilter(): HeartbeatFilter {
   const filter = new HeartbeatFilter();
   filter.shouldSend(n2, heartbeat());

@@ -5,11 +5,11 @@ import type { Message } from '../raft/types.ts';
 /** Replication activity with one peer in one term. */
 interface PeerActivity {
   readonly term: number;
-  /** Whether entries were sent since the last heartbeat was due. `isAcknowledged` covers the same interval. */
+  /** Whether entries were sent to the peer in the current heartbeat interval. */
   isSent: boolean;
   isAcknowledged: boolean;
   acknowledged: number;
-  /** The newest read position that the peer has echoed. */
+  /** Highest ReadIndex sequence number that the peer has returned in a heartbeat response. */
   echoed: number;
   suppressed: number;
 }

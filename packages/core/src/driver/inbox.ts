@@ -8,8 +8,8 @@ export class Inbox {
   dropped = 0;
 
   /**
-   * Returns the messages that fit and drops the rest. Because streams have flow control, only a stuck node drops
-   * messages.
+   * Returns the messages that fit within the queue limit and drops the rest. Flow control normally keeps the queue
+   * below the limit.
    */
   take(messages: readonly PeerMessage[]): readonly PeerMessage[] {
     const room = inboxMessagesMax - this.#waiting;

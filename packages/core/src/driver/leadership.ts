@@ -4,7 +4,7 @@ import type { Raft } from '../raft/raft.ts';
 
 /**
  * Tracks whether a new leader may append transactions and confirm reads. It must first apply all entries of earlier
- * terms and read a quorum's clocks. Only then are the log time and the keyring current.
+ * terms, so that its encryption keys are current, and read the clocks of a quorum, so that it can timestamp entries.
  */
 export class LeaderReadiness {
   readonly #core: Raft;

@@ -8,7 +8,7 @@ import type { DriverLoop } from './driver-loop.ts';
 
 /** Subset of the node status that is cheap enough to read on every loop iteration. */
 export interface NodeLoad extends Pick<DriverStatus, 'raft' | 'proposalsWaiting'> {
-  /** Whether the Raft core has more output because the last iteration reached `readyRoundsMax`. */
+  /** Whether the Raft core still has output to process because the last loop iteration reached its batch limit. */
   readonly hasMore: boolean;
 }
 

@@ -52,7 +52,10 @@ export class PeerMessenger {
     this.outbox.flush(this.#sealed, what);
   }
 
-  /** Returns the key proof that follows this node's status report on a new stream. */
+  /**
+   * Returns the messages, sent at the start of a new stream, that prove to the peer that this node has the cluster's
+   * encryption keys.
+   */
   greeting(to: NodeId): readonly PeerMessage[] {
     return this.#sealed.greeting(to);
   }
@@ -65,8 +68,9 @@ export class PeerMessenger {
   }
 
   /**
-   * Evaluates a peer's claim that the local disk was rolled back. An unproven claim is forged if that peer previously
-   * confirmed the disk using the cluster keys.
+   * Evaluates a peer's claim that this node's disk was rolled back to an older copy. A claim not authenticated with the
+   * cluster keys is treated as forged if the same peer earlier sent an authenticated confirmation that the disk is
+   * current.
    */
   verifyClaim(claimant: NodeId): RollbackClaimVerdict {
     if (this.hasProvenKeys(claimant)) return 'proven';

@@ -11,7 +11,10 @@ export interface StartupState {
   /** Applied index of the state machine. For a corrupt state, this is the log's snapshot index. */
   readonly stateApplied: LogIndex;
   readonly stored: StoredLog;
-  /** Index through which control entries have taken effect. Delivery of committed entries resumes after it. */
+  /**
+   * Last log index processed before the restart, including membership changes. Delivery of committed entries resumes
+   * after it.
+   */
   readonly applied: LogIndex;
   /** Batch that completes an interrupted snapshot installation. It must be written first. */
   readonly firstWrite: PersistBatch | undefined;
@@ -56,7 +59,7 @@ export function recoverStartupState(stored: StoredLog, machine: StateMachine, bo
 }
 
 /**
- * Rejects a stored term above `termMax`. Earlier builds accepted forged terms that were too high for any further
+ * Rejects a stored term above `raftTermMax`. Earlier versions accepted forged terms that were too high for any further
  * election.
  */
 function requireValidTerm({ hardState: { term } }: StoredLog): void {
@@ -67,7 +70,10 @@ function requireValidTerm({ hardState: { term } }: StoredLog): void {
   );
 }
 
-/** Preserves the roster of a joining node that a forced recovery excluded before it learned the membership. */
+/**
+ * Returns only the stored member list. A node that was removed by a forced recovery while still joining has this list
+ * but knows no voters.
+ */
 function pickRoster({ roster }: Membership): Pick<Membership, 'roster'> {
   return roster === undefined ? {} : { roster };
 }

@@ -6,13 +6,13 @@ import { decodeMembers } from '../raft/roster-codec.ts';
 import type { Entry, Member, Message } from '../raft/types.ts';
 
 /**
- * Returns the reason to reject a message from a leader that has not proven the cluster keys, or undefined if it is
- * safe.
+ * Checks a message from a leader that has not proven that it has the cluster's encryption keys. Returns the reason to
+ * reject the message, or undefined if it is safe.
  *
  * An attacker with a voter's disk can win an election and append permanent entries: an undecryptable transaction
  * crashes every node, a membership change evicts them, and a restore revives revoked credentials. A legitimate sealed
  * leader only appends a no-op, completes pending changes and replicates earlier entries. Earlier transactions can be
- * authenticated; other entries wait for proof of the keys.
+ * authenticated by decrypting them; other entries are rejected until the leader proves that it has the keys.
  */
 export function checkUnprovenLeaderMessage(
   { from, message }: { readonly from: NodeId; readonly message: Message },
@@ -43,7 +43,10 @@ function isHarmless(entry: Entry, known: Parameters<typeof checkUnprovenLeaderMe
   }
 }
 
-/** Returns whether a change only leaves a joint configuration or records previously unknown incarnations. */
+/**
+ * Returns whether a membership change only leaves a joint configuration or records members' disk IDs (incarnations) for
+ * the first time.
+ */
 function isHarmlessChange(data: Uint8Array, members: readonly Member[]): boolean {
   try {
     const { steps, context } = decodeMembershipChange(data);

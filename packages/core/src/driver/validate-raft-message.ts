@@ -4,7 +4,8 @@ import type { Raft } from '../raft/raft.ts';
 import type { Entry, Message } from '../raft/types.ts';
 
 /**
- * Returns the highest term that this process accepts. A new node (term 0) has no baseline and accepts up to `termMax`.
+ * Returns the highest term that this process accepts. A new node (term 0) has no baseline and accepts up to
+ * `raftTermMax`.
  */
 export function computeTermLimit(startTerm: number): number {
   return startTerm === 0 ? termMax : Math.min(termMax, startTerm + termIncreaseMax);

@@ -221,7 +221,8 @@ test('a torn write of a forced membership leaves either the old or the new membe
   for (const kept of [0, 1, 6, 7, 8, bytes >> 2, bytes >> 1, bytes - 2, bytes - 1, bytes]) {
     const cut = newDirectory();
     cpSync(directory, cut, { recursive: true });
-    // The marker file is updated last, so a crash during the write leaves the old marker.
+    // The MARKER file, which records the last synced index, is updated after the log. Restore the old one to simulate a
+    // crash during the write.
     copyFileSync(join(before, 'MARKER'), join(cut, 'MARKER'));
     truncateSync(join(cut, log), kept);
     const now = await readSummary(cut);
@@ -230,7 +231,7 @@ test('a torn write of a forced membership leaves either the old or the new membe
     else expect(now).toMatchObject({ membership: { voters: [1], roster: { epoch: 2 } }, hardState: { commit: 10 } });
   }
   expect([...outcomes].toSorted((a, b) => a - b)).toEqual([9, 10]);
-  // After the operation has completed, the marker file detects a lost tail.
+  // The MARKER file now records the new last index, so truncating the log is detected as corruption.
   truncateSync(join(directory, log), bytes - 1);
   await expect(readSummary(directory)).rejects.toMatchObject({ code: 'corrupt' });
 });

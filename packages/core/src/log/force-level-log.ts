@@ -30,7 +30,7 @@ import { scanLevelDb } from './scan-leveldb.ts';
 export interface ForceMembershipPlan {
   readonly forced: ForcedMembership;
   readonly stored: StoredLog;
-  /** All control entries in the log. */
+  /** All entries of type `control` (cluster-level operations, such as initialization and restore) in the log. */
   readonly controls: readonly Entry[];
 }
 
@@ -38,11 +38,11 @@ export interface ForceMembershipOptions {
   readonly directory: string;
   readonly clusterId: string;
   readonly node: NodeId;
-  /** Members from the node's configuration, used for older logs whose membership has no roster. */
+  /** Members from the node's configuration, used for older logs that do not store member names and addresses. */
   readonly initialMembers: readonly BootstrapMember[];
   /**
-   * Called with the plan while the log is locked. Resolve to the data of the control entry to append. Resolving to
-   * undefined or throwing leaves the log unchanged.
+   * Called with the plan while the log is locked. Resolve to the payload of the log entry that records the recovery.
+   * Resolving to undefined or throwing leaves the log unchanged.
    */
   readonly decide: (plan: ForceMembershipPlan) => Promise<Uint8Array | undefined>;
 }
@@ -129,7 +129,8 @@ async function writeForcedMembership(
   records.append({ ...place, type: 'control', data });
   records.flush(batch);
   batch.put(metaKey, encodeLogMeta(meta)).put(hardStateKey, encodeHardState(hardState));
-  // Lower the marker's term first, so that recovery can be repeated after a crash before the batch is written.
+  // A log whose term is below the one in the MARKER file is rejected as corrupt. Lower that file's term first, so that
+  // recovery can be repeated after a crash.
   if (impossibleTerm !== undefined) await marker.write({ ...hardState, lastIndex: recovered.stored.lastIndex });
   // One atomic write, so a crash leaves either the old or the new membership.
   await batch.write({ sync: true });

@@ -19,8 +19,8 @@ import {
 } from './log-samples.fixture.ts';
 
 /*
- * After any single fault in its files, a log either fails to open or contains every entry up to the marker file's
- * index, unmodified and without gaps.
+ * After any single fault in its files, a log either fails to open or contains every entry up to the last synced index
+ * (recorded in the MARKER file), unmodified and without gaps.
  */
 
 const entryCount = 14;
@@ -28,7 +28,7 @@ const compactedIndex = 3;
 
 interface Image {
   readonly directory: string;
-  /** Last index recorded in the marker file. Entries up to this index must survive. */
+  /** Last index recorded as synced to disk. Entries up to this index must survive. */
   readonly markerIndex: number;
 }
 
@@ -241,7 +241,8 @@ test('rejects a log that lost part of an acknowledged write', async () => {
   await store.close();
   const file = (await readdir(image)).find((name) => name.endsWith('.log')) ?? 'none';
   const { size } = await stat(join(image, file));
-  // The truncated record also contains the vote, which was saved in the marker file before the write was acknowledged.
+  // Truncating this record also loses the vote. The loss is detectable because votes are also saved in the separate
+  // MARKER file.
   for (const cut of [1, 60, 200]) {
     const copy = join(root, `together-${cut}`);
     await cp(image, copy, { recursive: true });

@@ -53,7 +53,7 @@ export class LevelLog implements LogStore {
 
   #meta: LogMeta;
   #hardState: HardState;
-  /** Last index known to be synced to disk. The marker file never records a higher one. */
+  /** Last log index known to be synced to disk. */
   #syncedIndex: number;
   /** Start indexes of compacted records that have not been deleted yet. */
   readonly #pendingDeletes: number[] = [];
@@ -90,12 +90,13 @@ export class LevelLog implements LogStore {
       for (const batch of batches) this.#add(operations, batch);
       this.#log.flush(operations);
       const { mark } = this.#marker;
-      // Lower the marker before truncating, or the next open would reject a valid log as too short.
+      // Lower the last index in the MARKER file before truncating the log. Otherwise, the next startup would mistake
+      // the shorter log for data loss.
       if (this.#log.lastIndex < mark.lastIndex)
         await this.#writeMarker({ ...mark, lastIndex: LogIndex(this.#log.lastIndex) });
       await this.#commit(operations, mustSync);
-      // Save the vote in the marker file before it is sent. Otherwise, losing the tail of LevelDB's log could let the
-      // node vote twice.
+      // Save a second copy of the vote, in the MARKER file, before the vote is sent. Otherwise, losing the tail of
+      // LevelDB's log could let the node vote twice.
       if (mustSync && this.#isVoteUnmarked()) await this.#writeMarker(this.#getDurableState());
       this.#scheduleMarkerWrite();
       return done;
@@ -258,8 +259,8 @@ export class LevelLog implements LogStore {
   }
 
   /**
-   * Schedules a marker update, at most once per `markerIntervalMs`. The timer lets the marker catch up even if no more
-   * writes arrive.
+   * Schedules a write of the last synced index to the MARKER file, at most once per `syncedIndexSaveIntervalMs`. A
+   * timer ensures that the file is updated even if no more entries arrive.
    */
   #scheduleMarkerWrite(): void {
     if (this.#markerTimer !== undefined || !this.#isMarkerStale()) return;

@@ -120,7 +120,8 @@ describe('corruption detection', () => {
 
   test('detects a flipped bit anywhere before the last record', async () => {
     const image = await createImage(12);
-    // Use an older marker, because on a slow machine the current one may already cover the last record.
+    // Use a MARKER file that records only 11 entries as synced, so that losing the last entry is not reported as
+    // corruption.
     await cp(join(await createImage(11), 'MARKER'), join(image, 'MARKER'));
     const file = await newestLogFile(image);
     const original = await readFile(file);
@@ -253,7 +254,7 @@ describe('recovery without corruption', () => {
     const image = await createImage(50);
     const file = await newestLogFile(image);
     await truncate(file, (await stat(file)).size - 300);
-    // A torn write was never synced, so the marker cannot cover it.
+    // A torn write was never synced, so use a MARKER file that records only the preceding 49 entries as synced.
     await cp(join(await createImage(49), 'MARKER'), join(image, 'MARKER'));
     const { stored, store } = await openIn(image);
     expect(stored.lastIndex).toBe(49);

@@ -48,7 +48,7 @@ export interface LevelLogOptions {
   readonly onFatal: (error: Error) => void;
   /** Monotonic clock, in milliseconds. */
   readonly now?: () => number;
-  /** Overrides `defaultLogLayout`, for benchmarks. Any layout can read records of any size. */
+  /** Overrides the default storage tuning, for benchmarks. Existing records remain readable whatever their size. */
   readonly layout?: LogLayout;
   /** Called after each synced write with its duration in milliseconds. */
   readonly onSync?: (ms: number) => void;
@@ -89,7 +89,7 @@ export interface OpenedLog {
  * Opens and validates the Raft log in a directory.
  *
  * The files are scanned first, because LevelDB silently skips unreadable data. Then every entry is verified, and the
- * last index is checked against the marker file.
+ * log must reach the last synced index, which is recorded separately in the MARKER file.
  *
  * @throws {LockstepError} If the log is corrupt; the message gives the location and the remedy.
  * @throws {LockstepError} `failed-precondition` if the log belongs to another node or cluster, or is open in another
@@ -113,8 +113,8 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
     layout = defaultLogLayout,
     onSync = () => undefined,
   } = options;
-  // A crash may lose unsynced writes at the end of an older write-ahead log. The checksum chain and the marker detect
-  // any loss that matters.
+  // Accept gaps between write-ahead logs, because a crash may lose unsynced writes at the end of an older one.
+  // `recoverLog` detects the loss of synced entries.
   await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
   const database = await openLogDatabase(directory, layout);
   let marker: LogMarkerFile | undefined;
@@ -211,8 +211,8 @@ async function formatLog(
 }
 
 /**
- * Creates the marker file as the last step of formatting. Throws if the log has already been written to, since its
- * marker must then have been lost.
+ * Creates the MARKER file, which records the last synced index and vote, for a new log. Throws if the log has already
+ * been written to, because the file must then have been lost.
  */
 function createInitialMarker(directory: string, stored: StoredLog): Promise<LogMarkerFile> {
   if (stored.lastIndex > 0 || stored.hardState.term > 0)

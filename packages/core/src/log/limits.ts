@@ -50,14 +50,14 @@ export const readChunkRecords = 64;
 export const readChunkBytes: number = MiB;
 
 /**
- * Interval between marker file updates; votes are saved immediately. The loss of entries newer than the last update
- * cannot be detected.
+ * Interval at which the last synced log index is saved to the MARKER file. At startup, lost entries can be detected
+ * only up to the saved index.
  */
 export const markerIntervalMs = 100;
 
 /**
- * Maximum size of a LevelDB write-ahead log, which is scanned in memory. Several times `writeBufferBytes` plus one
- * batch.
+ * Maximum size of a LevelDB write-ahead log, which is scanned in memory. It is several times the size of the write
+ * buffer.
  */
 export const scannedFileBytesMax: number = 256 * MiB;
 

@@ -31,8 +31,8 @@ export interface LogIdentity {
   readonly clusterId: string;
   readonly node: NodeId;
   /**
-   * Random number generated when the disk is formatted. A node whose incarnation changes has lost its disk and must not
-   * vote.
+   * Random ID of this disk, generated when the log is created. A node whose disk ID changes has lost its data and must
+   * not vote.
    */
   readonly incarnation: number;
 }
@@ -41,7 +41,10 @@ export interface LogIdentity {
 export interface LogMeta {
   readonly identity: LogIdentity;
   readonly snapshot: SnapshotMeta;
-  /** Previous-record checksum expected in the first record; 0 after the log was reset to a snapshot. */
+  /**
+   * Each record stores the checksum of its predecessor. This is the value expected in the first record, or 0 after the
+   * log was reset to a snapshot.
+   */
   readonly chain: number;
   readonly membership: Membership;
   readonly appliedMembershipIndex: LogIndex;

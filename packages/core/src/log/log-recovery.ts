@@ -23,8 +23,8 @@ export interface RecoveredLog {
 
 /**
  * Reads and validates the whole log. Throws unless indexes are contiguous, terms never decrease, the checksum chain is
- * valid, and the log reaches both the marker's index and the commit index. Never truncates, because missing entries may
- * have been acknowledged.
+ * valid, and the log reaches both the last index recorded as synced and the commit index. Never truncates, because
+ * missing entries may have been acknowledged.
  */
 export async function recoverLog(
   database: LogDatabase,

@@ -14,19 +14,19 @@ export interface LogMarkerState {
 }
 
 /*
- * The marker file is stored outside LevelDB so that a lost tail of LevelDB's log can be distinguished from writes that
- * never happened. Its two slots, at offsets 0 and 4096, are written alternately with O_DSYNC, so a torn write leaves
- * one intact.
+ * The MARKER file records the last synced term, vote and log index. It is stored outside LevelDB so that a lost tail of
+ * LevelDB's log can be distinguished from writes that never happened. Its two slots, at offsets 0 and 4096, are written
+ * alternately with O_DSYNC, so a torn write leaves one intact.
  *
  * Slot layout: magic:u32 crc32:u32 sequence:u64 term:u64 vote:u64 lastIndex:u64
  */
-/** Name of the marker file in the log directory. */
+/** Name of the file, in the log directory, that records the last synced term, vote and log index. */
 export const markerFileName = 'MARKER';
 const slotBytes = 40;
 const slotOffsets = [0, 4096] as const;
 const magic = 0x4c_4b_4d_31;
 
-/** An open marker file. The caller must not write to it concurrently. */
+/** The open MARKER file, which records the last synced term, vote and log index. Writes must not overlap. */
 export class LogMarkerFile {
   readonly #file: FileHandle;
   #sequence: number;
@@ -38,7 +38,10 @@ export class LogMarkerFile {
     this.#mark = newest.mark;
   }
 
-  /** Opens the marker file, or returns undefined if it does not exist. Throws if both slots are corrupt. */
+  /**
+   * Opens the MARKER file in `directory`, or returns undefined if it does not exist. The file holds two versions of the
+   * state; throws if both are corrupt.
+   */
   static async open(directory: string): Promise<LogMarkerFile | undefined> {
     const file = await openIfExists(join(directory, markerFileName));
     if (file === undefined) return undefined;
@@ -55,7 +58,7 @@ export class LogMarkerFile {
 
   /** Creates the marker file and syncs both the file and its directory. */
   static async create(directory: string, mark: LogMarkerState): Promise<LogMarkerFile> {
-    // Write a temporary file and rename it, so that a crash leaves either no marker or a valid one.
+    // Write a temporary file and rename it, so that a crash never leaves a partially written file.
     const temporaryPath = join(directory, `${markerFileName}.new`);
     const flags = constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC | constants.O_DSYNC;
     const file = await open(temporaryPath, flags, 0o600);
@@ -71,7 +74,7 @@ export class LogMarkerFile {
     return this.#mark;
   }
 
-  /** Writes the state to the older slot and resolves when it is durable. */
+  /** Overwrites the older of the file's two stored versions, and resolves when the write is durable. */
   async write(mark: LogMarkerState): Promise<void> {
     const sequence = this.#sequence + 1;
     const slot = encodeSlot(sequence, mark);

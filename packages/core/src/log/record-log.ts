@@ -19,7 +19,7 @@ export interface RecordSizeLimits {
 interface LogBase {
   readonly index: LogIndex;
   readonly term: Term;
-  /** Previous-record checksum expected in the first record. */
+  /** Each record stores the checksum of its predecessor. This is the value expected in the log's first record. */
   readonly chain: number;
 }
 
@@ -115,8 +115,8 @@ export class RecordLog {
   }
 
   /**
-   * Discards the entries through `index`. The caller must persist the returned `chain` and later delete the `dropped`
-   * records.
+   * Discards the entries through `index`. The caller must persist the returned `chain` (the checksum of the last
+   * discarded record) and later delete the records listed in `dropped`.
    */
   compact(index: LogIndex, term: Term): { readonly chain: number; readonly dropped: readonly number[] } {
     const found = this.#termAt(index);

@@ -3,7 +3,7 @@ import type { PeerAddress } from '../peers/peers.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import type { Member, Membership, Roster } from '../raft/types.ts';
 
-/** An initial cluster member, or a contact for a joining node. */
+/** An initial cluster member, or an existing member that a joining node connects to. */
 export interface BootstrapMember extends PeerAddress {
   readonly name?: string;
   readonly apiAddress?: string;
@@ -29,7 +29,10 @@ export function buildBootstrapMembership(options: {
   return { ...emptyMembership, voters: options.members.map(({ node }) => node), roster };
 }
 
-/** Adds member details from the configuration to a membership stored before rosters existed. */
+/**
+ * Adds the members' names and addresses from the configuration to a membership that an older version stored without
+ * them.
+ */
 export function backfillRoster(membership: Membership, at: LogIndex, bootstrap: Membership): Membership {
   if (membership.roster !== undefined || bootstrap.roster === undefined) return membership;
   const nodes = listMemberIds(membership);
@@ -54,7 +57,8 @@ export function listPeerAddresses(
 }
 
 /**
- * Merges a newer roster into the known peer addresses. The roster takes precedence, but cannot restore removed nodes.
+ * Merges the addresses from a newer member list (`roster`) into the known peer addresses. The newer addresses take
+ * precedence, but removed nodes are never added back.
  */
 export function mergeRosterPeers(
   known: readonly PeerAddress[],

@@ -16,14 +16,15 @@ export interface FencingOptions extends Pick<NodeOptions, 'id' | 'incarnation' |
 }
 
 /**
- * Authenticates the refusals that take a node out of service: a removal, a later epoch and a replaced disk. A peer's TLS key is on its disk,
- * so a refusal also needs a MAC under the cluster's keys. A proof needs no nonce, because each of these claims stays true once it is true.
+ * Authenticates connection refusals that take a node out of service because it was removed, was excluded by a forced
+ * recovery, or has a replaced disk. A peer's TLS key can be stolen with its disk, so a refusal also needs a MAC
+ * computed with the cluster's keys. The MAC needs no nonce: these conditions are permanent, so a replay is harmless.
  *
- * Ignoring a true refusal does not affect the cluster that sent it: its members reject the node's connections either way.
+ * Ignoring a genuine refusal does not harm the cluster, whose members reject the node's connections either way.
  */
 export class Fencing {
   readonly #options: FencingOptions;
-  /** The latest refusal from each peer that arrived while this node was sealed. */
+  /** The latest connection refusal from each peer that could not be verified because this node was sealed. */
   readonly #pending = new Map<NodeId, { readonly refusal: FencingRefusal; readonly proof: Uint8Array }>();
   /** Peers repeat a refusal on every connection attempt, so each reason is logged once per peer. */
   readonly #logged = new Set<string>();
@@ -32,22 +33,30 @@ export class Fencing {
     this.#options = options;
   }
 
-  /** Returns the proof for a refusal of `to`, or undefined if this node is sealed or its committed membership does not support the claim. */
+  /**
+   * Returns the MAC that authenticates this node's refusal of a connection from node `to`. Returns undefined if this
+   * node is sealed, or if the committed membership does not justify the refusal.
+   */
   prove(to: NodeId, refusal: FencingRefusal): Uint8Array | undefined {
     const { id, machine, membership } = this.#options;
     if (refusal.kind === 'other-disk') {
-      // The transport also learns incarnations from hellos and introductions, which an attacker can send.
+      // Trust only the disk ID in the committed membership. Disk IDs learned directly from peers could come from an
+      // attacker.
       const committed = findRosterMember(membership.current, to)?.incarnation ?? 0;
       if (committed === 0 || committed === refusal.incarnation) return undefined;
     }
     return machine.memberSealer()?.mac(encodeClaim(id, to, refusal));
   }
 
-  /** Acts on a peer's refusal if its proof is valid. A sealed node defers the check to `verifyPending`. */
+  /**
+   * Handles a peer's refusal of this node's connection, if its MAC (`proof`) is valid. A sealed node cannot check the
+   * MAC and defers it to `verifyPending`.
+   */
   receive(by: NodeId, refusal: FencingRefusal, proof: Uint8Array | undefined): void {
     const { id, incarnation = 0, machine, core, membership } = this.#options;
     const sealer = machine.memberSealer();
-    // A wiped node has no keyring to unseal, and no data to lose. This status lasts only until a restart.
+    // A node with a wiped disk has no keys to verify the refusal and no data to lose, so it accepts the refusal until
+    // its next restart.
     if (sealer === undefined && core.lastIndex === 0 && refusal.kind === 'other-disk')
       return membership.refused(by, refusal);
     if (proof === undefined) return this.#logUnproven(by, refusal, 'the peer sent no proof');
@@ -62,7 +71,10 @@ export class Fencing {
     else this.#logUnproven(by, refusal, 'the proof is invalid');
   }
 
-  /** Once this node is unsealed, re-examines the claims that it received while sealed. Must run before a turn serves any request. */
+  /**
+   * Verifies the connection refusals received while this node was sealed, once it is unsealed. Call before serving
+   * requests in each loop iteration.
+   */
   verifyPending(): void {
     const { machine, membership } = this.#options;
     if (machine.memberSealer() === undefined) return;
@@ -81,7 +93,7 @@ export class Fencing {
   }
 }
 
-/** Returns the bytes that a proof covers. Nodes of different builds must agree on them. */
+/** Encodes a connection refusal as the input to its MAC. The encoding must be the same in all software versions. */
 export function encodeClaim(by: NodeId, to: NodeId, refusal: FencingRefusal): Uint8Array {
   const details = refusal.kind === 'removed' ? [refusal.epoch, refusal.index] : [refusal.incarnation];
   return Buffer.from([refusal.kind, by, to, ...details].join(' '));

@@ -17,7 +17,7 @@ export interface ForcedMembership {
   readonly lastTerm: Term;
   /** Commit index before the recovery. Later entries may never have been acknowledged. */
   readonly commit: LogIndex;
-  /** The stored term, if a forged message raised it above `termMax`. The recovery replaces it with a lower term. */
+  /** The stored term, if a forged message raised it above `raftTermMax`. The recovery replaces it with a lower term. */
   readonly impossibleTerm: Term | undefined;
   /** Members that the recovery excludes. They can rejoin only with new ids. */
   readonly leftBehind: readonly Member[];
@@ -27,12 +27,12 @@ export interface ForcedMembership {
 }
 
 /**
- * Plans a single-node membership in the next epoch, after a permanent loss of quorum. This node's entire log is
- * committed; entries stored only on other nodes are lost.
+ * Plans a single-node membership, to recover from a permanent loss of quorum. This node's entire log is committed;
+ * entries stored only on other nodes are lost.
  *
  * @param pending - Unapplied membership changes in the log. The nodes that they name are excluded too.
  * @throws {LockstepError} `failed-precondition` if the node is not a member, was removed, is already the only voter, or
- * has entries above `termMax`.
+ * has entries with a term above `raftTermMax`.
  */
 export function planForcedMembership(
   stored: StoredLog,

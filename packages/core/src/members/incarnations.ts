@@ -31,7 +31,7 @@ export class IncarnationRecorder {
     this.#observed.set(node, incarnation);
   }
 
-  /** Proposes any unrecorded incarnations. Call once per tick. */
+  /** Proposes a membership update that adds any members' disk IDs that are not yet recorded. Call once per tick. */
   record(): void {
     const { core, membership, changes } = this.#options;
     if (!core.hasCommittedInTerm || core.isMembershipPending || isJoint(membership())) return;

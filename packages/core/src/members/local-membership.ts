@@ -33,10 +33,10 @@ export class LocalMembership {
   readonly #options: LocalMembershipOptions;
   #peers: PeerTransport | undefined;
   #onRemoved: (index: LogIndex) => void = () => undefined;
-  /** This node's status according to a peer's refusal. */
+  /** This node's status, such as `removed`, as reported by a peer that refused its connection. */
   #reportedStatus: MembershipStatus | undefined;
   #reportedRemovalIndex: LogIndex | undefined;
-  /** Roster received from a peer that is newer than the local membership. */
+  /** Member list received from a peer, if it is newer than the local one. */
   #announcedRoster: Roster | undefined;
   #isRosterProven = false;
   #status: MembershipStatus;
@@ -84,7 +84,10 @@ export class LocalMembership {
     this.#refresh();
   }
 
-  /** Acts on a refusal that `Fencing` has accepted. */
+  /**
+   * Updates this node's membership status and steps down after peer `by` refused its connection. The caller must have
+   * validated the refusal.
+   */
   refused(by: NodeId, refusal: FencingRefusal): void {
     const { id, core, log, store } = this.#options;
     const membershipStatus = getStatusAfterRefusal(refusal, this.current.roster);
@@ -95,13 +98,15 @@ export class LocalMembership {
     this.#refresh();
     core.stepDown();
     if (membershipStatus !== 'excluded' || refusal.kind !== 'removed') return;
-    // Persist the exclusion, because no peer may be reachable to repeat it after a restart.
+    // Persist that a forced recovery excluded this node, because after a restart no peer may be reachable to report it
+    // again.
     store.saveMembership(markExcludedByRecovery(this.current, id, refusal.epoch), this.history.index, () => undefined);
   }
 
-  /** Adds the peers of a newer roster to the transport until the local log catches up. */
+  /** Handles a newer member list from a peer: connects to the listed members until the local log catches up. */
   handleRoster(by: NodeId, roster: Roster, isProven: boolean): void {
-    // A roster replaces the peers' addresses and TLS keys. A sealed node can't verify the sender, and needs the roster to catch up.
+    // The member list replaces the peers' addresses and TLS keys, so its sender must be authenticated. Sealed nodes are
+    // exempt: they cannot verify the sender, and need the list to catch up.
     if (!isProven && this.#options.machine.memberSealer() !== undefined) return;
     const known = this.#announcedRoster ?? this.current.roster;
     if (this.#status === 'removed' || this.isFenced || !shouldAcceptRoster(roster, { id: this.#options.id, known }))
@@ -112,7 +117,10 @@ export class LocalMembership {
     this.#refresh();
   }
 
-  /** Discards a roster that was accepted while this node was sealed. Peers repeat a genuine one every second. */
+  /**
+   * Discards a member list that was accepted without verification while this node was sealed. Peers resend a genuine
+   * list every second.
+   */
   dropUnprovenIntroduction(): void {
     if (this.#announcedRoster === undefined || this.#isRosterProven) return;
     this.#announcedRoster = undefined;

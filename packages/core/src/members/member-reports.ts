@@ -15,11 +15,14 @@ export interface HighWaterMark {
   readonly floor: number;
 }
 
-/** Persists the peers' high-water marks. Losing a mark only weakens rollback detection. */
+/**
+ * Persists the highest term and commit index that each peer has reported. Losing this data only weakens the detection
+ * of disk rollbacks.
+ */
 export interface HighWaterMarkStore {
-  /** High-water marks loaded at startup. */
+  /** Highest term and commit index reported by each peer, as loaded at startup. */
   readonly highWaterMarks: ReadonlyMap<NodeId, HighWaterMark>;
-  /** Stores a node's latest high-water mark. The write may be delayed. */
+  /** Stores the highest term and commit index that a node has reported. The write may be delayed. */
   readonly save: (node: NodeId, highWaterMark: HighWaterMark) => void;
 }
 
@@ -45,19 +48,19 @@ export interface MemberReportsOptions {
 }
 
 /**
- * Exchanges status reports with peers, every second and at the start of each stream. A node that reports less than its
- * high-water mark was restored from an older disk copy and has lost votes or entries. It is notified, and its Raft
- * messages are ignored.
+ * Exchanges status reports with peers, every second and at the start of each stream. If a node's term or log falls
+ * behind what it reported earlier, it was restored from an older disk copy and has lost votes or entries. It is
+ * notified, and its Raft messages are ignored.
  */
 export class MemberReports {
   readonly #options: MemberReportsOptions;
   readonly #reports = new Map<NodeId, { readonly report: NodeReport; readonly atMs: number }>();
   readonly #highWaterMarks: Map<NodeId, HighWaterMark>;
-  /** Nodes whose last report was below their high-water mark. */
+  /** Nodes whose term or log has fallen behind what they reported earlier, which indicates a disk rollback. */
   readonly #rolledBack = new Set<NodeId>();
-  /** Nodes whose build does not support the cluster version. */
+  /** Nodes whose software is too old for the cluster. */
   readonly #outdated = new Set<NodeId>();
-  /** Required version from the last `outdated` message that was logged. */
+  /** Required version in the last "outdated build" warning, stored to avoid logging it repeatedly. */
   #loggedRequiredVersion = 0;
   #sequence = 0;
   #lastSentMs = Number.NEGATIVE_INFINITY;
@@ -67,7 +70,7 @@ export class MemberReports {
     this.#highWaterMarks = new Map(options.memory?.highWaterMarks);
   }
 
-  /** Sends the local report to all peers if it is due. Call once per tick. */
+  /** Sends this node's status report to all peers if the report interval has elapsed. Call once per tick. */
   maybeBroadcast(): void {
     const { id, clock, membership, contacts, send } = this.#options;
     const nowMs = clock.nowMs();
@@ -83,8 +86,8 @@ export class MemberReports {
   }
 
   /**
-   * Processes a peer's report. Reports from one process may be late or duplicated, but never arrive after a report from
-   * its successor.
+   * Processes a peer's status report. Reports may be late or duplicated, but one sent before the peer restarted never
+   * arrives after one sent since.
    */
   handleReport(from: NodeId, report: NodeReport): void {
     const { clock, id, send, log } = this.#options;
@@ -122,7 +125,10 @@ export class MemberReports {
     log('peer-outdated', { node: from, needed: needed(), ...build });
   }
 
-  /** Checks the local log against the high-water mark that a peer has recorded for it. */
+  /**
+   * Checks the local log against the term and commit index that this node earlier reported to a peer, and reports a
+   * disk rollback if the log is now behind them.
+   */
   handleRollbackClaim(from: NodeId, known: HighWaterMark): void {
     const { term, lastIndex } = this.#options.own();
     if (lastIndex >= known.floor && term >= known.term) return;
@@ -132,14 +138,14 @@ export class MemberReports {
     );
   }
 
-  /** Returns false if the node's disk was rolled back or its build is outdated. */
+  /** Returns false if the node's disk was rolled back to an older copy, or its software is too old for the cluster. */
   isTrusted(node: NodeId): boolean {
     return !this.#rolledBack.has(node) && !this.#outdated.has(node);
   }
 
   /**
-   * Logs a peer's unverified notice that this build is outdated. No action is needed, because peers enforce the
-   * exclusion.
+   * Logs a peer's unverified notice that this node's software is too old. No other action is needed, because the peers
+   * already ignore this node.
    */
   handleOutdated(from: NodeId, needed: number): void {
     const { supportedVersion, program } = this.#options.own().build;

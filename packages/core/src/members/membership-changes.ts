@@ -82,10 +82,11 @@ export class MembershipChanges {
     const [refusal] = plan.refusals;
     if (refusal !== undefined) return done(toRefusal(refusal));
     if (plan.isLeaderLeaving) {
-      // The next leader applies the change before the caller receives a result.
+      // A leader does not remove itself. It transfers leadership, and the request is retried on the new leader.
       const next = findMostUpToDateVoter(core, (node) => plan.after.voters.includes(node));
       if (next !== undefined) core.transferLeader(next);
-      // The caller retries. Right after a quorum check, no voter may be marked active yet.
+      // There may be no transfer target yet, because each quorum check resets the voters to inactive. The caller
+      // retries in either case.
       const to = next === undefined ? 'the first reachable remaining voter' : `node ${next}`;
       return done({
         kind: 'refused',

@@ -16,14 +16,14 @@ export type MembershipStatus = 'joining' | 'member' | 'removed' | 'excluded' | '
 /** Returns a node's status according to the given membership. */
 export function getMembershipStatus(membership: Membership, node: NodeId): MembershipStatus {
   const isMember = listMemberIds(membership).includes(node);
-  // Only `markExcludedByRecovery` lists a node as both a member and removed.
+  // A node is listed as both a member and removed only if a forced recovery excluded it.
   if (isRemoved(membership.roster, node)) return isMember ? 'excluded' : 'removed';
   return isMember ? 'member' : 'joining';
 }
 
 /**
- * Returns the status that a peer's refusal implies, or undefined if its epoch is stale. A later epoch means that a
- * forced recovery excluded this node.
+ * Returns this node's status after a peer refused its connection. The epoch counts forced recoveries: a refusal from a
+ * later epoch means that a recovery excluded this node, and one from an earlier epoch is stale and yields undefined.
  */
 export function getStatusAfterRefusal(
   refusal: FencingRefusal,

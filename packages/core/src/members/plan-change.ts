@@ -28,7 +28,7 @@ export type MembershipRefusalReason =
 
 export interface MembershipChangeRefusal {
   readonly reason: MembershipRefusalReason;
-  /** Lower-case message that names the object and the violated rule. */
+  /** Lower-case message that explains why the change was refused. */
   readonly text: string;
 }
 
@@ -44,7 +44,10 @@ export interface MembershipChangeRules {
   readonly silentMsMax: number;
 }
 
-/** Quorum figures of a membership. For a joint configuration, they describe the weaker voter set. */
+/**
+ * Quorum size and failure tolerance of a membership. For a joint configuration, they describe the voter set that
+ * tolerates fewer failures.
+ */
 export interface QuorumState {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
@@ -113,7 +116,7 @@ export function planMembershipChange(
   };
 }
 
-/** Returns the quorum figures of the current membership. */
+/** Returns the quorum size and failure tolerance of the current membership. */
 export function getCurrentQuorum(view: MembersView, rules: MembershipChangeRules): QuorumState {
   return computeQuorumState(view, view.membership, rules);
 }

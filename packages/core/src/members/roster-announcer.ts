@@ -11,8 +11,8 @@ export interface RosterAnnouncerOptions {
 }
 
 /**
- * Sends the current roster to lagging members. A node connects only to peers that it knows, so it could not otherwise
- * reach a leader that joined later.
+ * Sends the current member list to lagging members. A node connects only to peers that it knows, so it could not
+ * otherwise reach a leader that joined later.
  */
 export class RosterAnnouncer {
   readonly #options: RosterAnnouncerOptions;
@@ -21,7 +21,9 @@ export class RosterAnnouncer {
     this.#options = options;
   }
 
-  /** Responds to a peer's status report with the roster, if the peer has not committed the last membership change. */
+  /**
+   * Responds to a peer's status report with the member list, if the peer has not committed the last membership change.
+   */
   handleReport(from: NodeId, { floor }: Pick<NodeReport, 'floor'>): void {
     const { id, membership, send } = this.#options;
     const { roster } = membership();
@@ -39,7 +41,10 @@ export function shouldAcceptRoster(
   return received.members.some(({ node }) => node === id) && isNewerRoster(received, known);
 }
 
-/** Compares rosters by recovery epoch, then by log index. */
+/**
+ * Returns whether member list `other` is newer than `than`. Compares the number of forced recoveries (`epoch`) first,
+ * then the log index.
+ */
 export function isNewerRoster(other: Roster, than: Roster | undefined): boolean {
   if (than === undefined) return true;
   return other.epoch === than.epoch ? other.index > than.index : other.epoch > than.epoch;

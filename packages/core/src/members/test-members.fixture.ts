@@ -10,7 +10,7 @@ export const addLearnerStep = (node: number): MembershipStep => ({ kind: 'add-le
 export const removeStep = (node: number): MembershipStep => ({ kind: 'remove', node: NodeId(node) });
 export const updateStep = (node: number): MembershipStep => ({ kind: 'update', node: NodeId(node) });
 
-/** Returns the incarnation of a test node's original disk. */
+/** Returns the ID of a test node's original disk. */
 export const getTestIncarnation = (node: number): number => 100 + node;
 
 export function buildMember(node: number, changes: Partial<Member> = {}): Member {
@@ -18,7 +18,7 @@ export function buildMember(node: number, changes: Partial<Member> = {}): Member
   return { node: NodeId(node), incarnation: getTestIncarnation(node), ...texts, ...changes };
 }
 
-/** Starts `count` nodes and waits until a leader is elected and all incarnations are recorded. */
+/** Starts `count` nodes and waits until a leader is elected and has recorded every node's disk ID. */
 export function startTestCluster(count: number, options: TestNodeOptions = {}): TestNodes {
   const nodes = new TestNodes(0, options);
   const ids = Array.from({ length: count }, (_, at) => NodeId(at + 1));

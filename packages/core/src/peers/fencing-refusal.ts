@@ -29,7 +29,10 @@ export function encodeFencingMetadata(refusal: FencingRefusal, proof: Uint8Array
   return metadata;
 }
 
-/** Returns the fencing refusal in a call's metadata, or undefined if the call ended for another reason. */
+/**
+ * Reads from gRPC metadata that the peer refused this node because it was removed or its disk was replaced. Returns
+ * undefined if the call ended for another reason.
+ */
 export function parseFencingRefusal(metadata: Metadata | undefined): FencingRefusal | undefined {
   const [kind] = metadata?.get(kindKey) ?? [];
   if (kind === 'other-disk') return { kind, incarnation: readNumber(metadata, incarnationKey) ?? 0 };
@@ -38,7 +41,7 @@ export function parseFencingRefusal(metadata: Metadata | undefined): FencingRefu
   return kind === 'removed' && epoch !== undefined && index !== undefined ? { kind, epoch, index } : undefined;
 }
 
-/** Returns the proof that came with a refusal. Sealed nodes and earlier builds send none. */
+/** Returns the MAC that authenticates a peer's connection refusal. Sealed nodes and older versions send none. */
 export function readFencingProof(metadata: Metadata | undefined): Uint8Array | undefined {
   const [proof] = metadata?.get(proofKey) ?? [];
   return typeof proof === 'string' ? undefined : proof;

@@ -41,7 +41,7 @@ interface TestNode extends GrpcPeers {
   readonly received: { from: NodeId; messages: readonly PeerMessage[] }[];
   readonly disconnected: NodeId[];
   readonly incarnations: Map<NodeId, number>;
-  /** Fencing refusals received from peers. */
+  /** Connection refusals that this node received because it was removed or its disk was replaced. */
   readonly fencingRefusals: { by: NodeId; refusal: FencingRefusal; proof: Uint8Array | undefined }[];
   readonly log: PeerLogEvent[];
 }
@@ -55,7 +55,7 @@ let getTls = (_node: NodeId): TestTls => ({ caPem: '', certPem: '', keyPem: '' }
 let unknownTls: TestTls;
 const pins = new Map<NodeId, string>();
 
-/** Returns a node's address and key pin. */
+/** Returns a node's address and the hash of its TLS public key. */
 function at(node: NodeId, port: number): PeerAddress {
   return { node, address: `127.0.0.1:${port}`, pin: pins.get(node) ?? expect.unreachable() };
 }

@@ -75,7 +75,7 @@ export async function openGrpcPeers(options: GrpcPeersOptions): Promise<GrpcPeer
 class PeerConnections {
   readonly refusals: RefusalLog;
   server: PeerServer | undefined;
-  /** Key pins of current and removed members. Checked on every connection and call. */
+  /** Pinned TLS public key hashes of current and removed members. Checked on every connection and call. */
   readonly pins: Map<NodeId, string> = new Map();
   readonly #options: GrpcPeersOptions;
   readonly #handshake: Handshake;
@@ -128,7 +128,7 @@ class PeerConnections {
     );
   }
 
-  /** Updates the key pins and disconnects nodes whose pin changed. */
+  /** Updates the pinned TLS key hashes, and disconnects nodes whose key changed. */
   #setPins(known: readonly { readonly node: NodeId; readonly pin?: string }[]): void {
     const wanted = new Map(known.map(({ node, pin }) => [node, pin ?? '']));
     for (const [node, pin] of this.pins) {
@@ -139,7 +139,7 @@ class PeerConnections {
     for (const [node, pin] of wanted) if (pin !== '') this.pins.set(node, pin);
   }
 
-  /** Accepts a peer's stream, and starts sending once its hello is verified. */
+  /** Accepts a peer's stream, and starts sending once the peer's handshake message is verified. */
   acceptStream(from: AuthenticatedPeerCall<FrameStream>): void {
     const { node, call } = from;
     const timer = setTimeout(
@@ -166,7 +166,7 @@ class PeerConnections {
     });
   }
 
-  /** Verifies a peer's hello and reports its incarnation. */
+  /** Verifies a peer's handshake message and passes its disk ID to the event handler. */
   verifyHello(frame: Uint8Array, peer: PeerAddress): void {
     this.#options.events.onIncarnation?.(peer.node, this.#handshake.check(frame, peer));
   }

@@ -19,8 +19,8 @@ export function buildHelloFrame(self: PeerIdentity): Uint8Array {
 }
 
 /**
- * Validates a peer's hello against its certificate and expected incarnation. The incarnation comes from the membership,
- * or else from the peer's first hello to this process.
+ * Validates a peer's handshake message against its certificate and its expected disk ID. The expected ID comes from the
+ * membership, or else from the peer's first handshake with this process.
  */
 export class Handshake {
   readonly #self: PeerIdentity;
@@ -31,7 +31,7 @@ export class Handshake {
   }
 
   /**
-   * Validates a hello from `node`, as identified by its certificate, and returns its incarnation.
+   * Validates the handshake message of `node`, as identified by its certificate, and returns its disk ID.
    *
    * @throws {LockstepError} `denied` for an identity mismatch, or `failed-precondition` for an incompatible protocol
    * version.

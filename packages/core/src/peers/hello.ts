@@ -3,7 +3,9 @@ import { FrameWriter } from './frame-writer.ts';
 import { frameClusterIdBytesMax } from './limits.ts';
 
 /*
- *   hello := 0x48 magic:u32 versionMin:u16 versionMax:u16 clusterId:str node:u53 incarnation:u53
+ * Wire format of the handshake message. `incarnation` is the sender's disk ID.
+ *
+ * hello := 0x48 magic:u32 versionMin:u16 versionMax:u16 clusterId:str node:u53 incarnation:u53
  *
  * See peer-codec.ts for the encoding of integers and strings.
  */

@@ -13,14 +13,14 @@ export type LeaderRequest =
       readonly ifMembershipIndex: number;
       readonly votersMin: number;
     }
-  /** Appends an unencrypted control entry. */
+  /** Appends an unencrypted log entry for a cluster-level operation, such as initialization. */
   | { readonly kind: 'control'; readonly data: Uint8Array }
   /** Transfers leadership to `to`, or to the most up-to-date voter if `to` is 0. */
   | { readonly kind: 'transfer-leader'; readonly to: NodeId }
   | { readonly kind: 'members' }
   /** Queries the autopilot state. */
   | { readonly kind: 'autopilot' }
-  /** Carries an opaque request to the leader's host. */
+  /** Carries an opaque request to the application layer on the leader. */
   | { readonly kind: 'host'; readonly data: Uint8Array };
 
 export type LeaderResponse =

@@ -59,7 +59,7 @@ export const appendQueueBytesMax: number = 16 * MiB;
  */
 export const peerQueueBytesMax: number = 32 * MiB;
 
-/** Maximum size of a client-to-server message, which is always a hello or a snapshot request. */
+/** Maximum size of a client-to-server message, which is always a handshake message or a snapshot request. */
 export const requestBytesMax = 1024;
 
 /** Maximum streams per connection. Covers the message stream, snapshot transfers and streams that are still closing. */
@@ -87,8 +87,8 @@ export const busyUtilizationThreshold = 0.9;
 export const handshakesPerWindowMax = 300;
 
 /**
- * Maximum TLS handshakes per network and window on a busy node. They use a third of the window, which is enough for any
- * sequential client.
+ * Maximum TLS handshakes per source network in one rate-limit window while the node is busy. This many handshakes take
+ * about a third of the window's CPU time.
  */
 export const handshakesWhenBusyMax = 50;
 
@@ -101,7 +101,7 @@ export const handshakeExemptionMs = 120_000;
 /** Maximum networks exempt from the handshake limit. Each uses about 100 bytes. */
 export const exemptNetworksMax = 10_000;
 
-/** Timeout for a TLS handshake or a peer's hello. */
+/** Timeout for the TLS handshake, and for the peer's first message after it. */
 export const handshakeTimeoutMs = 3000;
 
 /** Delay before a removed node's connections are closed, so that its final response is delivered. */
@@ -120,7 +120,7 @@ export const keepaliveTimeoutMs = 2000;
 export const reconnectMsMin = 50;
 export const reconnectMsMax = 2000;
 
-/** Maximum refusals logged per second, because unauthenticated clients can trigger them. */
+/** Maximum number of refused connections logged per second, so that unauthenticated clients cannot flood the log. */
 export const refusalsLoggedPerSecondMax = 10;
 
 /** Maximum size of a state digest: twice the size of a 256-bit hash and its key version. */

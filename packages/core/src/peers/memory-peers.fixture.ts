@@ -46,9 +46,9 @@ interface Member {
   removedNodes: RemovedNodes;
   /** Peers that have been sent this node's initial messages. */
   readonly greeted: WeakSet<Member>;
-  /** Peers whose incarnation was reported to this node. */
+  /** Peers whose disk ID was reported to this node. */
   readonly seen: WeakSet<Member>;
-  /** Highest `run` received from each peer. */
+  /** Start number (`run`) of each peer's newest process. Used to drop frames sent before the peer restarted. */
   readonly latestRuns: Map<NodeId, number>;
 }
 
@@ -85,7 +85,10 @@ export class MemoryNetwork {
   readonly #members = new Map<NodeId, Member>();
   #runs = 0;
 
-  /** `deliver` may call `arrive` at once, later or never, but must not do so within `send` if the nodes' loops are not reentrant. */
+  /**
+   * @param deliver - Called for each frame. It may call the frame's `arrive` later or never; calling it synchronously
+   * is safe only if the nodes' handlers are reentrant.
+   */
   constructor(deliver: (delivery: MemoryDelivery) => void) {
     this.#deliver = deliver;
   }
@@ -167,7 +170,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** Applies the membership and incarnation checks of the real handshake. */
+  /** Checks the sender's membership and disk ID, as the real handshake does. */
   #isAdmitted(sender: Member, target: Member): boolean {
     if (target.removedNodes.removed.some((removed) => removed.node === sender.node)) {
       const { epoch, index } = target.removedNodes;

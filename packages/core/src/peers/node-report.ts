@@ -41,7 +41,7 @@ export interface NodeReport {
   /** Free space required to accept client writes. */
   readonly stopBytes: number;
   readonly build: BuildInfo;
-  /** Latest state checkpoint. Undefined if the node is sealed or has none yet. */
+  /** Latest digest of the node's state, with its log index. Undefined if the node is sealed or has none yet. */
   readonly checkpoint: StateCheckpoint | undefined;
 }
 

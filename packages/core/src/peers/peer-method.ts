@@ -1,7 +1,9 @@
 /** gRPC path of the peer service. It carries raw frames (peer-codec.ts, snapshot-transfer.ts). */
 const service = '/lockstep.peer.v1.Peer';
 
-/** Bidirectional RPC: the caller sends a hello, then receives the messages addressed to it. */
+/**
+ * Path of the bidirectional RPC in which the caller identifies itself and then receives the messages addressed to it.
+ */
 export const receiveMethodPath: string = `${service}/Receive`;
 
 /** Server-streaming RPC that returns snapshot chunks. */

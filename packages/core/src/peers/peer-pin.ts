@@ -10,7 +10,10 @@ export function computeKeyPin(certificate: string | Uint8Array): string {
   return createHash('sha256').update(der).digest('hex');
 }
 
-/** Returns the pin of a DER certificate from a TLS handshake, or undefined if it is missing or its key is invalid. */
+/**
+ * Returns the public key hash of a DER certificate from a TLS handshake, or undefined if the certificate is missing or
+ * its key is invalid.
+ */
 export function getPresentedKeyPin(der: Uint8Array | undefined): string | undefined {
   try {
     return der === undefined ? undefined : computeKeyPin(der);
@@ -19,7 +22,10 @@ export function getPresentedKeyPin(der: Uint8Array | undefined): string | undefi
   }
 }
 
-/** Node tries PEM first. Given DER, it would parse a member's certificate that an attacker has embedded in it as text. */
+/**
+ * Converts a DER certificate to PEM. Node.js tries to parse any input as PEM first, so an attacker could otherwise
+ * impersonate a member by embedding the member's PEM certificate in a DER one.
+ */
 function toPem(der: Uint8Array): string {
   const lines = Buffer.from(der)
     .toString('base64')

@@ -190,7 +190,10 @@ const grpcCodes = new Map([
 
 const refuseFault = (fault: unknown, call: AnyCall): void => refuseCall(call, fault);
 
-/** Ends a call with the error's gRPC status and message. A fencing refusal is attached as metadata. */
+/**
+ * Ends a call with the error's gRPC status and message. If the caller was removed or its disk was replaced, the details
+ * are attached as metadata.
+ */
 export function refuseCall(call: AnyCall, error: unknown, proof?: Uint8Array): void {
   const code = error instanceof LockstepError ? (grpcCodes.get(error.code) ?? status.INTERNAL) : status.INTERNAL;
   const metadata = error instanceof FencingError ? encodeFencingMetadata(error.refusal, proof) : new Metadata();

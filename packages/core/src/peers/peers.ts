@@ -91,7 +91,7 @@ export interface PeerEvents {
   readonly onIncarnation?: (node: NodeId, incarnation: number) => void;
   /** Called when a peer rejects this node as removed or as having a different disk. */
   readonly onRefused?: (by: NodeId, refusal: FencingRefusal, proof: Uint8Array | undefined) => void;
-  /** Returns the proof of the cluster's keys to send with a refusal, if this node can make one. */
+  /** Returns the MAC that authenticates this node's refusal of a connection, or undefined if it cannot compute one. */
   readonly proveRefusal?: (to: NodeId, refusal: FencingRefusal) => Uint8Array | undefined;
 }
 
@@ -99,13 +99,13 @@ export interface PeerAddress {
   readonly node: NodeId;
   /** Address in `host:port` form. */
   readonly address: string;
-  /** Pin of the peer's TLS key (see `computeKeyPin`). Required to connect. */
+  /** SHA-256 hash of the peer's TLS public key (see `computeKeyPin`). Required to connect. */
   readonly pin?: string;
   /** Expected disk id, if known. A peer that presents a different one is refused. */
   readonly incarnation?: number;
 }
 
-/** Removed nodes, as of the membership at `epoch` and `index`. */
+/** Nodes removed from the cluster, as of log index `index`. `epoch` is the number of forced recoveries so far. */
 export interface RemovedNodes {
   readonly epoch: number;
   readonly index: number;
@@ -115,5 +115,8 @@ export interface RemovedNodes {
 /** A peer's claim that this node was removed or that its disk was replaced. */
 export type FencingRefusal =
   | { readonly kind: 'removed'; readonly epoch: number; readonly index: number }
-  /** `incarnation` identifies the refused disk. It is 0 from a build that sends no proofs. */
+  /**
+   * The node's disk was replaced. `incarnation` is the refused disk's ID, or 0 if the peer's version is too old to send
+   * it.
+   */
   | { readonly kind: 'other-disk'; readonly incarnation: number };

@@ -14,7 +14,7 @@ export interface ReceivingStreamOptions {
   readonly self: PeerIdentity;
   readonly peer: PeerAddress;
   readonly dialer: PeerDialer;
-  /** Checks the peer's hello; throws to refuse it. */
+  /** Checks the peer's handshake message, and throws to refuse the peer. */
   readonly verifyHello: (frame: Uint8Array) => void;
   readonly events: PeerEvents;
   readonly log: PeerLog;

@@ -5,7 +5,7 @@ import { appendQueueBytesMax, peerQueueBytesMax } from './limits.ts';
 import type { PeerLog } from './peer-log.ts';
 import type { PeerMessage } from './peers.ts';
 
-/** A frame that is not yet encoded, or an encoded hello. */
+/** A frame that is not yet encoded, or an encoded handshake message. */
 export type OutgoingFrame = Frame | Uint8Array;
 export type FrameStream = ServerDuplexStream<Buffer, OutgoingFrame>;
 
@@ -48,7 +48,7 @@ export class SendingStream {
     for (const frame of packFrames(sendable, tooLarge)) this.#write(frame, frame.bytes);
   }
 
-  /** Sends the hello, which must be the first frame. */
+  /** Sends the handshake message, which must be the first frame. */
   sendHello(frame: Uint8Array): void {
     this.#write(frame, frame.length);
   }

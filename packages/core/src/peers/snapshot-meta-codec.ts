@@ -31,7 +31,7 @@ export function writeMembership(writer: FrameWriter, membership: Membership): vo
   writer.flag(membership.autoLeave);
 }
 
-/** Decodes a membership without its roster, which is encoded separately. */
+/** Decodes the voter and learner IDs of a membership. Member names and addresses are encoded separately. */
 export function readMembership(reader: FrameReader): Membership {
   return {
     voters: reader.nodes('voters', frameMembersMax),

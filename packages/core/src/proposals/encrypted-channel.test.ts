@@ -109,7 +109,8 @@ test.each(responses)('ignores an unencrypted $kind unless it is a refusal', (res
   const { messages, machine, sent } = createEndpoint(requester, runs);
   expect(attacker.sent.map((message) => messages.receive(leader, message))).toEqual([undefined, refusal]);
   expect(sent).toEqual([]);
-  // A sealed node cannot verify responses, but its only possible request is the bootstrap entry.
+  // A sealed node accepts unauthenticated responses. It cannot verify them, and the only request that it can send
+  // initializes the cluster.
   machine.isSealed = true;
   expect(messages.receive(leader, response)).toEqual(response);
 });

@@ -22,7 +22,7 @@ export interface EncryptedPeerChannelOptions extends Pick<NodeOptions, 'id' | 'm
 export interface PeerReportSource {
   /** Returns the random id of a node's current process, or undefined before its first report. */
   readonly getRunId: (node: NodeId) => number | undefined;
-  /** Returns false if the node's disk was rolled back or its build is outdated. */
+  /** Returns false if the node's disk was rolled back to an older copy, or its software is too old for the cluster. */
   readonly isTrusted: (node: NodeId) => boolean;
 }
 
@@ -54,7 +54,8 @@ export class EncryptedPeerChannel {
 
   send(to: NodeId, messages: readonly PeerMessage[]): void {
     const sent = messages.flatMap((message) => (this.#needsKeys(message) ? this.#seal(to, message) : [message]));
-    // Repeat the key proof with each report: this node may have been sealed, or the peer's keys outdated.
+    // Prove possession of the cluster keys again with each status report. An earlier attempt may have failed, for
+    // example because one of the nodes was sealed.
     const greeting = sent.some(({ kind }) => kind === 'report') ? [...this.greeting(to), ...this.#vouch(to)] : [];
     if (sent.length > 0) this.#options.send(to, [...sent, ...greeting]);
   }
@@ -68,8 +69,8 @@ export class EncryptedPeerChannel {
   }
 
   /**
-   * Returns a key proof bound to the peer's process id, which confirms that its disk was not rolled back. Earlier
-   * builds ignore it.
+   * Returns an authenticated message that confirms to the peer that its disk was not rolled back. It is valid only
+   * until the peer restarts. Older versions ignore it.
    */
   #vouch(to: NodeId): readonly PeerMessage[] {
     const reports = this.#options.reports();
@@ -81,7 +82,8 @@ export class EncryptedPeerChannel {
     const { id: from, machine } = this.#options;
     const sequence = ++this.#sequence;
     const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
-    // A follower accepts a key rotation only from a proven leader, so the proof must not need the new key.
+    // Use the first key version. A follower accepts rotated keys only from an authenticated leader, so authentication
+    // must not depend on them.
     const sealed = associatedData && machine.memberSealer()?.seal(associatedData, new Uint8Array(0), 'first');
     return sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about: 'key-proof', id: 0, sealed }];
   }
@@ -89,7 +91,8 @@ export class EncryptedPeerChannel {
   /** Returns a peer's message, decrypted if necessary, or undefined if it is refused, unauthenticated or replayed. */
   receive(from: NodeId, message: PeerMessage): PeerMessage | undefined {
     if (message.kind === 'sealed') return this.#open(from, message);
-    // Sealed nodes must exchange rollback claims too. `Quarantine` decides how far to trust them.
+    // Accept disk rollback notices unencrypted, because sealed nodes must exchange them too. `DiskRollbackQuarantine`
+    // decides how far to trust them.
     if (message.kind === 'rolled-back') return message;
     if (!this.#needsKeys(message)) return message;
     if (isRequest(message.kind)) return this.#refuse(from, message.kind, message.id);
@@ -98,8 +101,8 @@ export class EncryptedPeerChannel {
   }
 
   /**
-   * Returns whether the peer has proven the cluster keys on its current connection. A later connection could be an
-   * impostor's.
+   * Returns whether the peer has proven on its current connection that it has the cluster's encryption keys. Each new
+   * connection needs a new proof.
    */
   hasProvenKeys(node: NodeId): boolean {
     return this.#provenPeers.has(node);
@@ -172,8 +175,9 @@ export class EncryptedPeerChannel {
   }
 
   /**
-   * Builds associated data from both node ids, both process ids and the sequence number, to prevent replay across nodes
-   * or restarts. `toRun` is 0 in the initial key proof.
+   * Builds AEAD associated data from both node IDs, both process IDs and the sequence number, to prevent replay across
+   * nodes or restarts. `toRun` is the recipient's process ID, or 0 for a message that only proves possession of the
+   * keys.
    */
   #buildAssociatedData(
     options: { readonly from: NodeId; readonly to: NodeId; readonly sequence: number },

@@ -167,7 +167,10 @@ export class LeaderClient {
     else done({ kind: 'unknown' });
   }
 
-  /** Returns whether removing this node is the only step. A removal notice cannot confirm other steps. */
+  /**
+   * Returns whether the request only removes this node. If so, learning of the removal from any peer confirms that the
+   * whole request succeeded.
+   */
   #isOwnRemoval(request: LeaderRequest): boolean {
     if (request.kind !== 'change') return false;
     const [step, ...others] = request.change.steps;

@@ -119,7 +119,7 @@ export class LeaderRequestService {
     );
   }
 
-  /** Proposes a control entry. On the leader, `done` is called synchronously. */
+  /** Proposes an unencrypted log entry for a cluster-level operation. On the leader, `done` is called synchronously. */
   #proposeControl(data: Uint8Array, done: (outcome: ProposeOutcome) => void): void {
     const { core, proposals } = this.#options;
     const onResponse = (response: Parameters<typeof toProposeOutcome>[0]): void => done(toProposeOutcome(response));

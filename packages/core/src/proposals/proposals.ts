@@ -60,7 +60,10 @@ export class ProposalQueue {
   #forwardedCount = 0;
   /** Next request id. It starts at a random value, so that responses from before a restart match nothing. */
   #nextId: number;
-  /** Commit index at which the core last dropped a proposal. Avoids encoding again before the index advances. */
+  /**
+   * Commit index at which Raft last rejected a proposal. The retry waits for this index to advance, or for the next
+   * tick, to avoid encrypting the entry repeatedly.
+   */
   #fullAt: LogIndex | undefined;
   /** Node that last refused to act as leader. Retries to it wait for the next tick, to avoid a busy loop. */
   #refusedBy: NodeId | undefined;
@@ -88,7 +91,9 @@ export class ProposalQueue {
     this.#options.wake();
   }
 
-  /** Appends an unencrypted control entry. This node must be the leader, but may be sealed. */
+  /**
+   * Appends an unencrypted log entry for a cluster-level operation. This node must be the leader, but may be sealed.
+   */
   appendControl(data: Uint8Array, done: (response: LeaderResponse) => void): void {
     const refuse = (reason: LeaderRefusalReason, text: string): void => done({ kind: 'refused', reason, text });
     if (data.length > transactionBytesMax) return refuse('too-large', 'a control entry is too large');

@@ -84,7 +84,7 @@ export class ReadIndexQueue {
     this.#peerWaiting.push({ node, id, deadlineMs });
   }
 
-  /** Completes a round that a quorum has confirmed. */
+  /** Completes a batch of reads whose read index a quorum has confirmed. */
   confirmed({ id, index }: ConfirmedRead): void {
     const round = this.#takeRound(id);
     if (round?.with !== 'core') return;
@@ -93,7 +93,7 @@ export class ReadIndexQueue {
     for (const peer of round.peerReads) this.#respond(peer.node, peer.id, { kind: 'confirmed', index, timeMs });
   }
 
-  /** Requeues the reads of a round that the core dropped. */
+  /** Requeues a batch of reads whose ReadIndex request Raft dropped. */
   dropped(id: number): void {
     const round = this.#takeRound(id);
     if (round?.with !== 'core') return;
@@ -123,13 +123,14 @@ export class ReadIndexQueue {
     }
   }
 
-  /** Starts one round for all queued reads. Call once per loop iteration. */
+  /** Starts one ReadIndex request for all queued reads. Call once per loop iteration. */
   drain(): void {
     if (this.#waiting.length === 0 && this.#peerWaiting.length === 0) return;
     const { core, leadership, machine, id } = this.#options;
     if (leadership.isLeader()) {
       if (leadership.isReady()) this.#beginWithCore();
-      // A sealed leader cannot decrypt entries, so it does not know the log time.
+      // Read responses carry a timestamp that must not precede the last entry's. A sealed leader cannot decrypt that
+      // entry, so it refuses reads.
       else if (machine.encoder() === undefined) this.#refuseAll('sealed');
       return;
     }
@@ -139,7 +140,7 @@ export class ReadIndexQueue {
     if (leader !== 0 && leader !== id && leader !== this.#refusedBy) this.#beginWithLeader(leader);
   }
 
-  /** Retries unanswered rounds and fails expired reads. Call once per tick. */
+  /** Retries unanswered ReadIndex requests and fails expired reads. Call once per tick. */
   expire(): void {
     const nowMs = this.#options.clock.nowMs();
     this.#refusedBy = undefined;

@@ -117,7 +117,7 @@ test.each(rollbackClaims)('a quarantine caused by a forged %s ends at restart', 
   send(claim);
   nodes.until(() => leader.node.quarantine() !== undefined);
   expect(leader.events.filter((event) => event.startsWith('must be kept'))).toEqual([]);
-  // Disconnect the attacker and restart the quarantined node.
+  // Disconnect the attacker and restart the node that it had forced out of service.
   nodes.network.leave(attacker);
   nodes.start(leader.id, [1, 2, 3].map(NodeId), nodes.crash(leader.id));
   nodes.until(() => nodes.leader().node.quarantine() === undefined);

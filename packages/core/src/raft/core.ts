@@ -98,7 +98,7 @@ export interface RaftState {
 
   /** Replication progress of every member, including this node, sorted by ID. Leader only. */
   progress: Map<NodeId, Progress>;
-  /** True if any peer has `appendWanted` set. Leader only. */
+  /** Whether an append message must be built for at least one peer. Used only on the leader. */
   isAppendWanted: boolean;
   /** Target of the leadership transfer in progress, or `noNodeId`. */
   transferee: NodeId;
@@ -120,7 +120,7 @@ export interface RaftState {
   lastFetchId: number;
   /** ID of the pending fetch of committed entries to apply locally; 0 if none. */
   localFetchId: number;
-  /** Committed entries fetched from the store, starting after `log.handedOut`. */
+  /** Committed entries that were read from the log store and have not yet been returned by `ready()`. */
   fetchedCommitted: readonly Entry[];
 }
 

@@ -15,8 +15,8 @@ type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
 export type CampaignKind = 'pre-vote' | 'vote' | 'transfer';
 
 /**
- * Starts a campaign, unless the node is already leader, is not eligible to lead, has an unapplied membership change or
- * is bound by a lease.
+ * Starts a campaign, unless the node is already leader, is not eligible to lead, has an unapplied membership change, or
+ * must wait for the leader's lease to expire.
  */
 export function campaign(core: RaftState, kind: CampaignKind): void {
   if (core.role === 'leader' || !isPromotable(core) || hasUnappliedMembership(core) || !core.isElectable()) return;
@@ -42,7 +42,8 @@ function requestVotes(core: RaftState, kind: CampaignKind): void {
   const term = kind === 'pre-vote' ? Term(core.term + 1) : core.term;
   const { id: from, log } = core;
   const { lastIndex, lastTerm } = log;
-  // Learners' votes do not count, but their replies carry the commit index, which no remaining voter may know.
+  // Send pre-votes to learners too. Their votes do not count, but a learner's reply may report a commit index that no
+  // reachable voter knows.
   const learners = kind === 'pre-vote' ? core.membership.learners : [];
   for (const to of new Set([...core.voters.incoming, ...core.voters.outgoing, ...learners])) {
     if (to !== from) core.messages.push({ type, from, to, term, lastIndex, lastTerm, transfer: kind === 'transfer' });

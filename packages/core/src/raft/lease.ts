@@ -40,7 +40,7 @@ export class LeaderLease {
     return !this.#isRelinquished && this.#options.nowMs() < this.#expiresMs;
   }
 
-  /** Records the send time of the heartbeats that carry the new `position`. */
+  /** Records the send time of the heartbeats with sequence number `position`. */
   recordHeartbeat(position: number): void {
     const sentMs = this.#options.nowMs();
     const last = this.#sent.at(-1);
@@ -52,7 +52,7 @@ export class LeaderLease {
     this.#sent.push({ position, sentMs });
   }
 
-  /** Extends the lease after a quorum has acknowledged the heartbeat at `position` or a later one. */
+  /** Extends the lease after a quorum has acknowledged a heartbeat with sequence number `position` or higher. */
   recordQuorumAck(position: number): void {
     const at = this.#sent.findLastIndex((sent) => sent.position <= position);
     const sent = this.#sent[at];

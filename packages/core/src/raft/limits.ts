@@ -51,10 +51,12 @@ export const entryOverheadBytes: number = 32;
  */
 export const membershipStepsMax: number = 32;
 
-/** Maximum size of a membership change's context, which holds the addresses and key pins of the affected nodes. */
+/**
+ * Maximum size of a membership change's payload, which holds the addresses and TLS key hashes of the affected nodes.
+ */
 export const membershipContextBytesMax: number = 64 * KiB;
 
-/** Maximum members in a roster. Matches the list limits of peer frames and the log store. */
+/** Maximum number of cluster members. The peer protocol and the log store have the same limit. */
 export const rosterMembersMax: number = 256;
 
 /**

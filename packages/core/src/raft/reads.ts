@@ -3,7 +3,7 @@ import type { LeaderLease } from './lease.ts';
 import { computeQuorumIndex, type Voters } from './quorum.ts';
 import type { ConfirmedRead } from './types.ts';
 
-/** A batch of reads that is confirmed by the heartbeats carrying `position`. */
+/** A batch of reads that is confirmed once a quorum acknowledges the heartbeat with sequence number `position`. */
 interface ReadRound {
   readonly position: number;
   readonly index: LogIndex;
@@ -35,7 +35,7 @@ export class ReadIndexTracker {
     this.#lease = lease;
   }
 
-  /** The latest read position, which is sent in every heartbeat. */
+  /** The current heartbeat sequence number, which followers echo in their responses. */
   get position(): number {
     return this.#position;
   }
@@ -53,7 +53,7 @@ export class ReadIndexTracker {
     return this.#confirmed.length > 0 || this.#dropped.length > 0;
   }
 
-  /** Queues a read for the next round, or drops it if the queue is full. */
+  /** Queues a read for the next round of heartbeats, or drops it if the queue is full. */
   enqueue(id: number): void {
     if (this.#waitingCount >= this.#waitingMax) {
       this.#dropped.push(id);
@@ -67,7 +67,7 @@ export class ReadIndexTracker {
     this.#dropped.push(id);
   }
 
-  /** Starts a round with all queued reads. The caller must then send heartbeats with the new position. */
+  /** Assigns all queued reads to the next heartbeat sequence number. The caller must then send heartbeats. */
   beginRound(commit: LogIndex): void {
     this.#position += 1;
     this.#rounds.push({ position: this.#position, index: commit, ids: this.#waiting });
@@ -75,8 +75,8 @@ export class ReadIndexTracker {
   }
 
   /**
-   * Advances the position before a heartbeat broadcast if leases are enabled, so that each acknowledgement identifies
-   * its send time.
+   * Increments the heartbeat sequence number before each broadcast if leases are enabled, so that each acknowledgement
+   * can be matched to a send time.
    */
   prepareHeartbeat(): void {
     if (this.#lease === undefined) return;
@@ -89,7 +89,9 @@ export class ReadIndexTracker {
     this.#acks.set(node, LogIndex(position));
   }
 
-  /** Confirms the rounds that a quorum has acknowledged. The leader (`self`) implicitly acknowledges all of them. */
+  /**
+   * Confirms the reads whose heartbeat a quorum has acknowledged. The leader (`self`) always counts toward the quorum.
+   */
   confirm(voters: Voters, self: NodeId): void {
     if (this.#rounds.length === 0 && this.#lease === undefined) return;
     const position = LogIndex(this.#position);
@@ -107,7 +109,7 @@ export class ReadIndexTracker {
     this.#rounds.splice(0, done);
   }
 
-  /** Drops all pending reads and resets the position after a change of term or leader. */
+  /** Drops all pending reads and resets the heartbeat sequence number after a change of term or leader. */
   reset(): void {
     for (const round of this.#rounds) for (const id of round.ids) this.#dropped.push(id);
     for (const id of this.#waiting) this.#dropped.push(id);

@@ -61,8 +61,8 @@ export function takeReady(core: RaftState): Ready {
 }
 
 /**
- * Takes the messages to send once all batches so far are durable. A snapshot batch defers later entries to the next
- * batch; the messages may acknowledge those entries, so they are deferred too.
+ * Takes the messages to send once all writes so far are durable. Returns none while entries are still queued behind a
+ * snapshot write, because the messages may acknowledge those entries.
  */
 function takeAfterPersist(core: RaftState): readonly Message[] {
   if (core.log.hasWrite) return none;

@@ -225,7 +225,10 @@ export function handleHeartbeatReply(core: RaftState, peer: Progress, reply: Mes
   core.reads.confirm(core.voters, core.id);
 }
 
-/** Sends a heartbeat to every peer. It carries the latest read position, which also retries lost ReadIndex rounds. */
+/**
+ * Sends a heartbeat to every peer. It carries the latest ReadIndex sequence number, so it also confirms reads whose own
+ * heartbeat was lost.
+ */
 export function broadcastHeartbeat(core: RaftState): void {
   const { id: from, term, log } = core;
   core.reads.prepareHeartbeat();
@@ -235,8 +238,8 @@ export function broadcastHeartbeat(core: RaftState): void {
     // Cap the commit index at the peer's match index, or the peer could commit a conflicting entry.
     const commit = LogIndex(Math.min(peer.match, log.commit));
     core.messages.push({ type: 'heartbeat', from, to: peer.node, term, commit, readPosition });
-    // A higher commit index sent earlier may have been lost. Recording the lower one makes the next acknowledgement
-    // resend it.
+    // Record this commit index as the last one sent. If an earlier message with a higher one was lost, the peer's next
+    // acknowledgement then triggers a resend.
     peer.sentCommit(commit);
   }
   // A single voter receives no replies, so renew its lease here.

@@ -46,7 +46,7 @@ export function resetRoleState(core: RaftState, term: Term): void {
   core.pendingMembershipIndex = LogIndex(0);
   core.uncommitted.clear();
   core.reads.reset();
-  // Discard queued fetches and snapshot requests for peers, but keep the fetch for local apply.
+  // Discard the log reads and snapshot requests queued for peers, but keep any log read for the local state machine.
   if (core.fetches.length > 0) core.fetches = core.fetches.filter((fetch) => fetch.to === core.id);
   core.snapshotsWanted = [];
 }

@@ -54,7 +54,7 @@ export function encodeRoster(roster: Roster): Uint8Array {
   return writer.bytes();
 }
 
-/** Decodes a roster. Throws `invalid-input` on malformed data. */
+/** Decodes the list of current and removed members. Throws `invalid-input` on malformed data. */
 export function decodeRoster(bytes: Uint8Array): Roster {
   const reader = createReader('roster', bytes);
   const index = LogIndex(reader.u53('index'));

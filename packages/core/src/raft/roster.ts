@@ -11,8 +11,8 @@ export type RosterChangeResult =
 const emptyRoster: Roster = { index: LogIndex(0), epoch: 0, members: [], removed: [] };
 
 /**
- * Computes the roster after a membership change. Rejects a change that re-adds a removed node, changes a member's
- * incarnation, duplicates a key or describes a non-member.
+ * Computes the member list after a membership change. Rejects a change that re-adds a removed node, changes a member's
+ * disk ID, gives two members the same TLS key or describes a non-member.
  *
  * @param after - The member IDs after the change, and the change's log index.
  */

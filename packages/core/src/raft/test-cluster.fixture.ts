@@ -39,7 +39,7 @@ export class TestCluster {
     return this.node(id).raft;
   }
 
-  /** Processes each Ready and delivers messages until the nodes in `only` (all by default) are idle. */
+  /** Processes Raft output and delivers messages until the nodes in `only` (all by default) are idle. */
   settle(only: readonly number[] = [...this.nodes.keys()]): void {
     for (let round = 0; round < 10_000; round += 1) {
       let isBusy = false;
@@ -50,7 +50,7 @@ export class TestCluster {
     throw new Error('the cluster does not settle');
   }
 
-  /** Processes one node's Ready. Returns false if it had none. */
+  /** Processes one node's pending Raft output. Returns false if it had none. */
   processReady(id: number): boolean {
     const node = this.node(id);
     if (!node.isUp) return false;
@@ -208,7 +208,7 @@ export class TestNode {
     return [new Raft(raftOptions, core), core];
   }
 
-  /** Processes one Ready and returns the messages to send, or undefined if there was no work. */
+  /** Processes one batch of Raft output and returns the messages to send, or undefined if there was no work. */
   processReady(): readonly Message[] | undefined {
     if (!this.raft.hasReady()) return undefined;
     const ready = this.raft.ready();

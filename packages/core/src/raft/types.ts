@@ -33,11 +33,11 @@ export interface Membership {
   readonly learners: readonly NodeId[];
   readonly learnersNext: readonly NodeId[];
   readonly autoLeave: boolean;
-  /** The members' names, addresses and keys. Absent if none were recorded, as in etcd's test cases. */
+  /** The members' names, addresses and TLS key hashes. Absent if none were recorded, as in etcd's test cases. */
   readonly roster?: Roster;
 }
 
-/** A member's identity and addresses. Unknown strings are empty, and an unknown incarnation is 0. */
+/** A member's identity and addresses. Unknown strings are empty, and an unknown disk ID (`incarnation`) is 0. */
 export interface Member {
   readonly node: NodeId;
   readonly name: string;
@@ -114,7 +114,10 @@ export interface CommitHint {
   readonly commitTerm?: Term;
 }
 
-/** A message between Raft nodes. `term` is the sender's term, and is 0 only in forwarded messages. */
+/**
+ * A message between Raft nodes. `term` is the sender's term, except in pre-vote requests and grants, which carry the
+ * proposed term.
+ */
 export type Message = { readonly from: NodeId; readonly to: NodeId; readonly term: Term } & (
   | { readonly type: 'pre-vote'; readonly lastIndex: LogIndex; readonly lastTerm: Term; readonly transfer: boolean }
   | ({ readonly type: 'pre-vote-reply'; readonly rejected: boolean } & CommitHint)

@@ -56,8 +56,8 @@ export class SnapshotInstaller {
   }
 
   /**
-   * Handles the leader's snapshot offer. An obsolete snapshot goes directly to the core, which responds with the local
-   * log position.
+   * Handles the leader's offer of a snapshot. If this node has already committed past it, nothing is downloaded and
+   * Raft replies with its commit index.
    */
   handleOffer(message: SnapshotMessage): void {
     const { core, feed, machine, log } = this.#options;

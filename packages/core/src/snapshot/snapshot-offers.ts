@@ -35,7 +35,7 @@ export class SnapshotOffers {
   readonly #options: SnapshotOffersOptions;
   readonly #wanted = new Map<NodeId, LogIndex>();
   readonly #offers = new Map<NodeId, Offer>();
-  /** Nodes with a pending offer that have disconnected since their last response. */
+  /** Followers that were offered a snapshot and have disconnected since their last response. */
   readonly #disconnected = new Set<NodeId>();
   #latest: SnapshotMeta | undefined;
   /** Lower bound on the index of the snapshot being taken. Undefined if none is in progress. */
@@ -159,7 +159,7 @@ export class SnapshotOffers {
     }
     for (const [to, minIndex] of this.#wanted) {
       if (isUsable && this.#latest !== undefined && this.#isUsableFor(this.#latest, { to, minIndex })) continue;
-      // The core retries with its next message to the follower, when the state may have advanced.
+      // No usable snapshot exists yet. Raft requests one again later, when more entries may have been applied.
       this.#wanted.delete(to);
       core.snapshotFailed(to);
     }

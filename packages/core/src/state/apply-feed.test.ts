@@ -14,7 +14,10 @@ const entry = (index: number): Entry => ({
   data: Buffer.of(index),
 });
 
-/** Creates a feed over `entries`, with a state machine that records applied indexes while `isOpen` is true. */
+/**
+ * Creates an `EntryApplier` over `entries`, with a state machine that accepts and records entries only while `isOpen`
+ * is true.
+ */
 function createFeed(entries: readonly Entry[]) {
   const applied: number[] = [];
   const taker = { isOpen: true };

@@ -11,7 +11,7 @@ export interface EntryApplierOptions {
   readonly stored: Pick<StoredLog, 'snapshot' | 'termRuns'>;
   /** Applied index of the state machine. */
   readonly applied: LogIndex;
-  /** Index through which entries are stored and control entries have taken effect. */
+  /** Highest log index known to be committed and stored at startup. */
   readonly known: LogIndex;
   /** Queues a callback for the next iteration of the driver loop. */
   readonly enter: (run: () => void) => void;
@@ -29,7 +29,7 @@ export class EntryApplier {
   #applied: LogIndex;
   /** Highest index that is committed and locally durable. */
   #committedIndex: LogIndex;
-  /** Index through which control entries have been passed to `machine.control`. */
+  /** Last log index checked for `control` entries, which are delivered to the state machine even while it is sealed. */
   #controlIndex: LogIndex;
   /** Indexes of membership entries that are not yet saved. The state machine must not pass them. */
   #unsaved: LogIndex[] = [];
@@ -106,7 +106,7 @@ export class EntryApplier {
   replaced(index: LogIndex): void {
     this.#applied = index;
     this.#controlIndex = LogIndex(Math.max(this.#controlIndex, index));
-    // The old state's refusal no longer applies, and nothing else would restart delivery.
+    // Resume delivery even if the replaced state had refused entries. Nothing else would clear this flag.
     this.#isRefused = false;
   }
 

@@ -119,7 +119,8 @@ export class LogCompactor {
     if (this.#isRunning || target <= this.#floor) return;
     const index = LogIndex(target);
     const membership = this.#options.memberships.at(index);
-    // The membership at this index predates the last restart and is unknown. Wait for the state to catch up.
+    // A snapshot needs the membership at its index, but memberships from before the last restart are unknown. Retry
+    // once more entries are applied.
     if (membership === undefined) return;
     const snapshot: SnapshotMeta = { id: '', index, term: this.#options.feed.termAt(index), membership };
     this.#isRunning = true;

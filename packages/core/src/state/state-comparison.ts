@@ -13,7 +13,7 @@ export interface StateDigestCheckerOptions {
 
 /**
  * Compares local state digests with those that peers report. The local state is wrong if a majority of voters agree on
- * a different digest at the same index. Other mismatches are reported too, so that the host can check its disk.
+ * a different digest at the same index. Other mismatches are reported too, so that the server can check its disk.
  */
 export class StateDigestChecker {
   readonly #options: StateDigestCheckerOptions;
@@ -41,13 +41,16 @@ export class StateDigestChecker {
     for (const [node, checkpoints] of this.#checkpoints) this.#compareWith(node, checkpoints);
   }
 
-  /** Discards all checkpoints when the state is replaced. */
+  /** Discards all digests received from peers. Called when the local state is replaced. */
   reset(): void {
     this.#checkpoints.clear();
     this.#differing.clear();
   }
 
-  /** Reports a mismatch if the newest shared checkpoint differs. Earlier mismatches are also checked for a majority. */
+  /**
+   * Reports a mismatch if this node's digest differs from the peer's at the newest index that both have. The report
+   * states whether a majority of voters agrees with the peer.
+   */
   #compareWith(node: NodeId, checkpoints: readonly StateCheckpoint[]): void {
     const { machine, log } = this.#options;
     const differing: StateCheckpoint[] = [];

@@ -49,7 +49,7 @@ export class StateRefetcher {
     return this.#isActive;
   }
 
-  /** Starts replacing the state after the host detects corruption. */
+  /** Starts replacing the state after the server detects corruption. */
   begin(): void {
     if (this.#isActive) return;
     this.#isActive = true;
@@ -57,12 +57,15 @@ export class StateRefetcher {
     this.#options.log('state-refetch', { floor: this.#options.floor() });
   }
 
-  /** Returns the compaction limit during a replacement, so that the log still continues from the requested snapshot. */
+  /**
+   * Returns the index beyond which the log must not be compacted while the state is being replaced, so that the entries
+   * after the requested snapshot can be replayed.
+   */
   heldAt(): LogIndex | undefined {
     return this.#isActive ? this.#options.floor() : undefined;
   }
 
-  /** Sends the next snapshot request if it is due. Call once per tick. */
+  /** Requests a snapshot again if the state is still corrupt and the retry interval has elapsed. Call once per tick. */
   tick(): void {
     if (!this.#isActive) return;
     const { clock, core, disk, install } = this.#options;

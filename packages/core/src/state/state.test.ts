@@ -30,7 +30,7 @@ function findLeader(nodes: TestNodes): TestNode {
 const listAppliedTexts = (node: TestNode): readonly string[] =>
   node.machine.texts.map((text) => text.slice(text.indexOf(':') + 1));
 
-/** Simulates a host that detects state corruption. */
+/** Simulates the detection of a corrupt state on a node. */
 function markCorrupt(node: TestNode): void {
   node.machine.isStateCorrupt = true;
   node.node.refetchState();
@@ -120,7 +120,8 @@ describe('a corrupt state', () => {
     nodes.time.pass(1);
     expect(follower.node.compactNow()).toBe(0);
     nodes.time.pass(stateRefetchIntervalMs + 500);
-    // The earlier durable index belonged to the replaced state.
+    // Compaction must stop at the installed snapshot, because the durable index reported earlier applied only to the
+    // replaced state.
     write(nodes, 'd');
     expect(follower.node.compactNow()).toBe(follower.machine.installed?.index);
   });

@@ -125,7 +125,8 @@ class RunningPlugin {
     };
     this.#process.once('error', () => end("can't be started"));
     let violation = '';
-    // The pipe stays open until the kill. Closing it first lets the plugin exit with code 0 before the signal arrives.
+    // Kill the plugin without closing its pipe. If the pipe closed first, the plugin could exit with code 0 before the
+    // signal arrives.
     const onViolation = (reason: string): void => {
       violation = `violated the protocol (${reason}), `;
       this.#kill();

@@ -93,7 +93,7 @@ async function readFirstLine(stream: Readable, ended: Promise<string>): Promise<
   ]);
 }
 
-/** Calls `onFlood` if output exceeds `outputBytesMax` within one `outputWindowMs` window. */
+/** Calls `onFlood` if a plugin prints more than `pluginOutputBytesPerWindowMax` bytes within `pluginOutputWindowMs`. */
 export class OutputMeter {
   readonly #timer: NodeJS.Timeout;
   readonly #onFlood: () => void;

@@ -103,7 +103,7 @@ export class VaultPluginDatabase implements Database {
       return true;
     } catch (error) {
       if (!(error instanceof LoginRefused)) throw error;
-      // NOPERM means that the login succeeded, but the account may not run the plugin's next command.
+      // Redis's NOPERM error means that the login succeeded, but the account may not run the plugin's next command.
       if (/NOPERM/.test(error.message)) return true;
     }
     // Verify the administrator's login, to rule out a database that rejects everyone.

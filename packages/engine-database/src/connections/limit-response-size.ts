@@ -4,8 +4,8 @@ import { responseBytesMax } from '../limits.ts';
 const checkIntervalMs = 50;
 
 /**
- * Destroys the socket if a response exceeds `responseBytesMax`. Drivers buffer whole responses, which could exhaust
- * memory. Counting on the raw socket works with any driver and with TLS.
+ * Destroys the socket if a response exceeds `databaseResponseBytesMax`. Drivers buffer whole responses, which could
+ * exhaust memory. Counting on the raw socket works with any driver and with TLS.
  */
 export function limitResponseSize(socket: Socket): void {
   let [lastBytesWritten, responseStart] = [socket.bytesWritten, socket.bytesRead];

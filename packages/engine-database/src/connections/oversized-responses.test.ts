@@ -7,7 +7,10 @@ import { redis } from '../redis/redis.ts';
 
 // A connection can be configured to point at a malicious server. Its responses must not exhaust the node's memory.
 
-/** Behavior of a fake server: it sends the greeting and responses, then repeats `chunk` forever. */
+/**
+ * Behavior of a fake database server: it sends an optional opening message and the scripted responses, then repeats
+ * `chunk` forever.
+ */
 interface ServerScript {
   readonly kind: DatabaseKind;
   readonly greeting?: Buffer;

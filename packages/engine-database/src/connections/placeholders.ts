@@ -8,8 +8,8 @@ export function fillPlaceholder(text: string, name: 'username' | 'password', val
 }
 
 /**
- * Throws `invalid-input` if one of the parts contains `{{password}}`. As a host, user or database name, the password would reach
- * DNS and the server's logs, and return truncated in errors, where redaction cannot recognize it.
+ * Throws `invalid-input` if one of the URL parts contains `{{password}}`. A password used as a host, user or database
+ * name would leak to DNS and the server's logs. Errors could also quote it truncated, which defeats redaction.
  */
 export function rejectPasswordPlaceholder(parts: readonly string[]): void {
   if (parts.some((part) => part.search(placeholders.password) >= 0))

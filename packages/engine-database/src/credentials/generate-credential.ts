@@ -26,7 +26,7 @@ export interface CredentialParams {
   readonly kind: DatabaseKind;
   readonly credentialType: string;
   readonly settings: readonly Setting[];
-  /** Account name. A client certificate uses it as the common name, and `untilMs` as the expiry. */
+  /** Account name, also used as the common name of a client certificate. */
   readonly username: string;
   readonly untilMs: number;
 }

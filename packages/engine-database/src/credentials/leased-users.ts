@@ -51,8 +51,8 @@ export async function dropUser(call: Call, lease: IssuedCredential): Promise<Dec
 }
 
 /**
- * Returns when to run an extra orphan sweep, or 0 for none. A create call can outlive its request or node and complete
- * after the revocation.
+ * Returns when to run an extra scan for orphaned accounts, or 0 if none is needed. If a lease is revoked soon after it
+ * is issued, a delayed statement may still create its account afterwards.
  */
 function getExtraSweepMs({ now }: Call, { issuedMs }: IssuedCredential): number {
   const settledMs = issuedMs + accountCreationMsMax;

@@ -10,14 +10,20 @@ export const ownershipMarkLength = 20;
 const tagLength = 8;
 const alphanumeric = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
-/** Generates random letters and digits, ending in an ownership mark if `length` has room for one. */
+/**
+ * Generates random letters and digits for a username. If `length` allows, they end in an HMAC tag that identifies the
+ * account as created by this mount.
+ */
 export function generateMarkedName(key: Uint8Array, random: (size: number) => Buffer, length: number): string {
   if (length < ownershipMarkLength) return generateAlphanumeric(random, length);
   const block = generateAlphanumeric(random, ownershipMarkLength - tagLength);
   return generateAlphanumeric(random, length - ownershipMarkLength) + block + computeTag(key, block);
 }
 
-/** Returns whether a username contains a mark generated with `key`. Ignores case, because templates may change it. */
+/**
+ * Returns whether a username contains a tag computed with the HMAC key `key`, meaning that this mount generated it.
+ * Ignores case, because username templates may change it.
+ */
 export function hasOwnershipMark(key: Uint8Array, username: string): boolean {
   if (username.length > markedNameLengthMax) return false;
   const runs = username.match(/[A-Za-z0-9]{20,}/g) ?? [];

@@ -30,14 +30,18 @@ async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseF
   const orphans = owned.filter((username) => !isLeased(call.state, username)).slice(0, orphansPerSweepMax);
   if (orphans.length === 0) return { reply: {} };
   return {
-    // This fact is a barrier: once it is applied, the leases of all listed accounts are visible locally.
+    // Commit a fact before dropping anything. Once it is applied, this node has applied all earlier leases too, and can
+    // check the accounts against them again.
     facts: [{ type: 'orphansFound', connection: name, usernames: orphans }],
     reply: {},
     effect: (during) => dropOrphans(during, connection, orphans),
   };
 }
 
-/** Returns the usernames with this mount's ownership mark. Yields to the event loop, because the list can be long. */
+/**
+ * Returns the usernames that this mount generated, recognized by their HMAC tag. Yields to the event loop, because the
+ * list can be long.
+ */
 async function filterMarked(usernames: readonly string[], key: Uint8Array): Promise<readonly string[]> {
   const owned: string[] = [];
   for (const [index, username] of usernames.entries()) {

@@ -20,8 +20,8 @@ import { MysqlSessionPool } from './sessions.ts';
 export const mysql: DatabaseKind = {
   names: ['mysql-database-plugin', 'mysql-aurora-database-plugin', 'mysql-rds-database-plugin'],
   credentialTypes: ['password', 'client_certificate'],
-  // The name parts are shorter than in Vault's template, so that truncation preserves the random part with its
-  // ownership mark.
+  // The display and role names are cut shorter than in Vault, so that all 20 random characters fit. Lockstep needs them
+  // to recognize its own accounts.
   usernameTemplate:
     '{{ printf "v-%s-%s-%s" (.DisplayName | truncate 4) (.RoleName | truncate 4) (random 20) | truncate 32 }}',
   // This is MariaDB's limit. MySQL rejects names longer than 32 characters.
@@ -29,7 +29,10 @@ export const mysql: DatabaseKind = {
   open: (details, logStatement) => new MysqlDatabase(details, logStatement),
 };
 
-/** MySQL before 5.7.8. Its usernames are too short for an ownership mark, so orphaned accounts are not detected. */
+/**
+ * MySQL before 5.7.8. Its usernames are too short for the tag by which Lockstep recognizes its own accounts, so
+ * orphaned accounts are not detected.
+ */
 export const legacyMysql: DatabaseKind = {
   ...mysql,
   names: ['mysql-legacy-database-plugin'],

@@ -14,7 +14,8 @@ export interface MysqlSession extends PooledConnection, SqlSession {}
 export async function openSession(address: ServerAddress, signal: AbortSignal): Promise<MysqlSession> {
   const { host, port, socketPath, serverName, ...login } = address;
   const socket = await openSocket(socketPath === undefined ? { host, port } : { path: socketPath }, signal);
-  // Node.js verifies the server certificate against `_host`. The driver does not pass IP addresses on.
+  // The driver does not pass an IP address to the TLS layer, so set `_host`, which Node.js then checks the server
+  // certificate against.
   const stream = Object.assign(socket, { _host: serverName });
   try {
     // The driver can emit `error` events both before and after its promise settles.

@@ -33,7 +33,8 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
   });
   const client = new Client({
     user,
-    // Given an empty string, the library would send the node's own PGPASSWORD or ~/.pgpass entry.
+    // Pass the password as a function. Given an empty string, `pg` would send the node's own PGPASSWORD or ~/.pgpass
+    // entry.
     password: () => password,
     database,
     application_name: applicationName ?? 'lockstep',

@@ -50,7 +50,7 @@ export function parseConnectionUrl(connectionUrl: string, login: Login, tls: Tls
   const port = Number(settings.get('port') ?? 5432);
   if (!Number.isInteger(port) || port < 1 || port > 65_535) throw fieldError('connection_url', 'has an invalid port');
   const username = settings.get('user') ?? login.username;
-  // The password is substituted after parsing, so that its delimiters cannot move a part of it into another setting.
+  // Substitute the password after parsing, so that characters such as `@` in it are not mistaken for delimiters.
   const template = settings.get('password');
   const password = isUrl && login.isEscaped ? unescape(login.password) : login.password;
   return {

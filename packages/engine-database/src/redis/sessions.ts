@@ -36,7 +36,7 @@ export class RedisSessionPool {
   }
 
   async command(args: readonly string[], signal: AbortSignal): Promise<unknown> {
-    // Passwords appear only as hashes. Mask those too.
+    // Mask password hashes before logging the command.
     this.#logStatement?.(args.map((arg) => (/^#[0-9a-f]{64}$/.test(arg) ? '[secret]' : arg)).join(' '));
     try {
       return await this.#pool.use(signal, (session) => session.command(args));

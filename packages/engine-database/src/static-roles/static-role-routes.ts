@@ -86,8 +86,8 @@ async function writeStaticRole(
         return await finishRotation(during, name);
       } catch (error) {
         if (!(error instanceof LockstepError)) throw error;
-        // Delete the role, whose creation was never acknowledged. The password may have changed, but the old one is
-        // unknown and cannot be restored.
+        // The first rotation failed, so delete the new role. The database password may have changed, but Lockstep never
+        // knew the old one and cannot restore it.
         const refusal = new LockstepError(error.code, `error setting credentials: ${error.message}`);
         return { facts: [{ type: 'staticRoleDeleted', name }], refusal, reply: {} };
       }

@@ -4,7 +4,7 @@ import { templateDepthMax } from '../limits.ts';
 /** A parsed template, in the subset of Go's template language that Vault's username templates use. */
 export type Template = readonly (string | TemplatePipeline)[];
 
-/** Each stage's result is the last argument of the next. */
+/** A sequence of stages joined by `|`. Each stage's result is the last argument of the next. */
 export type TemplatePipeline = readonly PipelineStage[];
 /** A function with its arguments, or one value. */
 export type PipelineStage = readonly TemplateTerm[];

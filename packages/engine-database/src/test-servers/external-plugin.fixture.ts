@@ -1,5 +1,5 @@
-// Plugin for the fake external system in the server's lease tests. Each operation sends a `greet` request, then a `do`
-// request.
+// Plugin for the fake external system in the server's lease tests. Each operation sends two HTTP requests: `greet`
+// simulates connecting, and `do` performs the operation.
 import { defineDatabasePlugin, type DatabasePlugin, type PluginConnection } from '@lockstep/database-plugin/define';
 
 export const plugin: DatabasePlugin = defineDatabasePlugin({

@@ -21,8 +21,8 @@ const networkTagLength = 8;
 const networkTag = (id: string): string => id.slice(0, networkTagLength);
 
 /**
- * Generates a UUID whose first group is a keyed hash of the client's IPv4 address or IPv6 /64, so that a scan of keys shows each
- * network's usage. An account with an external binding has a fully random id, and so forms a group of its own.
+ * Generates an account UUID whose first eight characters are an HMAC of the client's IPv4 address or IPv6 /64. Accounts
+ * can then be counted per network from their IDs alone.
  */
 export function generateAnonymousAccountId(call: Call, { nonceKey }: AcmeConfig): string {
   const network = unmapIpv4(parseIpAddress(call.from?.address ?? '') ?? new Uint8Array(0)).subarray(0, 8);
@@ -71,7 +71,7 @@ async function listIds({ state }: Call, prefix: string, limit: number): Promise<
   return (await state.keys({ prefix, limit })).map((key) => key.slice(prefix.length));
 }
 
-/** Returns the requester's own group unless another is strictly larger. */
+/** Groups the IDs with `getGroup` and returns the largest group. The requester's group, `own`, wins ties. */
 function findLargestGroup(ids: readonly string[], getGroup: (id: string) => string, own: string): readonly string[] {
   const groups = Map.groupBy(ids, getGroup);
   return [...groups.values()].reduce(

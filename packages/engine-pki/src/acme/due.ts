@@ -12,7 +12,9 @@ export async function runDueAcmeWork(call: Call, key: string): Promise<Decision<
   return await deleteExpiredNonces(call, Number(key.slice(key.lastIndexOf('/') + 1)));
 }
 
-/** Deletes one page of an hour's used nonces. The job stays due until none remain. */
+/**
+ * Deletes one batch of the used nonces that expired in the given hour. The scheduler repeats the job until none remain.
+ */
 async function deleteExpiredNonces(call: Call, hour: number): Promise<Decision<PkiFact>> {
   const prefix = spentNoncePrefix(hour);
   const keys = await call.state.keys({ prefix, limit: nonceCleanupBatchMax });

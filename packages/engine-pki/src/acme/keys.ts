@@ -1,24 +1,24 @@
-// State keys for ACME records.
+// Storage keys of ACME records.
 export const acmeConfigKey = 'config/acme';
 export const bindingKey = (id: string): string => `${bindingPrefix}${id}`;
 export const bindingPrefix = 'acme/eab/';
 export const accountKey = (id: string): string => `${accountPrefix}${id}`;
 export const accountPrefix = 'acme/account/';
-/** Stores the creation time of the account's most recently finalized order. */
+/** Returns the storage key that holds the creation time of the account's most recently finalized order. */
 export const accountUsedKey = (id: string): string => `acme/used/${id}`;
-/** Maps a key thumbprint to its account ID. */
+/** Returns the storage key that maps a JWK thumbprint to its account ID. */
 export const thumbprintKey = (thumbprint: string): string => `${thumbprintPrefix}${thumbprint}`;
 export const thumbprintPrefix = 'acme/thumbprint/';
-/** Stores an order. Also identifies the scheduled job that deletes it. */
+/** Returns an order's storage key, which also identifies the scheduled job that deletes the order. */
 export const orderKey = (id: string): string => `${orderPrefix}${id}`;
 export const orderPrefix = 'acme/order/';
 export const accountOrderKey = (accountId: string, id: string): string => `${ordersByAccountPrefix(accountId)}${id}`;
 export const ordersByAccountPrefix = (accountId: string): string => `${accountOrdersPrefix}${accountId}/`;
 export const accountOrdersPrefix = 'acme/orders-of/';
-/** Stores an authorization. Also identifies the scheduled job that validates its challenge. */
+/** Returns an authorization's storage key, which also identifies the scheduled job that validates its challenge. */
 export const authorizationKey = (id: string): string => `${authorizationPrefix}${id}`;
 export const authorizationPrefix = 'acme/authorization/';
-/** Maps a certificate's serial number to the ID of the account that ordered it. */
+/** Returns the storage key that maps a certificate's serial number to the ID of the account that ordered it. */
 export const certificateOwnerKey = (serial: string): string => `acme/orderer/${serial}`;
 /** Identifies the scheduled job that deletes the used nonces that expire in the given hour. */
 export const nonceCleanupKey = (hour: number): string => `acme/nonces/${hour}`;

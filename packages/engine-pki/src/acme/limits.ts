@@ -12,7 +12,10 @@ export const contactLengthMax = 320;
 
 /** Maximum stored orders per mount. Anonymous clients can create them, and each identifier takes about 1 KB. */
 export const ordersMax = 10_000;
-/** Number of accounts at which a registration without an external account binding must evict another. */
+/**
+ * Maximum ACME accounts per mount. At this limit, a registration without an external account binding must evict an
+ * unused account.
+ */
 export const accountsMax = 10_000;
 /** Maximum orders per account. A cluster's certificate manager may order thousands at once. */
 export const accountOrdersMax = 5_000;

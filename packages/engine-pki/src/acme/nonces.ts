@@ -1,5 +1,6 @@
-// A nonce carries its expiry time and a MAC, so any node can issue and verify it. A nonce used for a write is stored
-// until it expires. Reads may be replayed and need no log entry.
+// ACME anti-replay nonces. A nonce carries its expiry time and a MAC, so any node can issue and verify it. A nonce used
+// for a write is stored until it expires. Nonces of read-only requests are not stored, so those requests can be
+// replayed.
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { Call, Expectation } from '@lockstep/contract/engine';
 import type { AcmeFact } from './facts.ts';

@@ -43,7 +43,7 @@ export const searchFields: { readonly [K in keyof SearchValues]: FieldSpec<Searc
 
 /** A parsed search query. Times are in Unix seconds. */
 interface SearchQuery {
-  /** Name in its index encoding, without a leading dot. */
+  /** Name to search for, encoded by `encodeIndexName`, without a leading dot. */
   readonly name: string;
   readonly includesSubdomains: boolean;
   /** Name as it appears in certificates, in lower case. */
@@ -61,7 +61,10 @@ export interface SearchCandidate {
   readonly certificate: Certificate | undefined;
 }
 
-/** Yields candidates in the order of the most suitable index, starting after the serial number `after`. */
+/**
+ * Yields certificates that may match the search, in the order of the index chosen for the query. Starts after the
+ * serial number `after`.
+ */
 export async function* searchCertificates(
   call: Call,
   values: SearchValues,
@@ -164,7 +167,7 @@ function findFirstMatchingName({ names }: Certificate, { name, includesSubdomain
   return folded.toSorted()[0];
 }
 
-/** Scans the inventory by issuer, then role, then expiry time. */
+/** Yields serial numbers from the certificate index that is ordered by issuer, role and expiry time. */
 async function* scanByIssuerAndRole(
   state: ReadableState,
   query: SearchQuery,

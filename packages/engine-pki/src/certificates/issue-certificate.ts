@@ -191,7 +191,7 @@ export function revokeLeasedCertificate(call: Call, { payload }: IssuedCredentia
   return Promise.resolve({ facts: isUnexpired ? [fact] : [], reply: {} });
 }
 
-/** Returns the distinct names under which the inventory indexes a certificate. */
+/** Returns a certificate's distinct common name and SANs, under which it is indexed for search. */
 export function listIndexedNames({ commonName, alternatives }: ValidatedNames): readonly string[] {
   const { dns, emails, ips, uris, others } = alternatives;
   const all = [...dns, ...emails, ...ips.map(formatIpAddress), ...uris, ...others.map(({ value }) => value)];

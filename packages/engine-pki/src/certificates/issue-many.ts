@@ -33,7 +33,8 @@ export const batchFields: { readonly [K in keyof BatchValues]: FieldSpec<BatchVa
 
 /** Issues a certificate for each item. A rejected item gets an error in its result and does not affect the others. */
 export async function issueMany(call: Call, values: BatchValues & IssuerPathParams): Promise<Decision<PkiFact>> {
-  // Revoke the certificates of an earlier attempt once for the batch, not once per item.
+  // A retried request revokes the certificates of its earlier attempt. Clear `supersedes` so that this happens once for
+  // the batch, not once per item.
   const itemCall: Call = { ...call, supersedes: undefined };
   const decision = await runBatch(values, issueFields, async (fields) => {
     return await issueCertificate(itemCall, { ...fields, ...pickIssuerRef(values) });

@@ -29,9 +29,9 @@ export const detailedListFields: { readonly [K in keyof DetailedValues]: FieldSp
 };
 
 /**
- * Lists stored certificates with OpenBao's details and their PEM, in serial number order unless filtered. A page ends
- * at `limit` results, `detailedListBytesMax` bytes or `searchCandidatesMax` candidates, with a warning if more may
- * follow.
+ * Lists stored certificates with their details and PEM, in serial number order unless filtered. A page ends at `limit`
+ * results, `certificateDetailsPageBytesMax` bytes or `certificatesScannedPerSearchMax` scanned records, with a warning
+ * if more may follow.
  */
 export async function listCertificateDetails(call: Call, page: DetailedValues): Promise<Decision<PkiFact>> {
   const after = page.after === '' ? '' : parseSerial('after', page.after);

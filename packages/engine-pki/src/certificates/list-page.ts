@@ -18,7 +18,7 @@ export const pageFields: { readonly [K in keyof PageValues]: FieldSpec<PageValue
 };
 
 export interface Page {
-  /** Keys with the prefix removed. */
+  /** Storage keys in this page, without their common prefix. */
   readonly names: readonly string[];
   readonly isTruncated: boolean;
 }

@@ -49,7 +49,8 @@ export function computeLeafValidity(
   const desired = computeNotAfter(call, limits, { ...asked, notAfter: fixed });
   if (fixed !== undefined && asked.notAfter !== undefined) checkNotAfterBound(call, role, { ...desired, ...limits });
   const isExplicit = fixed !== undefined || (asked.ttl ?? 0) !== 0 || role.ttl !== 0;
-  // If the TTL is only the mount's default, truncate it instead of rejecting the request.
+  // A certificate that would outlive its issuer is shortened, not rejected, if its TTL came only from the mount's
+  // default.
   const end = applyIssuerExpiry(
     desired.notAfterMs,
     issuer,

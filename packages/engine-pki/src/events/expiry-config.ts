@@ -26,8 +26,8 @@ export function readExpiryConfig({ state }: Call): Decision<PkiFact> {
 }
 
 /**
- * Configures expiry events. Omitted fields keep their values. The scan restarts, so everything in the notice period is
- * reported again.
+ * Configures the events that warn of expiring certificates and issuers. Omitted fields keep their values. The
+ * background scan restarts, so earlier warnings are sent again.
  */
 export function writeExpiryConfig(call: Call, values: Values): Decision<PkiFact> {
   requireFactVersion(call, 3, 'reporting expiring certificates');

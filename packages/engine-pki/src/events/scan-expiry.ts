@@ -1,5 +1,6 @@
-// The inventory is ordered by expiry within each issuer and role. A pass reads only the slice that entered the notice period since the
-// last pass. So its cost does not depend on how many certificates are stored, and issuing writes nothing extra.
+// Background scan that emits events for certificates that are about to expire. The certificate index is ordered by
+// expiry within each issuer and role, so each pass reads only the certificates that have come close to expiry since the
+// previous pass.
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -70,7 +71,7 @@ async function readNextSerials(
     const group = inventoryGroupPrefix(issuerId, role);
     const { serial, notAfterSeconds } = parseInventoryKeySuffix(key);
     const isWanted = scan.roles.length === 0 || scan.roles.includes(role);
-    // "0" follows "/", so this skips the rest of the group.
+    // "0" follows "/" in ASCII, so this cursor skips the remaining certificates of this issuer and role.
     if (!isWanted || notAfterSeconds >= scan.untilSeconds) cursor = `${group.slice(0, -1)}0`;
     else if (notAfterSeconds < scan.fromSeconds) cursor = `${group}${encodeExpiry(scan.fromSeconds)}`;
     else {

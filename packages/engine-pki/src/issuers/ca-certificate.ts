@@ -69,7 +69,10 @@ export function buildCaExtensions(
 }
 const noFlags = { server_flag: false, client_flag: false, code_signing_flag: false, email_protection_flag: false };
 
-/** Rejects an invalid or duplicate issuer name, and returns the expectation that the name is still unused. */
+/**
+ * Rejects an invalid or duplicate issuer name. Returns a precondition that the name is still unused when the write is
+ * applied.
+ */
 export function reserveIssuerName(state: ReadableState, name: string): readonly Expectation[] {
   if (name === '') return [];
   checkResourceName('issuer_name', name);

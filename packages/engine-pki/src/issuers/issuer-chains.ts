@@ -25,7 +25,7 @@ export interface CaKeyEntry {
 export interface IssuersAndKeys {
   readonly issuers: readonly IssuerEntry[];
   readonly keys: readonly CaKeyEntry[];
-  /** Expectation that no issuer or key has been added or deleted since the read. */
+  /** Write precondition that no issuer or CA key has been added or deleted since these lists were loaded. */
   readonly unchanged: Expectation;
 }
 

@@ -38,7 +38,7 @@ export interface ParsedIssuer {
   readonly urlExtensions: Buffer | undefined;
 }
 
-/** An issuer, with the expectations that a decision using it must include. */
+/** An issuer, with write preconditions that fail if the issuer changes concurrently. */
 export interface ResolvedIssuer {
   readonly id: string;
   readonly issuer: ParsedIssuer;

@@ -1,4 +1,5 @@
-// Derives the current CRL version from the state and the log's time, so that every node builds the same CRL.
+// Derives the current CRL version from replicated state and the Raft log's clock, so that every node builds the same
+// CRL.
 import { integerFromBytes, type Der } from '@lockstep/x509/der';
 import { crlEpochSeconds } from '../limits.ts';
 import type { CrlConfig } from '../facts.generated.ts';
@@ -6,7 +7,7 @@ import { getCrlSettings } from '../settings/crl-config.ts';
 import type { CrlEntryCache } from './revoked-entries.ts';
 
 export interface CrlVersion {
-  /** Ordinal of the last revocation included in the CRL. */
+  /** Sequence number of the last revocation included in the CRL. */
   readonly lastOrdinal: number;
   /** Nominal build time of the CRL, in Unix seconds. */
   readonly atSeconds: number;

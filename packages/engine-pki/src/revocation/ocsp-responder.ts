@@ -39,8 +39,8 @@ export async function handleOcspGet(call: Call, { req }: OcspPathParams): Promis
 }
 
 /**
- * Returns the possible originals of base64 that is one character short. Path normalization drops a doubled or trailing
- * slash in about one request in 40.
+ * Returns candidate repairs of a base64 string that is one character short, each with a slash reinserted. URL path
+ * normalization drops a doubled or trailing slash from about one OCSP GET request in 40.
  */
 function listSlashRepairs(base64: string): readonly string[] {
   if (base64.length % 4 !== 3) return [];

@@ -31,7 +31,7 @@ import { CrlEntryCache, getRevocationCount } from './revoked-entries.ts';
 import { CrlShardCache } from './revoked-shards.ts';
 
 type Kind = 'complete' | 'delta';
-/** A CRL kind or a shard number. A shard's CRL is complete for the certificates that refer to it. */
+/** Selects a CRL: the complete CRL, the delta CRL, or a shard by its number. */
 type Scope = Kind | ShardPathParams['shard'];
 type Read = (call: Call, values: IssuerPathParams) => Promise<Decision<PkiFact>>;
 
@@ -143,7 +143,8 @@ async function getCurrentCrl(call: Call, scope: Scope, ref: string): Promise<Crl
   const count = getRevocationCount(state, found.id);
   const isShard = typeof scope === 'number';
   const rollbackMs = call.cluster.rollback().timeMs;
-  // Sequence numbers are reused after a rollback, so the cached entries are invalid even if the count has caught up.
+  // A snapshot restore or recovery rolls back the state and reuses revocation sequence numbers, so it invalidates the
+  // cache.
   if (
     cached.rollbackMs !== rollbackMs ||
     Math.max(cached.kept.entries.lastOrdinal, cached.kept.shards.lastOrdinal) > count
@@ -164,10 +165,11 @@ function getOrSignCrl(
   found: ResolvedIssuer,
   { scope, entries, last }: Pick<CrlCache, 'entries' | 'last'> & { readonly scope: Scope },
 ): Promise<Crl> {
-  // Earlier builds ignore rollbacks, and all nodes must produce the same numbers.
+  // Older server versions do not include the time of the last restore in CRL numbers. Omit it until the whole cluster
+  // is upgraded, so that all nodes produce the same numbers.
   const rollbackMs = call.factVersion >= 4 ? call.cluster.rollback().timeMs : 0;
   const stored = decodeCrlConfig(call.state.get(crlConfigKey));
-  // A rollback rebuilds the CRLs, so that thisUpdate does not go backwards either.
+  // Treat a restore or recovery as a forced CRL rebuild, so that the CRL's thisUpdate time never decreases.
   const config = { ...stored, changedAtMs: Math.max(stored.changedAtMs, rollbackMs) };
   const base = getCompleteCrlVersion(config, entries, call.now);
   const delta = scope === 'delta' ? getDeltaCrlVersion(config, entries, call.now) : undefined;

@@ -12,8 +12,8 @@ import {
 import { crlEntriesMax, crlPageSize, crlCompactionEntriesMin } from '../limits.ts';
 
 /**
- * Caches an issuer's encoded CRL entries, so that a read scans only new revocations. Ordinals follow log order and
- * track progress, which stops concurrent readers from adding an entry twice. Tidy leaves gaps in the ordinals.
+ * Caches an issuer's encoded CRL entries, so that a read scans only new revocations. It tracks the highest revocation
+ * sequence number (ordinal) loaded, so concurrent readers cannot add an entry twice.
  */
 export class CrlEntryCache {
   #bytes: Buffer = Buffer.alloc(4096);
@@ -21,7 +21,7 @@ export class CrlEntryCache {
   #entries: Entry[] = [];
   #firstNotAfter = Number.POSITIVE_INFINITY;
   readonly #entriesMax: number;
-  /** Highest revocation ordinal scanned so far. */
+  /** Highest revocation sequence number scanned so far. */
   #lastOrdinal = 0;
 
   constructor(entriesMax: number = crlEntriesMax) {
@@ -32,7 +32,7 @@ export class CrlEntryCache {
     return this.#lastOrdinal;
   }
 
-  /** Loads revocations up to ordinal `count`. Throws if they exceed the CRL entry limit. */
+  /** Loads revocations up to sequence number `count`. Throws if they exceed the CRL entry limit. */
   async catchUp(state: ReadableState, issuerId: string, count: number): Promise<void> {
     while (this.#lastOrdinal < count) {
       const found = await readRevocationPage(state, issuerId, this.#lastOrdinal + 1);
@@ -46,12 +46,15 @@ export class CrlEntryCache {
     }
   }
 
-  /** Marks all revocations up to ordinal `count` as loaded. */
+  /** Marks all revocations up to sequence number `count` as loaded. */
   advanceTo(count: number): void {
     this.#lastOrdinal = Math.max(this.#lastOrdinal, count);
   }
 
-  /** Adds a revocation unless it is already cached or beyond ordinal `count`. Calls must be in ordinal order. */
+  /**
+   * Adds a revocation unless it is already cached or its sequence number exceeds `count`. Revocations must be added in
+   * order.
+   */
   add(revocation: Revocation, count: number): void {
     const { ordinal, revokedAtSeconds, notAfterSeconds } = revocation;
     if (ordinal <= this.#lastOrdinal || ordinal > count) return;
@@ -74,7 +77,7 @@ export class CrlEntryCache {
     this.#length += entry.length;
   }
 
-  /** Returns the ordinal of the last revocation at or before `seconds`, or 0 if there is none. */
+  /** Returns the sequence number of the last revocation at or before the Unix time `seconds`, or 0 if there is none. */
   getLastOrdinalAt(seconds: number): number {
     const count = this.#countWhile((entry) => entry.revokedAtSeconds <= seconds);
     return this.#entries[count - 1]?.ordinal ?? 0;

@@ -17,7 +17,7 @@ export class CrlShardCache {
     return this.#lastOrdinal;
   }
 
-  /** Loads revocations up to ordinal `count` into their shards. */
+  /** Loads revocations up to sequence number `count` into their CRL shards. */
   async catchUp(state: ReadableState, issuerId: string, count: number): Promise<void> {
     while (this.#lastOrdinal < count) {
       const found = await readRevocationPage(state, issuerId, this.#lastOrdinal + 1);

@@ -21,7 +21,10 @@ import type { Role } from '../facts.generated.ts';
 /** A role's parsed name restrictions. */
 export interface NameRules {
   readonly role: Role;
-  /** Canonical allowed domains. Entries with a `*` match only as globs or bare domains. */
+  /**
+   * The role's normalized `allowed_domains`. An entry with a `*` matches only under `allow_glob_domains` or
+   * `allow_bare_domains`.
+   */
   readonly domains: readonly string[];
   readonly networks: readonly IpNetwork[];
 }

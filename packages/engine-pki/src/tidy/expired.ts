@@ -1,4 +1,4 @@
-// Finds records that expired longer ago than their safety buffer, using the expiry-ordered indexes.
+// Finds the expired records that tidy may delete: those whose retention period (`safety_buffer`) has also passed.
 import type { Call, Expectation } from '@lockstep/contract/engine';
 import { decodeCrlConfig } from '../apply.ts';
 import { loadIssuersAndKeys, buildIssuerFacts } from '../issuers/issuer-chains.ts';
@@ -20,8 +20,8 @@ export interface ExpiredPage {
 }
 
 /**
- * Scans one page starting at `from`: certificates first, then ACME accounts. Skips to the next issuer and role at the
- * first certificate that must be retained.
+ * Returns one page of deletable records, starting at the storage key `from`. Certificates are scanned first, then ACME
+ * accounts.
  */
 export async function scanExpiredPage(call: Call, from: string, work: TidyOptions): Promise<ExpiredPage> {
   if (from.startsWith(accountPrefix))
@@ -59,7 +59,7 @@ export async function scanExpiredPage(call: Call, from: string, work: TidyOption
 /** Returns the part of an index key before the expiry time: the issuer and role, or the legacy index prefix. */
 const getGroup = (key: string): string => key.split('/').slice(0, -2).join('/');
 
-/** Returns the first key after a group. `0` follows `/` in ASCII. */
+/** Returns the first storage key after all keys under `<group>/`. `0` follows `/` in ASCII. */
 const keyAfterGroup = (group: string): string => `${group}0`;
 
 /**

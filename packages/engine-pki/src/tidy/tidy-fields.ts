@@ -50,7 +50,7 @@ export const tidyFields: { readonly [K in keyof TidyValues]: FieldSpec<TidyValue
   pause_duration: durationField({ description: 'pause between steps' }),
 };
 
-/** Vault's defaults. */
+/** Default tidy options, the same as Vault's. */
 export const defaultTidyOptions: TidyOptions = {
   certificates: false,
   revokedCertificates: false,

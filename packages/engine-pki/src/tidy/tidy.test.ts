@@ -64,7 +64,8 @@ describe('tidy', () => {
     expect(second).toMatchObject({ cert_store_deleted_count: 0, revoked_cert_deleted_count: 1 });
     expect(await listKeys('certs')).toEqual([good, getString(mount.root, 'serial_number')].toSorted());
     expect(await listKeys('certs/revoked')).toEqual([]);
-    // Four keys for the valid certificate, plus the tidy state and the revocation counter.
+    // The mount has grown by four storage entries for the unexpired certificate, plus the tidy status and the
+    // revocation counter.
     expect(mount.state.size).toBe(size + 4 + 2);
   });
 

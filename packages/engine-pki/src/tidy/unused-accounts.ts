@@ -5,8 +5,8 @@ import { acmeTtlSecondsMax } from '../acme/limits.ts';
 import { acmeAccountCodec, type TidyOptions } from '../facts.generated.ts';
 
 /**
- * Scans one page of ACME accounts. Returns those that have no orders and have had no valid certificate for the safety
- * buffer.
+ * Scans one page of ACME accounts. Returns those that have no orders and have had no valid certificate for
+ * `acmeSafetySeconds`.
  */
 export async function findUnusedAccounts(
   { state, now }: Pick<Call, 'state' | 'now'>,

@@ -41,7 +41,7 @@ export function apply(state: WritableState, fact: AuditFact): undefined {
   }
 }
 
-/** Adds or advances an audit chain's head. Ignores a delayed report with an older sequence number. */
+/** Records the latest line of an audit hash chain. Ignores a delayed report with an older sequence number. */
 function mergeHead(heads: readonly ChainHead[], head: ChainHead): readonly ChainHead[] {
   const at = heads.findIndex(({ run }) => run === head.run);
   const existing = heads[at];

@@ -12,7 +12,7 @@ export const deviceOptionCodec: wire.MessageCodec<DeviceOption> = wire.message({
 
 /** A device enabled through the API. Devices in a node's configuration are not recorded. */
 export interface DeviceRecord {
-  /** Has no trailing slash. */
+  /** Device name, without a trailing slash. */
   readonly name: string;
   /** Device type, such as "file" or "socket". */
   readonly kind: string;

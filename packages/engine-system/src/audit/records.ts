@@ -8,13 +8,13 @@ import {
   storedHeadsCodec,
 } from './facts.generated.ts';
 
-/** Key of the audit device list. It is one value, read on every request and parsed once per change. */
+/** Storage key of the audit device list. It is one value, read on every request and parsed once per change. */
 export const devicesKey = 'devices';
-/** Key of the list of audited headers. */
+/** Storage key of the list of audited headers. */
 export const headersKey = 'headers';
 export const chainHeadsPrefix = 'heads/';
 
-/** Returns the key of a node's audit chain heads, which are stored oldest first. */
+/** Returns the storage key of the record that lists the latest line of each of a node's audit hash chains. */
 export function chainHeadsKey(node: number): string {
   return `${chainHeadsPrefix}${node}`;
 }

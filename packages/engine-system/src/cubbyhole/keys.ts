@@ -1,4 +1,4 @@
-/** Returns the key prefix of a token's cubbyhole. */
+/** Returns the storage key prefix of a token's cubbyhole. */
 export function cubbyholePrefix(tokenId: string): string {
   return `${tokenId}/`;
 }

@@ -3,11 +3,14 @@ import * as wire from '@lockstep/contract/wire';
 
 /** The Vault or OpenBao server that the cluster migrates from. */
 export interface OldVault {
-  /** `https://host:port`. */
+  /** URL of the server, as `https://host:port`. */
   readonly address: string;
   /** PEM CA certificates. Empty to use the system trust store. */
   readonly ca: string;
-  /** Sent on behalf of clients that logged in to this cluster. If empty, they have no access to the old server. */
+  /**
+   * Token sent to the source Vault on behalf of clients that logged in to this cluster. If empty, those clients cannot
+   * access forwarded mounts.
+   */
   readonly token: string;
   readonly timeoutSeconds: number;
   /** Whether this cluster accepts tokens issued by the source Vault. */
@@ -40,7 +43,7 @@ export const forwardedMountCodec: wire.MessageCodec<ForwardedMount> = wire.messa
   heldUntilMs: wire.uint(3),
 });
 
-/** The mount is served locally from now on. */
+/** Ends forwarding for a mount, which this cluster serves from now on. */
 export interface MountMoved {
   readonly path: string;
 }
@@ -57,7 +60,7 @@ export const journalStartedCodec: wire.MessageCodec<JournalStarted> = wire.messa
   id: wire.text(2),
 });
 
-/** The old Vault has responded to a forwarded write to `path`, which is relative to the mount. */
+/** Records that the Vault server being migrated from has responded to a forwarded write. */
 export interface WriteJournaled {
   readonly mount: string;
   /** Path relative to the mount. */

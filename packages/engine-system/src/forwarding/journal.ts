@@ -1,16 +1,18 @@
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { type StoredJournal, storedJournalCodec } from './facts.generated.ts';
 
-// During a mount's cutover from Vault, its journal lists the paths of the writes that this cluster forwarded.
+// While a mount is migrated from Vault, its write journal lists the paths of the writes that this cluster forwarded to
+// that Vault server.
 
 /**
- * Capacity of the journal's ring buffer, which is polled several times a second. Never change it: apply depends on it.
+ * Number of paths in the write journal's ring buffer. Never change it: storage keys are derived from it, so nodes with
+ * different values would diverge.
  */
 export const journalSlots = 4_096;
 
 type Readable = Pick<ReadableState, 'get'>;
 
-/** Returns the key of a mount's journal header, whose value changes with every recorded write. */
+/** Returns the storage key of the ID and write count of a mount's journal of forwarded writes. */
 export function journalKey(mount: string): string {
   return `journal/${mount}`;
 }
@@ -19,7 +21,7 @@ function slotKey(mount: string, position: number): string {
   return `written/${position % journalSlots}/${mount}`;
 }
 
-/** Returns a mount's journal header, or undefined if it has no journal. */
+/** Returns the ID and write count of a mount's journal of forwarded writes, or undefined if it has no journal. */
 export function readJournal(state: Readable, mount: string): StoredJournal | undefined {
   const stored = state.get(journalKey(mount));
   return stored === undefined ? undefined : storedJournalCodec.decode(stored);

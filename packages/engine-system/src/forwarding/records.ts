@@ -1,14 +1,14 @@
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type ForwardedMount, type OldVault, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
 
-/**
- * Key of the old Vault's connection settings. Like the mount list, they are read on every request and parsed once per
- * change.
- */
+/** Storage key of the connection settings for the Vault server being migrated from. */
 export const oldVaultKey = 'old-vault';
 export const forwardedMountsKey = 'mounts';
 
-/** Returns the timer key that ends the pause of a mount's writes. No value is stored at this key. */
+/**
+ * Returns the key of the scheduled job that resumes a mount's writes after a migration paused them. No value is stored
+ * at this key.
+ */
 export function writeHoldExpiryKey(path: string): string {
   return `hold/${path}`;
 }
@@ -24,7 +24,9 @@ const none: readonly never[] = [];
 const parseVault = memoizeParser((bytes) => oldVaultCodec.decode(bytes));
 const parseMounts = memoizeParser((bytes) => storedMountsCodec.decode(bytes).mounts);
 
-/** Returns the old Vault's connection settings, or undefined if no migration is configured. */
+/**
+ * Returns the connection settings for the Vault server being migrated from, or undefined if no migration is configured.
+ */
 export function readOldVault(state: Readable): OldVault | undefined {
   const stored = state.get(oldVaultKey);
   return stored === undefined ? undefined : parseVault(stored);
@@ -35,7 +37,10 @@ export function readForwardedMounts(state: Readable): readonly ForwardedMount[] 
   return stored === undefined ? none : parseMounts(stored);
 }
 
-/** Reports whether a mount is forwarded to the old Vault. `mount` must end with a slash. */
+/**
+ * Reports whether a mount's requests are forwarded to the Vault server being migrated from. `mount` must end with a
+ * slash.
+ */
 export function isForwarded(state: Readable, mount: string): boolean {
   return readForwardedMounts(state).some(({ path }) => path === mount);
 }

@@ -5,7 +5,10 @@ import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { type Lease, leaseCodec, type LeaseFact } from './facts.generated.ts';
 import { leaseCountKey, tokenLeasesPrefix, leaseKey, totalLeaseCountKey } from './keys.ts';
 
-/** Applies a lease fact. For a new lease it returns the id, so that an idempotent retry can revoke that lease. */
+/**
+ * Applies a lease change to the state. Returns the ID of a new lease, so that a retry with the same idempotency key can
+ * revoke the lease of the first attempt.
+ */
 export function apply(state: WritableState, fact: LeaseFact, at: AppliedAt): JsonObject | undefined {
   switch (fact.type) {
     case 'leaseCreated':

@@ -10,9 +10,9 @@ export interface Lease {
   readonly tokenId: string;
   readonly issuedMs: number;
   readonly expiresMs: number;
-  /** Granted when a renewal requests no increment. */
+  /** TTL granted when a renewal requests no increment. */
   readonly ttlSeconds: number;
-  /** Measured from issuance; 0 selects the mount's maximum. */
+  /** Maximum lifetime of the lease since issuance, or 0 to use the mount's maximum. */
   readonly maxTtlSeconds: number;
   readonly isRenewable: boolean;
   /** Engine-specific data that identifies the credential. */
@@ -21,7 +21,10 @@ export interface Lease {
   readonly renewedMs: number;
   /** Whether revocation is in progress, which makes the lease invalid. */
   readonly isRevoking: boolean;
-  /** The limit for renewals, or 0. Ends a batch token's lease with the token, which has no record. */
+  /**
+   * Latest time to which the lease can be renewed, or 0 for no such limit. It keeps a lease from outliving its batch
+   * token, whose expiry is not stored anywhere else.
+   */
   readonly maxExpiresMs: number;
 }
 export const leaseCodec: wire.MessageCodec<Lease> = wire.message({
@@ -69,7 +72,7 @@ export const leasesDeletedCodec: wire.MessageCodec<LeasesDeleted> = wire.message
 });
 
 export type LeaseFact =
-  /** Recorded first, so that no external credential exists without a lease. */
+  /** A lease is recorded before its credential is created, so that no external credential exists without a lease. */
   | ({ readonly type: 'leaseCreated' } & Lease)
   | ({ readonly type: 'leaseRenewed' } & LeaseRenewed)
   | ({ readonly type: 'leaseRevocationsStarted' } & LeaseRevocationsStarted)

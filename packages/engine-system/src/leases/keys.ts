@@ -1,8 +1,8 @@
-/** Key prefix of lease records. */
+/** Storage key prefix of lease records. */
 
 export const leasePrefix = 'lease/';
 
-/** Returns the key of a lease's record, which is also the timer key for its expiry. */
+/** Returns a lease's storage key, which also identifies its scheduled expiry. */
 export function leaseKey(id: string): string {
   return `${leasePrefix}${id}`;
 }
@@ -12,10 +12,10 @@ export function tokenLeasesPrefix(tokenId: string): string {
   return `token/${tokenId}/`;
 }
 
-/** Returns the key of the counter of a mount's unrevoked leases. */
+/** Returns the storage key of the counter of a mount's unrevoked leases. */
 export function leaseCountKey(mount: string): string {
   return `count/${mount}`;
 }
 
-/** Key of the counter of unrevoked leases across all mounts. */
+/** Storage key of the counter of unrevoked leases across all mounts. */
 export const totalLeaseCountKey = 'total';

@@ -40,7 +40,8 @@ export async function createAzureKeyVaultService(settings: AzureKeyVaultSettings
   const options = {
     retryOptions: { maxRetries: 0 },
     ...(caPem === undefined ? {} : { tlsOptions: { ca: caPem } }),
-    // The challenge names the cloud's domain, which may not match the host name of a private vault.
+    // The SDK checks the authentication challenge against the vault's domain. Skip that with a custom authority,
+    // because a private vault's host name may not match.
     disableChallengeResourceVerification: settings.authorityHost !== undefined,
   };
   const keys = new KeyClient(vaultUrl, credential, options);

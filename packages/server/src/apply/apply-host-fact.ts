@@ -9,8 +9,8 @@ import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
 
 /**
- * Applies a host fact. Unlike engine facts, a host fact may modify other mounts, for example to delete a disabled
- * mount's keys.
+ * Applies a fact recorded by the server itself instead of an engine. Such a fact may modify any mount, for example to
+ * delete a disabled mount's storage keys.
  */
 export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
   switch (fact.type) {
@@ -29,7 +29,7 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
       return undefined;
     case 'jobCompleted': {
       const host = writer.mount(hostMount);
-      // Keep the new due time if the job was rescheduled in the meantime.
+      // Unschedule the completed job, unless it was rescheduled to another time while it ran.
       if (getDueTime(host, fact) === fact.atMs) setDueTime(host, fact, undefined);
       host.delete(deferredJobKey(fact));
       return undefined;

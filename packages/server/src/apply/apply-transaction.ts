@@ -19,7 +19,7 @@ export type FactResult = JsonObject | undefined;
 /** The result of applying a transaction. It is identical on every node. */
 export type TransactionResult =
   | { readonly kind: 'applied'; readonly results: readonly FactResult[]; readonly events?: readonly EventRecord[] }
-  /** The transaction had no effect because `expect` no longer held. */
+  /** The transaction had no effect because its precondition, `expect`, was no longer true. */
   | {
       readonly kind: 'conflict';
       readonly expect:
@@ -52,7 +52,7 @@ export function applyTransaction(
   resolveEngine: EngineResolver,
 ): TransactionResult {
   const { restoredIndex, ...at } = context;
-  // The transaction was decided before a restore, so its expectations could hold only by coincidence.
+  // The transaction was built from state that a snapshot restore has since replaced, so it must not be applied.
   if (transaction.restoredIndex !== restoredIndex) return { kind: 'conflict', expect: { kind: 'restored' } };
   const unmet = transaction.expects.find(
     (expect) =>
@@ -76,7 +76,7 @@ export function applyTransaction(
     }
     try {
       results.push(engine.apply(writer.mount(record.mount), record.fact, { ...at, factVersion: record.factVersion }));
-      // A system fact may raise the fact version, which takes effect immediately.
+      // A fact of the system mount may raise the cluster's log format version. Check that this build still supports it.
       if (record.mount === rootMounts.system)
         requireKnownVersion(readFactVersion(writer.mount(rootMounts.system)), rootMounts.system);
     } catch (cause) {
@@ -105,7 +105,7 @@ export function requireKnownVersion(factVersion: number, mount: MountId): void {
     throw new OutdatedBuild(`mount ${mount} uses fact version ${factVersion}, not ${newestFactVersion}`);
 }
 
-/** Returns a pseudo-engine for host facts, which need access to several mounts. */
+/** Returns an engine-like adapter that applies the server's own facts, which may write to several mounts. */
 function createHostEngine(
   writer: EntryWriter,
   output: { readonly results: readonly FactResult[]; readonly events: EventRecord[] },
@@ -120,7 +120,10 @@ function createHostEngine(
   };
 }
 
-/** Nothing reads this key. Earlier builds write it, and all builds must reach the same state digest for the same entry. */
+/**
+ * Writes the obsolete `faulted/` storage key. Nothing reads it, but older builds write it, and the state must be
+ * identical on all nodes.
+ */
 function writeLegacyFaultMarker(writer: EntryWriter, mount: MountId, at: Omit<AppliedAt, 'factVersion'>): void {
   writer.begin();
   writer.mount(hostMount).put(`faulted/${mount}`, Buffer.from(String(at.index)));

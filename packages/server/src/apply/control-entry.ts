@@ -16,7 +16,10 @@ export interface ControlEntry {
   readonly seal: SealConfiguration | undefined;
   readonly bootstrap: Uint8Array;
   readonly restore: Restore | undefined;
-  /** Set for a forced recovery, which does not change the seal. */
+  /**
+   * Present if the entry records a forced recovery from quorum loss. Such an entry leaves the seal configuration
+   * unchanged.
+   */
   readonly recovery?: Recovery | undefined;
 }
 
@@ -44,7 +47,7 @@ export function decodeControlEntry(input: Uint8Array): ControlEntry {
   return { seal: keepsSeal ? undefined : decodeSealConfiguration(seal), bootstrap, restore, recovery };
 }
 
-/** Returns the seal configuration from the state's control record, which always contains one. */
+/** Decodes the seal configuration from the copy of the latest control entry that the state database stores. */
 export function decodeActiveSeal(record: Uint8Array): SealConfiguration {
   const { seal } = decodeControlEntry(record);
   if (seal === undefined) throw new LockstepError('failed-precondition', 'state: its control record names no seal');

@@ -4,7 +4,10 @@ import { hostFacts, type NamedText } from './facts.generated.ts';
 import type { FactRecord } from './transaction.ts';
 import { hostMount } from '@lockstep/storage/mounts';
 
-/** Encodes a decision's events as facts, which must be recorded directly after the decision's own facts. */
+/**
+ * Encodes the events that a request publishes as facts. In the transaction, they must directly follow the request's
+ * other facts.
+ */
 export function buildEventFacts(
   { path: mountPath, accessor }: Pick<MountView, 'path' | 'accessor'>,
   events: readonly EngineEvent[] | undefined,

@@ -10,7 +10,7 @@ import {
 } from './facts.generated.ts';
 import { keptBytesMax } from '../limits.ts';
 
-/** The last restore from a snapshot. Zeros if there was none. */
+/** Log index and time of the last snapshot restore. Both are 0 if there was none. */
 export interface LastRestore {
   readonly restoredIndex: number;
   readonly restoredMs: number;
@@ -117,7 +117,7 @@ export function findEventBlockAfter(
   const bounds = readEventHistoryBounds(state, restore);
   requireRetained(bounds, position);
   let [low, high] = [Math.max(bounds.first, bounds.firstSinceRestore), bounds.next];
-  // Most subscribers are up to date, or one block behind.
+  // Check the two newest blocks before the binary search, because most subscribers are nearly up to date.
   if (high > low && isBehind(requireBlock(state, high - 1), position)) return undefined;
   if (high - 1 > low && isBehind(requireBlock(state, high - 2), position)) low = high - 1;
   while (low < high) {

@@ -1,12 +1,15 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 
-/** Host mount key that stores the restore or recovery for which an operator has allowed changes to external systems. */
+/**
+ * Storage key of the operator's permission to resume changes to external systems after a restore or forced recovery.
+ */
 export const externalCallsKey = 'outside-calls';
 
 /**
- * Whether this cluster may act on other systems. A restore or recovery can lose lease renewals, and expiry would then drop users that are
- * still in use. So each one needs an operator's permission, given in this cluster.
+ * Returns whether this cluster may change external systems such as databases. A restore or forced recovery can lose
+ * lease renewals, so lease expiry could drop database users that are still in use. An operator must therefore allow
+ * external calls again after every restore or recovery.
  */
 export function areExternalCallsAllowed(
   host: Pick<ReadableState, 'get'>,

@@ -11,7 +11,7 @@ import { type IdempotencyRequest, idempotencyRecordCodec } from '@lockstep/contr
 /** The stored outcome of an earlier request with the same idempotency key, token, path and body. */
 export interface IdempotentOutcome {
   readonly results: readonly FactResult[];
-  /** The reply as JSON. Undefined if it contained a secret or is the first fact's result. */
+  /** The original response as JSON. Undefined if the response contained a secret, or can be rebuilt from `results`. */
   readonly reply: string | undefined;
   readonly isFromResult: boolean;
 }
@@ -46,7 +46,7 @@ export function idempotencyStateKey(scope: {
   return `once/${hash.digest('base64url')}`;
 }
 
-/** Returns the unexpired outcome stored under `key`, if any, and the version that a replacement must expect. */
+/** Returns the unexpired outcome stored under `key`, if any, and the record's version for a later compare-and-set. */
 export function readIdempotencyRecord(
   state: ReadableState,
   key: string,
@@ -84,7 +84,7 @@ export function writeIdempotencyRecord(
 const expiryPrefix = 'due/';
 const expiryHeadLength = expiryPrefix.length + 15 + 1;
 
-/** Builds a key that sorts by time. Fifteen digits suffice until the year 33658. */
+/** Builds a storage key that sorts by expiry time. Fifteen digits suffice until the year 33658. */
 export function expiryIndexKey(timeMs: number, key: string): string {
   return `${expiryPrefix}${String(timeMs).padStart(15, '0')}/${key}`;
 }

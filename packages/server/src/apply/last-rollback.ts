@@ -13,17 +13,21 @@ const noRestore: LastRestore = { index: 0, timeMs: 0, versionOffset: 0 };
 
 const parseLastRecovery = memoizeParser((bytes) => lastRecoveryCodec.decode(bytes));
 
-/** Returns the later of the last restore and the last recovery. `host` is the state of the host mount. */
+/**
+ * Returns the most recent rollback of the state: the last snapshot restore or the last forced recovery, whichever is
+ * later.
+ */
 export function readRollback(host: Pick<ReadableState, 'get'>, restored: LastRestore = noRestore): Rollback {
   const stored = host.get(lastRecoveryKey);
   const recovery = stored === undefined ? undefined : parseLastRecovery(stored);
-  // A record that names another restore came with the snapshot. Its index may be from another cluster's log.
+  // Ignore a recovery record that was part of the restored snapshot, because its index may refer to another cluster's
+  // log.
   const isAfterRestore = recovery?.restoredIndex === restored.index && recovery.restoredMs === restored.timeMs;
   const { index, timeMs } = isAfterRestore ? recovery : restored;
   return index === 0 ? noRollback : { index, timeMs, version: index + restored.versionOffset };
 }
 
-/** Makes the recovery entry at `index` the last rollback. */
+/** Stores the log index and time of a forced recovery, which `readLastRollback` then returns. */
 export function writeLastRecovery(
   host: Pick<WritableState, 'put'>,
   { index, timeMs }: Pick<Rollback, 'index' | 'timeMs'>,

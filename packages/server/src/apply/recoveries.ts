@@ -5,7 +5,7 @@ import { recoveriesCodec, type Recovery } from '@lockstep/contract/log.generated
 import { recoveriesKept } from '../limits.ts';
 
 /**
- * Appends a forced recovery to the history in the system mount during apply, so that the record survives log
+ * Appends a forced recovery to the recovery history in the replicated state, so that it is still known after log
  * compaction.
  */
 export function recordRecovery(state: WritableState, recovery: Recovery | undefined): void {

@@ -17,8 +17,8 @@ export interface UnsealProgress {
 }
 
 /**
- * Number of configuration digests retained, so that a slow proposer can still check whether its configuration was
- * adopted.
+ * Number of recent seal configurations whose digests are retained, so that a slow request can still check whether its
+ * change took effect.
  */
 const adoptedHistoryMax = 64;
 
@@ -27,7 +27,8 @@ function hashConfiguration(configuration: SealConfiguration): Buffer {
 }
 
 /**
- * Seals and unseals this node's barrier, with key shares or auto-unseal, according to the committed seal configuration.
+ * Seals and unseals this node's encryption barrier, using key shares or auto-unseal as the cluster's seal configuration
+ * requires.
  */
 export class SealController {
   readonly barrier: Barrier;
@@ -36,7 +37,7 @@ export class SealController {
   readonly #onUnsealed: () => void;
   readonly #onSealed: () => void;
   #configuration: SealConfiguration | undefined;
-  /** Digests of recently adopted configurations, by version. */
+  /** Digests of the most recently activated seal configurations, by version. */
   readonly #adopted = new Map<number, Buffer>();
   #collection: ShareCollection | undefined;
   #isManuallySealed = false;
@@ -88,7 +89,7 @@ export class SealController {
     };
   }
 
-  /** Returns whether this configuration was adopted, rather than a concurrent one with the same version. */
+  /** Returns whether this seal configuration took effect. False if a concurrent change with the same version won. */
   hasAdopted(configuration: SealConfiguration): boolean {
     return this.#adopted.get(configuration.version)?.equals(hashConfiguration(configuration)) === true;
   }

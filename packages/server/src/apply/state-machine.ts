@@ -19,7 +19,9 @@ import type { EntryWriter, StateDb } from '@lockstep/storage/state-db';
 import { decodeTransaction } from './transaction.ts';
 import { findApplyEngine } from './mount-engines.ts';
 
-/** Installs committed restores. Apply pauses while one is pending. */
+/**
+ * Installs snapshot restores once they are committed. Later log entries are not applied until the restore completes.
+ */
 export interface RestoreTracker {
   readonly pending: PendingRestore | undefined;
   readonly begin: (pending: PendingRestore) => void;
@@ -39,7 +41,7 @@ export class NodeStateMachine implements StateMachine {
   readonly #onSealConfiguration: () => void;
   readonly #restores: RestoreTracker;
   readonly #onDivergence: () => void;
-  /** Control entries that wait for an earlier restore to complete. */
+  /** Committed seal configuration changes that must wait for an earlier snapshot restore to complete. */
   #deferredControl: CommittedEntry[] = [];
   #lastTimeMs = 0;
 
@@ -95,11 +97,11 @@ export class NodeStateMachine implements StateMachine {
   readonly control = (entry: CommittedEntry): void => {
     if (entry.index <= this.#state.controlIndex) return;
     const { seal, restore, recovery } = decodeControlEntry(entry.data);
-    // The membership already reflects the recovery. The state records it during apply.
+    // Raft has already changed the membership for a forced recovery. `#applyRecovery` updates the state later.
     if (recovery !== undefined) return this.#pendingWrites.committed(entry.index, entry.term);
     if (restore !== undefined) {
-      // Leave the control record unchanged until the restore completes, so that a crash replays this entry and all
-      // later ones.
+      // Do not mark this entry as processed until the restore completes, so that it and all later entries are replayed
+      // after a crash.
       this.#deferredControl = [];
       if (seal !== undefined) this.#sealController.replace(seal);
       this.#restores.begin({ index: entry.index, restore, seal });
@@ -139,8 +141,8 @@ export class NodeStateMachine implements StateMachine {
   readonly isCorrupt = (): boolean => this.#state.integrity.corruption !== undefined;
 
   /**
-   * Marks the state as corrupt if it ends before `index`, after which the log starts. The missing entries cannot be
-   * replayed, so the node must fetch a peer's state.
+   * Marks the state as corrupt if there is a gap between the last applied entry and the log, which starts after
+   * `index`. The node must then fetch a peer's state.
    */
   checkLogGap(index: LogIndex): void {
     const { appliedIndex, integrity } = this.#state;
@@ -161,7 +163,8 @@ export class NodeStateMachine implements StateMachine {
     for (const entry of entries) this.#pendingWrites.committed(entry.index, entry.term);
     if (this.#sealController.isSealed || this.#state.isBehind || this.isCorrupt()) return false;
     const pending = this.#restores.pending;
-    // The restore discards earlier entries. If it replaces the keys, this node may be unable to decrypt them anyway.
+    // A pending restore has replaced the encryption keys, so earlier entries may be undecryptable. The restore discards
+    // their effects anyway.
     if (pending?.seal !== undefined) return false;
     try {
       for (const entry of entries) {
@@ -172,7 +175,7 @@ export class NodeStateMachine implements StateMachine {
         this.#applyEntry(entry);
       }
     } catch (error) {
-      // Corruption was detected during apply. The driver fetches a snapshot and resumes from there.
+      // Corruption was detected while applying. The Raft node fetches a snapshot from a peer and resumes from there.
       if (this.isCorrupt()) return false;
       // Skipping an entry that cannot be decrypted or applied would make this node diverge.
       this.#onFatal(error);
@@ -180,9 +183,12 @@ export class NodeStateMachine implements StateMachine {
     return pending === undefined;
   };
 
-  /** Loads the log time from the state. Called after unsealing and after the state is replaced. */
+  /**
+   * Loads the timestamp of the last applied entry from the state. Called after unsealing and after the state is
+   * replaced.
+   */
   restoreTime(): void {
-    // The barrier already holds the pending restore's keys, which cannot decrypt the current state.
+    // The state cannot be read if it is corrupt, or if a pending restore has already replaced the encryption keys.
     if (this.#restores.pending?.seal !== undefined || this.isCorrupt()) return;
     const stored = this.#readStoredTime();
     const storedMs = stored === undefined ? 0 : Number(Buffer.from(stored).toString());
@@ -191,8 +197,8 @@ export class NodeStateMachine implements StateMachine {
   }
 
   /**
-   * Restarts a restore that the control record covers but the state lacks, because an older state was installed.
-   * Returns false if the entry is not a restore.
+   * Runs the snapshot restore in a log entry again. This is needed if the node has since installed a peer's state from
+   * before that restore. Returns false if the entry is not a restore.
    */
   #resumeRestore({ type, index, data }: CommittedEntry): boolean {
     if (type !== 'control') return false;
@@ -215,7 +221,7 @@ export class NodeStateMachine implements StateMachine {
     try {
       return this.#state.mountState(rootNamespace, hostMount).get(timeKey);
     } catch (error) {
-      // This read detected corruption. The replacement state will provide the time.
+      // The read found the state corrupt. The timestamp is loaded again once a peer's snapshot has replaced the state.
       if (this.isCorrupt()) return undefined;
       throw error;
     }
@@ -232,7 +238,7 @@ export class NodeStateMachine implements StateMachine {
       const timeMs = this.#advanceTime(writer, body.timeMs);
       for (const transaction of body.transactions) {
         results.push(
-          // Apply must not depend on the request that happened to schedule it.
+          // Applying must be deterministic, so it must not inherit the CPU budget of the request that triggered it.
           withoutWorkBudget(() =>
             applyTransaction(
               writer,
@@ -259,7 +265,8 @@ export class NodeStateMachine implements StateMachine {
     const system = writer.mount(rootMounts.system);
     recordRecovery(system, recovery);
     if (recovery === undefined || readFactVersion(system) < 4) return;
-    // Strictly after every surviving entry, even if the recovering machine's clock is behind.
+    // Give the recovery a later timestamp than every earlier log entry, even if the recovering machine's clock is
+    // behind.
     const timeMs = this.#advanceTime(writer, Math.max(recovery.atMs, this.#lastTimeMs + 1));
     writeLastRecovery(writer.mount(hostMount), { index, timeMs }, this.#state.restored);
   }
@@ -288,9 +295,9 @@ export class NodeStateMachine implements StateMachine {
   }
 
   /**
-   * Decrypts an entry's transactions. A leader keeps using the old keys until it learns that a restore with new keys
-   * has committed. Those transactions were decided on the discarded state (see `Transaction.restoredIndex`), so every
-   * node skips them.
+   * Decrypts an entry's transactions. Returns undefined for an undecryptable entry shortly after a restore that
+   * replaced the encryption keys: the leader uses the old keys until the restore commits. Those transactions are based
+   * on the discarded state, so every node skips them.
    */
   #openTransactions({ index, term, data }: CommittedEntry): ReturnType<Barrier['openEntry']> | undefined {
     try {

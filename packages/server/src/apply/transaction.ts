@@ -8,7 +8,7 @@ import { OutdatedBuild } from './outdated-build.ts';
 export type HostExpectation =
   | (Expectation & { readonly mount: MountId })
   | { readonly kind: 'token-alive'; readonly tokenId: string }
-  /** Holds while the log time is before `timeMs`. */
+  /** Met if the timestamp of the log entry is earlier than `timeMs`. */
   | { readonly kind: 'before'; readonly timeMs: number };
 
 export interface FactRecord {
@@ -23,7 +23,8 @@ export interface Transaction {
   readonly facts: readonly FactRecord[];
   readonly idempotency: IdempotencyRequest | undefined;
   /**
-   * Log index of the last restore when the transaction was decided, or 0. A later restore invalidates the transaction.
+   * Log index of the last snapshot restore when the transaction was built, or 0. A later restore invalidates the
+   * transaction.
    */
   readonly restoredIndex: number;
 }

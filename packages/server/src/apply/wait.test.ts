@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { DeadlineTracker } from './wait.ts';
 
-/** Far longer than a test may run. */
+/** A deadline long enough that it never expires during a test. */
 const hourMs = 3_600_000;
 
 function waitForTimeout(waits: DeadlineTracker, ms: number): Promise<string> {

@@ -9,10 +9,10 @@ import { syncDirectory } from '@lockstep/core/log/sync-directory';
 
 // Layout of the data directory, in order of creation:
 // - `state/`
-// - `log/`: must never be recreated once it holds a vote.
+// - `log/`: must never be recreated once it holds a Raft vote.
 // - `restores/`
-// - `NODE`: the stamp that identifies the disk's node. Once it exists, both state and log must exist.
-// - `identity/NODE`: a copy of the stamp, so that a stored node key cannot be restored without its log.
+// - `NODE`: identifies the node that owns the directory. Once it exists, both state and log must exist.
+// - `identity/NODE`: a copy of `NODE`, so that a node's private key cannot be restored from a backup without its log.
 
 const stampName = 'NODE';
 /** Pointer files whose presence shows that the log (LevelDB) or the state has been created. */
@@ -30,7 +30,7 @@ export class DataDirectory {
    */
   readonly restoresDirectory: string;
   readonly #path: string;
-  /** Directories that hold a copy of the NODE stamp file. */
+  /** Directories that hold a copy of the `NODE` identity file. */
   readonly #stampDirectories: readonly string[];
   readonly #stamp: string | undefined;
   /** Whether a log exists, even a corrupt one. */
@@ -60,7 +60,7 @@ export class DataDirectory {
     return new DataDirectory(path);
   }
 
-  /** Returns the identity of the node that owns the directory, or undefined if it has no NODE stamp file yet. */
+  /** Returns the identity of the node that owns the directory, or undefined if it has no `NODE` file yet. */
   static readIdentity(path: string): LogIdentity | undefined {
     const stamp = readStamp(join(path, stampName));
     return stamp === undefined ? undefined : parseStamp(stamp, path);
@@ -85,8 +85,8 @@ export class DataDirectory {
   }
 
   /**
-   * Writes the NODE stamp file on the first start, and throws if the log belongs to another disk. Call it after opening
-   * the log and before contacting peers.
+   * Writes the `NODE` identity file on the first start, and throws if the log belongs to another data directory. Call
+   * it after opening the log and before contacting peers.
    */
   async stamp({ clusterId, node, incarnation }: LogIdentity): Promise<void> {
     const expected = `${JSON.stringify({ cluster_id: clusterId, node, incarnation })}\n`;
@@ -118,7 +118,7 @@ function parseStamp(stamp: string, path: string): LogIdentity {
   throw new LockstepError('corrupt', `${join(path, stampName)} does not identify the node that owns this disk`);
 }
 
-/** Writes the stamp file atomically and durably. */
+/** Writes the `NODE` identity file atomically and durably. */
 async function writeStamp(path: string, text: string): Promise<void> {
   const temporaryPath = join(path, `${stampName}.new`);
   const file = await open(temporaryPath, 'w', 0o600);

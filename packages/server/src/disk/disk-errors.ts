@@ -21,7 +21,10 @@ export function diskFullError({ reports, raft }: Pick<NodeStatus, 'reports' | 'r
   );
 }
 
-/** Builds the `unavailable` error that a quarantined node returns to clients. */
+/**
+ * Builds the `unavailable` error of a node that has stopped serving because its disk was rolled back to an earlier
+ * state.
+ */
 export function quarantinedError(reason: string): LockstepError {
   return new LockstepError(
     'unavailable',

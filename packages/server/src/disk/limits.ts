@@ -10,12 +10,15 @@ export const warnFreeBytes: number = 1024 * MiB;
 export const stopFreeBytes: number = 256 * MiB;
 
 /**
- * Minimum configurable `stopFreeBytes`. All writes stop at a quarter of that threshold, which must still leave room for
- * LevelDB's background work.
+ * Lowest configurable free space threshold for rejecting client writes. Internal writes stop at a quarter of the
+ * threshold, which must still leave room for LevelDB's compactions.
  */
 export const stopFreeBytesMin: number = 64 * MiB;
 
-/** Default size of the ballast file. Deleting it frees enough space for LevelDB to open and process deletes. */
+/**
+ * Default size of the ballast file, which reserves disk space. Deleting it frees enough for LevelDB to open and process
+ * deletes.
+ */
 export const ballastBytes: number = 64 * MiB;
 
 /** Maximum configurable size of the ballast file. */
@@ -31,7 +34,8 @@ export const ballastChunkBytes: number = 1 * MiB;
 export const ballastHeadroomFactor = 2;
 
 /**
- * Interval between writes of changed peer high-water marks. A lost update only makes a disk rollback harder to detect.
+ * Interval between saves of the highest log position that each peer has reported. A lost update only makes a rollback
+ * of a peer's disk harder to detect.
  */
 export const highWaterMarkFlushIntervalMs = 5_000;
 

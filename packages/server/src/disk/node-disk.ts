@@ -10,7 +10,7 @@ import { readQuarantine, writeQuarantine } from './quarantine-file.ts';
 export interface DiskConfig {
   readonly warnFreeBytes: number;
   readonly stopFreeBytes: number;
-  /** 0: no ballast. */
+  /** Size of the filler file that reserves disk space for emergencies. 0 disables the file. */
   readonly ballastBytes: number;
 }
 
@@ -25,7 +25,9 @@ export interface NodeDiskOptions {
   readonly freeBytes: (directory: string) => Promise<number>;
 }
 
-/** Disk-related options for the Raft node: free space, peer high-water marks and quarantine state. */
+/**
+ * Options that let the Raft node monitor free disk space and detect disks that were rolled back to an earlier state.
+ */
 export type NodeDisk = Required<Pick<NodeOptions, 'diskSpace' | 'memory' | 'onQuarantine'>> & {
   readonly quarantine: string | undefined;
 };

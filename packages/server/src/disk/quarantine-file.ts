@@ -3,16 +3,16 @@ import { join } from 'node:path';
 
 export const quarantineFileName = 'QUARANTINED';
 
-/** Returns the reason that the node is quarantined, or undefined if it is not. */
+/**
+ * Returns the reason that the node is quarantined (excluded from Raft after losing acknowledged data), or undefined if
+ * it is not.
+ */
 export function readQuarantine(directory: string): string | undefined {
   const path = join(directory, quarantineFileName);
   return existsSync(path) ? readFileSync(path, 'utf8').trim() : undefined;
 }
 
-/**
- * Durably records the quarantine before returning. A node that lost acknowledged data must stay out of consensus after
- * a restart too.
- */
+/** Durably records that this node has lost acknowledged data, so that it stays out of Raft after a restart too. */
 export function writeQuarantine(directory: string, reason: string): void {
   const path = join(directory, quarantineFileName);
   const file = openSync(`${path}.new`, 'w', 0o600);

@@ -22,7 +22,8 @@ const grpc = { ...common, isServing: () => true, nowMs: () => Date.now() };
 const waitForClose = (socket: Socket): Promise<unknown> =>
   new Promise((resolve) => socket.on('error', resolve).on('close', resolve).resume());
 
-// The time limit is below the TLS handshake timeout, which would also end the first connection.
+// The test timeout is shorter than the TLS handshake timeout, so only closing the listener can end the connections in
+// time.
 test.each([
   ['HTTP', () => startHttpListener({ ...common, limits: { closeGraceMs: 10 } })],
   ['gRPC', () => startGrpcListener({ ...grpc, closeGraceMs: 10 })],

@@ -10,7 +10,10 @@ import { inFlightBytesMax, unauthenticatedInFlightBytesMax } from './limits.ts';
 export interface TokenChecker {
   /** Returns whether the token is valid according to this node's applied state. Never throws. */
   readonly isAlive: (token: Secret) => boolean;
-  /** Waits until this node knows the token, if it exists. Rejects if the node cannot serve requests. */
+  /**
+   * Waits until this node has caught up with the leader, in case the token was just created. Rejects if the node cannot
+   * serve requests.
+   */
   readonly catchUp: (token: Secret, address: string) => Promise<void>;
 }
 

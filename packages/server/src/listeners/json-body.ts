@@ -146,7 +146,7 @@ function mayBeForbiddenKey(
   if (length === protoKey.length && bytes[start] === 0x5f) return bytes.toString('latin1', start, end) === protoKey;
   if (length === constructorKey.length && bytes[start] === 0x63)
     return bytes.toString('latin1', start, end) === constructorKey;
-  // Every character could be written as \u00XX: six bytes.
+  // A forbidden key may be hidden behind JSON escapes, which take up to six bytes per character.
   return hasEscapes && length <= constructorKey.length * 6 && bytes.subarray(start, end).includes(backslash);
 }
 

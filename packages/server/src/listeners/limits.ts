@@ -24,7 +24,10 @@ export const unauthenticatedInFlightBytesMax: number = 32 * MiB;
  * closed.
  */
 export const bodyDrainBytesMax: number = 16 * MiB;
-/** Number of chunks or frames allowed for a body of any size. Each costs about 4 µs. */
+/**
+ * Number of HTTP chunks or frames that every request body may have. Larger bodies may have more. Each chunk costs about
+ * 4 µs of CPU time.
+ */
 export const bodyChunksMax: number = 2 * KiB;
 /** Body bytes required for each chunk beyond `bodyChunksMax`. */
 export const bytesPerExtraChunk = 64;
@@ -52,7 +55,10 @@ export const jsonTokensMax: number = 32 * KiB;
 /** Maximum number of times the JSON scan reads each byte, which keeps its cost linear. Enforced by tests. */
 export const jsonReadsPerByteMax = 3;
 
-/** Cap on client timeouts. It is below `socketIdleMs`, so that the socket is still open for the response. */
+/**
+ * Longest timeout that a client may request. It is below the socket's idle timeout, so that the response can still be
+ * sent.
+ */
 export const deadlineMsMax = 90_000;
 
 /** Timeout for receiving a request's headers, which clients send in one packet. */
@@ -83,7 +89,7 @@ export const connectionsMax = 4_096;
 export const unauthenticatedConnectionsMax = 1_024;
 /** Maximum requests per connection, so that clients rebalance after nodes join or leave. */
 export const requestsPerConnectionMax = 100_000;
-/** Time that a closing listener waits for requests in flight. The rest of `stopMsMax` is for closing the node. */
+/** Time that a listener waits for requests in flight during shutdown before it closes their connections. */
 export const closeGraceMs = 4_000;
 
 /**

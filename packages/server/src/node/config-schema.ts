@@ -32,7 +32,7 @@ import type { DiskConfig } from '../disk/node-disk.ts';
 /** Environment variables for running in a pod: the Kubernetes API server's address and the token directory. */
 const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];
 
-/** Extracts `dev` and `data_dir`, on which the rules for other keys depend. */
+/** Returns a schema that reads only `dev` and `data_dir`, which are needed to validate the other settings. */
 export function contextSchema(file: string, env: Environment): z.ZodType<ConfigContext> {
   return z
     .object({ data_dir: filePath(file), dev: flag.nullish() }, 'must be an object')

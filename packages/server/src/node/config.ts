@@ -16,9 +16,12 @@ export interface ListenerConfig {
   readonly port: number;
   /** PEM certificate and key. Undefined means plaintext, which is allowed only in `dev` mode on loopback. */
   readonly tls: { readonly certPem: string; readonly keyPem: string } | undefined;
-  /** From `tls_min_version`. The gRPC listener always requires TLS 1.3. */
+  /** True if `tls_min_version` is `tls13`. The gRPC listener always requires TLS 1.3. */
   readonly requiresTls13?: boolean;
-  /** True if `disable_unauthed_generate_root_endpoints` is false. HTTP only. */
+  /**
+   * Whether generate-root works without a token on this HTTP listener. The inverse of the
+   * `disable_unauthed_generate_root_endpoints` setting.
+   */
   readonly allowsUnauthenticatedGenerateRoot?: boolean;
 }
 
@@ -56,7 +59,10 @@ export interface NodeConfig {
   /** The initial members, including this node. For a joining node, the peers that it initially knows. */
   readonly members: readonly MemberConfig[];
   readonly isJoining: boolean;
-  /** Random id of this disk, if it was generated before the log was created. */
+  /**
+   * Random id of the data directory, which lets peers detect a replaced disk. If undefined, it is generated when the
+   * Raft log is created.
+   */
   readonly incarnation: number | undefined;
   /** Settings for bootstrapping or joining a cluster automatically; see docs/operations/membership.md. */
   readonly autoJoin?: AutoJoinConfig | undefined;
@@ -79,7 +85,7 @@ export interface NodeConfig {
   readonly environment: { readonly [name: string]: string | undefined };
   /** Trace export settings. Undefined disables tracing. */
   readonly traces?: TracesConfig | undefined;
-  /** See docs/engines/database-plugins.md. */
+  /** External database plugins declared in the configuration; see docs/engines/database-plugins.md. */
   readonly databasePlugins: readonly PluginFile[];
   /** Directory of the plugin catalog's files. If undefined, this node starts no catalog plugins. */
   readonly pluginDirectory: string | undefined;

@@ -16,7 +16,7 @@ import { rootMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../apply/transaction.ts';
 
 export interface ClusterInitialization {
-  /** The control entry that initializes the cluster when it commits. */
+  /** The encoded log entry that initializes the cluster when it commits. */
   readonly controlEntry: Uint8Array;
   readonly configuration: SealConfiguration;
   readonly rootKey: Secret;
@@ -24,7 +24,10 @@ export interface ClusterInitialization {
   readonly rootToken: Secret;
 }
 
-/** Generates a new cluster's keys, key shares and root token. Has no effect until the control entry is committed. */
+/**
+ * Generates a new cluster's encryption keys, key shares and root token. Has no effect until the returned log entry is
+ * committed.
+ */
 export async function prepareClusterInitialization(options: {
   readonly clusterId: string;
   readonly seals: readonly SealMethod[];

@@ -29,7 +29,7 @@ export async function startListeners(
     log.info('unauthenticated-generate-root', { port: config.http.port });
   const pages = config.hasConsole ? createConsoleHandler(consoleAssetsDirectory) : undefined;
   const { pendingWrites } = node;
-  // Runs after the listeners have drained, and before the background work is closed.
+  // On shutdown, once the listeners have drained, limit how long background work may wait for Raft.
   opened.defer(() => pendingWrites.waits.shorten(stoppingWaitMs));
   const stateIndex = { clusterId: config.clusterId, applied: () => pendingWrites.appliedIndex };
   const contextFor = createJoinSniResolver(node);
@@ -52,7 +52,7 @@ export async function startListeners(
     node.stateCorruption() === undefined;
   const grpc = await startGrpcListener({ ...common, ...toListenerOptions(config.grpc), isServing, nowMs });
   closing.push(grpc.close);
-  // Runs before the listeners drain.
+  // On shutdown, before the listeners drain, limit how long requests may wait for Raft.
   opened.defer(() => pendingWrites.waits.shorten(drainingWaitMs));
   return { http, grpc };
 }

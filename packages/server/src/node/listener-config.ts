@@ -57,14 +57,17 @@ const listenerKeys = {
 };
 type Settings = z.output<z.ZodObject<typeof httpKeys>>;
 
-/** Schema of `http` or `grpc` in a configuration with `members`. */
+/** Returns the schema of the `http` or `grpc` setting for a node with a static member list. */
 export function staticListenerSchema(protocol: Protocol, context: ListenerContext): z.ZodType<ListenerConfig> {
   return section(listenerKeys[protocol]).transform(
     checked((given) => ({ ...toListener(given), tls: loadTls(given, context) })),
   );
 }
 
-/** Schema of `http` or `grpc` in a configuration without `members`. TLS defaults to the node's own certificate. */
+/**
+ * Returns the schema of the `http` or `grpc` setting for a node without a static member list. TLS defaults to the
+ * node's own certificate.
+ */
 export function dynamicListenerSchema(
   protocol: Protocol,
   context: ListenerContext,
@@ -78,7 +81,7 @@ export function dynamicListenerSchema(
   );
 }
 
-/** Schema of `peer` in a configuration without `members`. */
+/** Schema of the `peer` listener setting for a node without a static member list. */
 export const dynamicPeerSchema: z.ZodType<Advertised<Address>> = section({ address, advertise }).transform(
   checked((given) => ({ listener: given.address, advertised: resolveAdvertised(given) })),
 );

@@ -38,7 +38,10 @@ export interface NodeContext {
   readonly subscriptions: Subscriptions;
 }
 
-/** Throws if the node is quarantined, not a member, corrupt, uninitialized or sealed. */
+/**
+ * Throws if the node cannot serve its state: its disk was rolled back or is corrupt, it was removed from the cluster,
+ * or it is uninitialized or sealed.
+ */
 export function requireReadableState(
   node: Pick<NodeContext, 'consensus' | 'stateCorruption' | 'sealController'>,
 ): void {

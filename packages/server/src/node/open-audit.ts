@@ -18,7 +18,9 @@ import { openNodeAuditDevices } from '../features/audit/node-devices.ts';
 export interface AuditSubsystem {
   readonly audit: RequestAuditor;
   readonly auditRoutes: Engine;
-  /** Starts recording the audit chain heads in the Raft log. Call it once the host exists. */
+  /**
+   * Starts periodically writing the latest hash of each audit log to the Raft log, so that truncation can be detected.
+   */
   readonly startHeadPublisher: (host: Host) => void;
 }
 

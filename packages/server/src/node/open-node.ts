@@ -54,7 +54,9 @@ export interface RunningNode {
   readonly grpcPort: number;
   /** Reopens the audit files. Rejects if one cannot be reopened; that device keeps its current file. */
   readonly reopenAudit: () => Promise<void>;
-  /** Creates a root token for an embedding process, which already has the disk and keys. Used to inspect snapshots. */
+  /**
+   * Creates a root token for a program that runs this node in-process, such as the command that inspects a snapshot.
+   */
   readonly createRootToken: () => Promise<Secret>;
   /** Initializes the cluster with this root token, unless it is already initialized. */
   readonly initialize: (rootToken: Secret) => Promise<void>;

@@ -30,9 +30,9 @@ export interface AdmittedRequest {
   readonly call: Call;
   readonly unknownFields: readonly string[];
   readonly expects: readonly HostExpectation[];
-  /** Log index of the last restore at admission, or 0. */
+  /** Log index of the last snapshot restore when the request was authorized, or 0. */
   readonly restoredIndex: number;
-  /** Expects an unchanged mount table, because the ids of issued leases contain the mount path. */
+  /** Precondition that the mount table is unchanged. Needed when issuing a lease, whose id contains the mount path. */
   readonly mountsUnchanged: HostExpectation;
 }
 

@@ -128,7 +128,7 @@ function readTokenIdentity(
   const state = host.state(host.mounts.identity);
   const identity = readIdentity(host, entityId);
   if (identity === undefined || identity.entity.isDisabled) return 'invalid-entity';
-  // A group that was not read could have a deny rule.
+  // Deny the request instead of ignoring the excess groups, because one of them could have a deny rule.
   if (identity.groups.length > effectiveGroupsMax)
     throw new LockstepError('denied', `permission denied: the entity is in more than ${effectiveGroupsMax} groups`);
   const getVersion = (key: string): number => state.version(key);

@@ -74,7 +74,7 @@ export class AclCache {
     return acl;
   }
 
-  /** Empties the cache if it is full. Expanded ACLs are released with the ACL that they came from. */
+  /** Accounts for a new cache entry of the given size, first emptying the cache if it is full. */
   #reserve(size: number): void {
     if (this.#compiled.size >= aclsMax || this.#size + size > cachedSizeMax) {
       this.#compiled.clear();

@@ -1,4 +1,5 @@
-// Generated from the route tables: a handler may fold a path parameter only if its field declares that to the ACL.
+// Checks every route: a handler may normalize a path parameter (such as by lowercasing it) only if its field declares
+// this, so that ACL checks see the same name.
 import { randomBytes } from 'node:crypto';
 import { identity } from '@lockstep/auth/identity/engine';
 import { createTokenEngine } from '@lockstep/auth/token/engine';
@@ -56,7 +57,9 @@ async function trace(engine: Engine, route: Route<Uint8Array>, parameter: object
   return seen.filter((text) => spellings.some((spelling) => text.includes(spelling)));
 }
 
-/** Finds spellings that reach the same key or fact, although the ACL treats them as different names. */
+/**
+ * Finds spellings of a path parameter that a handler treats as the same object but the ACL treats as different names.
+ */
 async function findUndeclaredFolding(engine: Engine): Promise<readonly string[]> {
   const found = new Set<string>();
   for (const route of engine.routes.filter(({ isPublic }) => !isPublic))

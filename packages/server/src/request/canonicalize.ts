@@ -16,7 +16,10 @@ export interface CanonicalTarget extends PolicyPath {
 
 type Requested = Pick<ApiRequest, 'operation' | 'path'>;
 
-/** Applies the canonical forms that a route declares for its path parameters. `mountPath` ends in a slash. */
+/**
+ * Normalizes a request's path parameters as its route declares, for example by lowercasing a user name. `mountPath`
+ * ends in a slash.
+ */
 export function canonicalize(
   request: Requested,
   mountPath: string,
@@ -38,14 +41,14 @@ export function canonicalize(
   return { path: buildPath(pathParameters), canonicalPath: buildPath(canonical).toLowerCase(), fields, pathParameters };
 }
 
-/** Returns the target of a request that has no row in a route table. */
+/** Returns the request's path without normalization, for the ACL check of a request that matches no engine route. */
 export function literalTarget(request: Requested): CanonicalTarget {
   return { path: policyPath(request), fields: {}, pathParameters: {} };
 }
 
 /** Canonicalizes a path without an operation, for capability queries and explanations. A trailing slash means a list. */
 export function canonicalizePath(host: Host, path: string): PolicyPath {
-  // No request can have such a path, and routing it would be expensive.
+  // Skip the expensive route lookup for a path that is too long to be requested.
   if (path.length > pathBytesMax + 1 || path.split('/').length > segmentsMax + 1) return { path };
   const operations: readonly [Operation, ...Operation[]] = path.endsWith('/') ? ['list'] : ['write', 'read', 'delete'];
   const bare = path.replace(/\/$/, '');
@@ -58,7 +61,7 @@ export function canonicalizePath(host: Host, path: string): PolicyPath {
   return { path };
 }
 
-/** Policies see a list with its trailing slash, as in Vault. */
+/** Returns the path to check against policies. As in Vault, a list request gets a trailing slash. */
 function policyPath({ operation, path }: Requested): string {
   return isListOperation(operation) ? `${path}/` : path;
 }

@@ -30,10 +30,7 @@ const pathFields = {
 };
 type Paths = { readonly paths: readonly string[]; readonly path: readonly string[] };
 
-/**
- * Returns the routes that report a token's capabilities and explain denials. They belong to the host because they read
- * its authorization state. They record no facts.
- */
+/** Returns the read-only routes that report a token's capabilities and explain denied requests. */
 export function capabilityRoutes(host: Host): Engine {
   return defineEngine<never>({
     kind: 'capabilities',

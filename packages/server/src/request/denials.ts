@@ -6,15 +6,16 @@ import { KeyringSealer } from './keyring-sealer.ts';
 
 /** A denied request: its caller, its path and the capabilities it required. */
 export interface Denial {
-  /** Log time of the denial. */
+  /** Time of the denial on the cluster's clock, in milliseconds since the Unix epoch. */
   readonly atMs: number;
   readonly accessor: string;
   readonly displayName: string;
   /**
-   * The caller's policies. Empty if they did not fit in the id, in which case the token's current policies are used.
+   * The caller's policy names. Empty if they are too long to encode in the denial id, in which case the token's current
+   * policies are used.
    */
   readonly policies: readonly string[];
-  /** The path checked against policies. Empty if it did not fit in the id. */
+  /** The path checked against policies. Empty if it is too long to encode in the denial id. */
   readonly path: string;
   /** Capabilities of which any one would have allowed the request. */
   readonly anyOf: readonly Capability[];

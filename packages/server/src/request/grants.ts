@@ -24,7 +24,7 @@ import type { AdmittedRequest } from './admit.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
 
-/** The token or lease issued for a decision, and the facts and expectations that the host adds for it. */
+/** The token or lease issued for a request, with the facts and preconditions that store it. */
 export interface CredentialGrants {
   readonly facts: readonly FactRecord[];
   readonly expects: readonly HostExpectation[];
@@ -34,7 +34,7 @@ export interface CredentialGrants {
 
 const noGrants: CredentialGrants = { facts: [], expects: [], lease: undefined, login: undefined };
 
-/** Builds the token or lease that a decision requests, with the facts and expectations that record it. */
+/** Creates the token or lease that an engine's handler asked for, with the facts and preconditions that store it. */
 export function buildGrants(
   host: Host,
   options: {
@@ -209,7 +209,7 @@ function buildLeaseFacts(host: Host, newLease: Lease): readonly FactRecord[] {
   return [record, ...markHasDependents(host, newLease.tokenId)];
 }
 
-/** Marks a token as having dependents, so that the sweeper cleans them up when the token ends. */
+/** Marks a token as owning leases or cubbyhole data, so that they are cleaned up when it expires or is revoked. */
 function markHasDependents(host: Host, tokenId: string): readonly FactRecord[] {
   if (isBatchToken({ id: tokenId })) return [];
   if (host.state(host.mounts.token).get(hasDependentsKey(tokenId)) !== undefined) return [];
@@ -256,10 +256,10 @@ export function buildSupersededRevocations(
 }
 
 /**
- * Checks that the tokens that a retry would replace are valid and have all their uses. Otherwise the retry would undo
- * a revocation, an expiry or a use limit.
+ * Throws unless the tokens issued by an earlier request with the same idempotency key are still valid and unused.
+ * Otherwise replacing them would undo a revocation, an expiry or a use limit.
  *
- * @returns The preconditions that repeat this check at apply.
+ * @returns Preconditions that repeat this check when the transaction is applied.
  */
 export function requireReplaceable(
   host: Host,

@@ -81,7 +81,10 @@ export class Host {
     return this.#options.state.mountState(this.namespace, mount);
   }
 
-  /** The last restore or recovery. Guards against lost writes use this, not `restoredMs` or `restoredIndex`. */
+  /**
+   * The most recent snapshot restore or forced recovery. Both can lose writes, whereas `restoredMs` and `restoredIndex`
+   * cover only restores.
+   */
   get rollback(): Rollback {
     return readRollback(this.state(hostMount), this.#options.state.restored);
   }
@@ -199,7 +202,7 @@ export class Host {
     return this.#options.clusterId;
   }
 
-  /** The active fact version, which all members support. */
+  /** The cluster's active log format version, which all members support. */
   get factVersion(): number {
     return readFactVersion(this.state(this.mounts.system));
   }
@@ -263,7 +266,7 @@ export class Host {
     );
   }
 
-  /** Creates a call without a caller, for work that the host starts, such as a revocation. */
+  /** Creates the context for an engine call that the server makes on its own behalf, such as a lease revocation. */
   createInternalCall(view: MountView, now: TimeMs, signal: AbortSignal, from?: CallOrigin): Call {
     const deadline = performance.now() + jobDeadlineMs;
     return this.createCall({

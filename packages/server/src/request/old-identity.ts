@@ -3,7 +3,7 @@ import { isObject } from '@lockstep/contract/fields';
 import type { TemplateAlias, TemplateEntity, TemplateIdentity } from '@lockstep/contract/identity-template';
 
 export interface OldVaultToken extends Token {
-  /** Set only if the old Vault issued the token and the token has an entity. */
+  /** Set only if the source Vault issued the token and the token has an entity. */
   readonly oldEntity?: OldVaultEntity | 'unreadable';
 }
 
@@ -13,7 +13,7 @@ export interface OldVaultEntity extends TemplateEntity {
 
 type Fields = { readonly [name: string]: unknown };
 
-/** Parses the old Vault's response for `identity/entity/id/ID`. */
+/** Parses the source Vault's response for `identity/entity/id/ID`. */
 export function parseOldEntity(data: Fields): OldVaultEntity {
   const aliases = Array.isArray(data['aliases']) ? data['aliases'].filter(isObject) : [];
   return {
@@ -28,7 +28,7 @@ export function parseOldEntity(data: Fields): OldVaultEntity {
 }
 
 /**
- * Converts an entity of the old Vault for policy templates. Each alias matches both its old accessor and that of the
+ * Converts an entity of the source Vault for policy templates. Each alias matches both its old accessor and that of the
  * local mount at the same path, which the importer writes into policies. Groups are omitted because a token cannot read
  * its own groups.
  */
@@ -61,5 +61,5 @@ export function getStringField(data: Fields, name: string): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** Id prefix of tokens issued by the old Vault. */
+/** Id prefix of tokens issued by the Vault server being migrated from. */
 export const oldTokenPrefix = 'batch/old/';

@@ -11,8 +11,8 @@ import type { Host } from './host.ts';
 import { findMountedEngine } from './resolve-mount.ts';
 
 /**
- * Revalidates a login token against its auth method's current grant. Every renewal route calls this. The method only
- * reports the grant and the host compares it, so no method can omit the comparison.
+ * Asks a token's auth method whether the login is still valid, and checks that it still grants the token's policies.
+ * The check is made here so that no auth method can omit it.
  */
 export async function renewLogin(
   host: Host,

@@ -41,7 +41,7 @@ export type AuditableRequest = Pick<
 export interface RequestAuditWriter {
   readonly request: (context: AuditContext) => Promise<void>;
   readonly response: (reply: Reply) => Promise<void>;
-  /** Audits an error at any stage, even before admission. */
+  /** Audits an error at any stage of the request, even before it is authorized. */
   readonly refusal: (refusal: ApiResponse & { readonly kind: 'error' }) => Promise<void>;
 }
 
@@ -53,7 +53,7 @@ export class RequestAuditor {
   readonly #lines: AuditOutput;
   readonly #sealController: SealController;
   readonly #auditedHeaders: () => readonly AuditHeaderConfig[];
-  /** Audit writers of node-local requests whose request line is written. */
+  /** Audit writers of requests that the node handles without an engine, kept until the response is audited. */
   readonly #localWriters = new WeakMap<ApiRequest, RequestAuditWriter>();
   /** Authenticated callers by request, including requests that are later denied. */
   readonly #callers = new WeakMap<object, AuditedCaller>();
@@ -137,7 +137,8 @@ export class RequestAuditor {
       response: async (reply) =>
         await this.#lines.record('response', (form) => auditLine(toAuditedResponse(reply), form)),
       refusal: async (refusal) => {
-        // A request line must always be followed by a response line.
+        // Rate-limit only unauthenticated requests that have no audit line yet, because an audited request must always
+        // get a response line.
         const isAnonymousRejection = requestFields.size === 0 && !this.#callers.has(request);
         if (isAnonymousRejection && !this.#unauthenticated.tryAcquire(request.remoteAddress)) return;
         await this.#recordRefusal(refusal, (form) => auditLine(toAuditedError(refusal), form));

@@ -136,7 +136,10 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   return { kind: 'completed', reply: withGrants(reply, grants), leased: grants.lease };
 }
 
-/** Checks the preconditions of a decision that records nothing, since it never reaches apply. */
+/**
+ * Completes a request that writes nothing. Its preconditions are checked here, because it never goes through the Raft
+ * log.
+ */
 function completeWithoutWrite(host: Host, admitted: AdmittedRequest, decision: Decision<Uint8Array>): Outcome {
   const expects = [...admitted.expects, ...bindExpectations(admitted, decision)];
   if (admitted.restoredIndex !== host.restoredIndex || !host.areExpectationsMet(expects, admitted.call.now))
@@ -161,7 +164,10 @@ async function requireLiveRetry({ request, number }: Attempt): Promise<void> {
     throw new LockstepError('deadline-exceeded', 'the client has disconnected; nothing was changed by this request');
 }
 
-/** An idempotency key allows one live credential. A retry can't revoke a credential that is not stored. */
+/**
+ * Rejects an idempotency key if the issued credential is not stored, because a retry could not revoke it before issuing
+ * another.
+ */
 function requireRevocable(decision: Decision<Uint8Array>): void {
   if (decision.isUntracked === true)
     throw new LockstepError(
@@ -257,8 +263,8 @@ function buildTransaction({ admitted, decision, idempotency, hostChanges }: Tran
     expects,
     restoredIndex: admitted.restoredIndex,
     facts: [...facts, ...eventRecords, ...hostChanges.facts],
-    // A request that changes nothing is safe to repeat, and its reply may contain a token, which must not be stored.
-    // A refusal is decided again, because replaying its empty reply would report success.
+    // Store no idempotency record for a request that changes nothing: it is safe to repeat, and its reply may contain a
+    // token. Store none for a rejected request either, because replaying its empty reply would report success.
     idempotency:
       idempotency === undefined || decision.refusal !== undefined || (!hostChanges.hasGrants && facts.length === 0)
         ? undefined

@@ -77,8 +77,8 @@ function toResolvedMount(view: MountView, engine: Engine, path: string): Resolve
 }
 
 /**
- * Returns a mount and its engine by id, even if it is closing or recently unmounted (`leftMs`). Returns undefined after
- * its removal.
+ * Returns a mount and its engine by id, even if the mount is being disabled or was recently unmounted (at `leftMs`).
+ * Returns undefined after its final removal.
  */
 export function findMountedEngine(
   system: Pick<ReadableState, 'get'>,
@@ -90,8 +90,8 @@ export function findMountedEngine(
 }
 
 /**
- * Returns the engine that runs a mount's scheduled jobs. Among built-in engines that share an id, it is the one that
- * implements `due`.
+ * Returns the engine that runs a mount's scheduled jobs. If several built-in engines share the mount, returns the one
+ * with a job handler.
  */
 export function findJobEngine(
   host: Host,

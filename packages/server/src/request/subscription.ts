@@ -16,7 +16,7 @@ export interface PublishedEvent {
   readonly metadata: { readonly [name: string]: string };
 }
 
-/** A subscription holds only a position. It has no queue: a slow client reads from the stored events. */
+/** A client's stream of events. It has no queue, because it reads directly from the stored event history. */
 export interface Subscription {
   /** Ends when `close` is called. Throws when the client loses access, or its position is no longer stored. */
   readonly events: AsyncIterable<PublishedEvent>;

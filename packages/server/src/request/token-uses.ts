@@ -37,9 +37,10 @@ export interface RequestProgress {
 }
 
 /**
- * Spends a token use for a failed request, unless it has spent one already.
+ * Counts a failed request against its token's use limit, unless it was already counted.
  *
- * @returns The error to report. An error can reveal information, so it is replaced if the use cannot be recorded.
+ * @returns The error to report. The original error could reveal information, so it is replaced if the use cannot be
+ * recorded.
  */
 export async function consumeUseOnFailure(
   host: Host,
@@ -60,12 +61,18 @@ export async function consumeUseOnFailure(
   }
 }
 
-/** Excludes the errors that clients retry automatically, and unknown outcomes, which may have spent a use. */
+/**
+ * Returns true for client errors that count against a token's use limit. Errors that clients retry automatically and
+ * unknown outcomes do not.
+ */
 function isClientError(error: unknown): boolean {
   return error instanceof LockstepError && [400, 403, 404, 405, 413, 415].includes(errorTable[error.code].http);
 }
 
-/** As in OpenBao, unauthenticated routes and the CLI's mount lookup spend no use. */
+/**
+ * Returns true if the request does not count against a token's use limit: as in OpenBao, unauthenticated routes and the
+ * CLI's mount lookup.
+ */
 function isUseExempt(host: Host, { operation, path }: ApiRequest): boolean {
   if (path.startsWith('sys/internal/ui/mounts/')) return true;
   const mount = resolveMount(host, operation, path);

@@ -4,7 +4,7 @@ import { extractSnapshotArchive } from './archive.ts';
 import { SavedSnapshotParser } from './saved-file.ts';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
-/** Snapshot file metadata that is readable without a key. */
+/** Snapshot file metadata that is readable without decryption. */
 export interface InspectedSnapshot extends SavedSnapshot {
   /** Hex SHA-256 checksum that identifies the file. */
   readonly fileId: string;

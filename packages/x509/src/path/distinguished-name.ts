@@ -4,8 +4,9 @@ import type { DerElement } from '../der-reader.ts';
 import { parseNameAttributes } from '../format-name.ts';
 
 /**
- * Returns the form in which DER names are compared. As in OpenSSL, it ignores the string type, ASCII case and insignificant spaces
- * (RFC 5280 §7.1). A name is within a subtree exactly if its form starts with the subtree's.
+ * Converts a DER distinguished name to a canonical string for comparison. As in OpenSSL, it ignores the string type,
+ * ASCII case and insignificant spaces (RFC 5280 §7.1). A name is within a subtree if the subtree's canonical string is
+ * a prefix of its own.
  *
  * @throws {LockstepError} `invalid-input` if the name is malformed.
  */
@@ -22,7 +23,9 @@ export function canonicalName(name: Uint8Array): string {
   return rdns.map((rdn) => JSON.stringify(rdn.sort())).join('');
 }
 
-/** Returns the values of one attribute type. A value that is not a string is empty. */
+/**
+ * Returns all values of one attribute type in a distinguished name. Non-string values are returned as empty strings.
+ */
 export function attributeValues(name: Uint8Array, type: Buffer): readonly string[] {
   const attributes = parseNameAttributes(name, 'name').flat();
   return attributes.filter((one) => type.equals(one.type)).map((one) => decodeString(one) ?? '');
@@ -37,7 +40,8 @@ function decodeString({ tag, content }: Pick<DerElement, 'tag' | 'content'>): st
   if (tag === utf8String && isUtf8(bytes)) return bytes.toString('utf8');
   if (singleByteStrings.includes(tag)) return bytes.toString('latin1');
   if (tag === bmpString && bytes.length % 2 === 0) return bytes.swap16().toString('utf16le');
-  // OpenSSL decodes further encodings as text. Comparing those as bytes would let a name evade an excluded subtree.
+  // Reject the remaining encodings. OpenSSL treats some of them as text, so comparing them as bytes could let a name
+  // bypass an excluded name constraint.
   if (tag !== bitString) throw new LockstepError('invalid-input', 'a name has an unsupported string encoding');
   return undefined;
 }

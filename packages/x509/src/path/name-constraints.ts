@@ -6,9 +6,9 @@ import * as oids from '../oids.ts';
 import { attributeValues, canonicalName } from './distinguished-name.ts';
 
 export interface GeneralName {
-  /** The DER tag of the name's form. */
+  /** DER tag that identifies the type of name, such as DNS name, email address or URI. */
   readonly form: number;
-  /** The canonical form of a directory name; otherwise the content, one character per byte. */
+  /** The name's content as a Latin-1 string, or its canonical string if it is a directory name. */
   readonly value: string;
 }
 
@@ -36,7 +36,8 @@ export function satisfiesConstraints(name: GeneralName, subtrees: Subtrees): boo
   if (permitted.length + excluded.length === 0) return true;
   const isWithin = createMatcher(name);
   if (isWithin === undefined) return false;
-  // RFC 5280 excludes only the host itself. Go, and therefore Vault, excludes its subdomains too.
+  // In RFC 5280, an excluded email or URI constraint matches only the exact host. Follow Go and Vault, which also
+  // exclude its subdomains.
   const excludesSubdomains = name.form === forms.email || name.form === forms.uri;
   const isExcludedBy = (base: string): boolean =>
     isWithin(base) || (excludesSubdomains && isWithin(`.${base}`)) || wildcardCovers(name, base);

@@ -15,7 +15,7 @@ import type { PolicyExtensions } from './policies.ts';
 /** A certificate with the fields that path validation needs. Key identifiers and DER object identifiers are in hex. */
 export interface PathCertificate extends ParsedCertificate {
   readonly fingerprint: string;
-  /** Subject and issuer names in the form that `canonicalName` returns. */
+  /** Subject and issuer names, normalized by `canonicalizeDistinguishedName`. */
   readonly subjectName: string;
   readonly issuerName: string;
   readonly isSelfIssued: boolean;
@@ -95,7 +95,10 @@ function readPolicyExtensions(extensions: Extensions): PolicyExtensions {
   };
 }
 
-/** The extensions that have not been processed yet. An extension counts as known only once it has been taken. */
+/**
+ * Tracks a certificate's unprocessed extensions. `take` reads and removes one, so any critical extension left at the
+ * end is unrecognized.
+ */
 class Extensions {
   readonly #byId = new Map<string, { readonly isCritical: boolean; readonly value: DerReader }>();
 

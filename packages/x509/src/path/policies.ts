@@ -1,4 +1,7 @@
-/** A certificate's policy extensions. Object identifiers are DER in hex. An absent counter is `Infinity`. */
+/**
+ * A certificate's policy extensions. OIDs are hex-encoded DER. The numeric constraints are `Infinity` if the
+ * certificate does not set them.
+ */
 export interface PolicyExtensions {
   readonly policies: ReadonlySet<string>;
   readonly mappings: readonly { readonly from: string; readonly to: string }[];
@@ -11,10 +14,11 @@ export interface PolicyExtensions {
 const anyPolicy = '0604551d2000';
 
 /**
- * Processes the policies of a path, given leaf first (RFC 5280 §6.1.3 to §6.1.5). The anchor's constraints initialize the counters.
+ * Reports whether a chain, leaf first, satisfies its certificate policy constraints, including the trust anchor's (RFC
+ * 5280 §6.1.3 to §6.1.5).
  *
- * The initial policy set is anyPolicy, so the result depends only on whether the policy tree is empty. It is enough to track the policies that
- * its deepest level expects. The full tree can grow exponentially (RFC 9618).
+ * Any policy is acceptable to the caller, so it only matters whether the RFC's policy tree ends up empty. Only the
+ * tree's deepest level is tracked, because the full tree can grow exponentially (RFC 9618).
  */
 export function satisfiesPolicies(
   chain: readonly { readonly policy: PolicyExtensions; readonly isSelfIssued: boolean }[],

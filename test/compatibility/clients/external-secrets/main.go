@@ -40,7 +40,7 @@ func main() {
 			fmt.Println("version commit", used.Version[len(used.Version)-12:])
 		}
 	}
-	// The provider would use the root token instead of logging in.
+	// Unset VAULT_TOKEN, or the provider would use that root token instead of logging in.
 	must(os.Unsetenv("VAULT_TOKEN"))
 	// The provider needs a kubeconfig to start, but sends no requests to Kubernetes here.
 	must(os.WriteFile("kubeconfig", []byte(`{"current-context": "c", "contexts": [{"name": "c", "context": {"cluster": "c"}}],
@@ -87,7 +87,7 @@ func push(store esv1.SecretsClient, key, value string) v1alpha1.PushSecretRemote
 	return remote
 }
 
-// One reconciliation: logs in, does the work, and revokes the token.
+// Runs one check like a reconciliation of the operator: logs in, calls `work`, and revokes the token.
 func check(name, kvVersion, auth string, work func(esv1.SecretsClient)) {
 	if name == "ldap login" && os.Getenv("LDAP_URL") == "" {
 		fmt.Println("skip", name)
@@ -111,7 +111,7 @@ func check(name, kvVersion, auth string, work func(esv1.SecretsClient)) {
 	fmt.Println("ok", name)
 }
 
-// Each fixture file is a Secret with the one key `v`.
+// A fake Kubernetes client that serves each fixture file as a Secret, with the content in the data field `v`.
 type fixtureSecrets struct{ client.Client }
 
 func (fixtureSecrets) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {

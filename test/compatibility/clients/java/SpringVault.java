@@ -50,7 +50,7 @@ public class SpringVault {
     });
   }
 
-  /** A property source finds the mount's KV version by itself. */
+  /** Logs in and reads a secret from both KV mounts. VaultPropertySource detects each mount's KV version. */
   static void use(ClientAuthentication login) {
     equal(((LoginToken) login.login()).isRenewable(), true);
     equal(new VaultPropertySource(connect(login), "kv1/app").getProperty("password"), "one");

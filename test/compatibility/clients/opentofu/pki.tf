@@ -1,4 +1,4 @@
-# A root, an intermediate, their settings, and certificates.
+# A root CA, an intermediate CA, their settings, and issued certificates.
 
 resource "vault_mount" "root" {
   path                  = "tf-root"

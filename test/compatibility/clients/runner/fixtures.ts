@@ -57,7 +57,7 @@ export async function prepareFixtures(server: Server, context: SetupContext): Pr
     LDAP_URL: await setUpLdap(setup),
     POSTGRES_URL: await setUpPostgresql(setup),
   };
-  // Last, because OpenBao refuses writes for a moment after a KV version 2 engine is mounted.
+  // Write the secrets last, because OpenBao briefly rejects writes after a KV version 2 engine is mounted.
   await setup.write('kv1/app', { password: 'one' });
   await setup.write('kv2/data/app', { data: { password: 'two' } });
   const { address, caFile, token } = server;
@@ -85,7 +85,10 @@ async function setUpLocalLogins({ write, save }: Setup): Promise<void> {
   save({ 'client.pem': issued['certificate'], 'client.key': issued['private_key'], 'ca.pem': issued['issuing_ca'] });
 }
 
-/** One service account token logs in to both `kubernetes` and `jwt`. */
+/**
+ * Starts a fake Kubernetes API server and returns its URL. Configures the `kubernetes` and `jwt` auth methods to accept
+ * the same service account token.
+ */
 async function setUpKubernetes({ write, save, cleanups: stops }: Setup): Promise<string> {
   const { url, accounts, close } = await startApiServer(() => Date.now());
   stops.push(close);

@@ -10,7 +10,10 @@ export interface ClientResult {
   readonly skipped: readonly string[];
 }
 
-/** A client prints `version V`, and `ok NAME`, `FAIL NAME: WHY` or `skip NAME` for each check. A crash or an empty run is a failure. */
+/**
+ * Parses the output of a client's test program: a `version V` line, then `ok NAME`, `FAIL NAME: WHY` or `skip NAME` for
+ * each check. A crash or a run without checks is a failure.
+ */
 export function parseClientResult({ status, output }: ProgramResult): ClientResult {
   const after = (word: string): string[] =>
     output.split('\n').flatMap((line) => (line.startsWith(`${word} `) ? [line.slice(word.length + 1)] : []));

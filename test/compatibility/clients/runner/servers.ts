@@ -26,7 +26,10 @@ export interface SetupContext {
   readonly cleanups: (() => Promise<void>)[];
 }
 
-/** Returns a follower's address if there is one. */
+/**
+ * Starts a Lockstep cluster and returns the connection details of a follower, or of the leader in a single-node
+ * cluster.
+ */
 export async function startLockstep({ directory, basePort, cleanups }: SetupContext, nodes: number): Promise<Server> {
   const choice = { directory: join(directory, 'lockstep'), nodes, basePort, plainHttp: false };
   const cluster = await DevCluster.start(choice, { report: () => undefined });

@@ -25,7 +25,10 @@ function protect(capabilities: readonly string[]): ApiRequest {
   return writePolicy('delegate', Object.fromEntries(rules));
 }
 
-/** A delegate may manage every object of a collection but one, and tries other spellings of that object's name. */
+/**
+ * Tests ACL bypass through path spelling: a token may manage all objects but one, and tries other spellings of the
+ * protected object's name.
+ */
 export const pathsScenario: Scenario = {
   name: 'paths',
   setup: [
@@ -54,7 +57,10 @@ export const pathsScenario: Scenario = {
 
 const role = 'auth/$run/role/web';
 
-/** For each field, the value that a rule names, and the values that requests send. */
+/**
+ * Rows of a role field's name, the value listed in the policy's parameter constraint, and the values that requests
+ * send.
+ */
 const fields = [
   ['token_policies', 'admin', ['reader', 'admin', 'Admin', ' admin', ['admin'], ['ADMIN'], 'reader,admin']],
   ['bind_secret_id', false, [true, false, 'false', '0', 0, 'F']],
@@ -64,7 +70,10 @@ const fields = [
 const constrain = (constraint: Fields): ApiRequest =>
   writePolicy('delegate', { [role]: { capabilities: write, ...constraint } });
 
-/** A delegate writes a role under parameter constraints, with other spellings of the names and values. */
+/**
+ * Tests bypass of a policy's parameter constraints: a token writes a role using other spellings of the constrained
+ * names and values.
+ */
 export const parametersScenario: Scenario = {
   name: 'parameters',
   setup: [...enableAuth('approle'), post(role, { token_bound_cidrs: ['127.0.0.0/8'] }), constrain({}), createDelegate],

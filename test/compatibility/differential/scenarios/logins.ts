@@ -28,7 +28,7 @@ const tokenSettings = [
   { token_period: 0, token_ttl: '1h' },
   { token_period: '1h' },
   { token_explicit_max_ttl: '1h' },
-  // OpenBao does not renew a token without any policy if its user never had a policy list.
+  // Keep one policy: OpenBao refuses to renew a token with no policies if the user's policy list was never set.
   { token_no_default_policy: true, token_policies: ['reader'] },
 ];
 
@@ -48,7 +48,10 @@ function roleOperations(spellings: readonly string[], required: Fields, lists = 
   ];
 }
 
-/** OpenBao ignores this header. Its result is the reference for a retry that must not be served from the first response. */
+/**
+ * Adds an Idempotency-Key header. OpenBao ignores it and evaluates each retry afresh, which exposes any access that
+ * Lockstep wrongly grants to a retry.
+ */
 const withIdempotencyKey = (request: ApiRequest): ApiRequest => ({
   ...request,
   headers: { 'Idempotency-Key': '$command' },
@@ -56,7 +59,10 @@ const withIdempotencyKey = (request: ApiRequest): ApiRequest => ({
 
 const user = 'auth/$run/users/ann';
 const password = { password_hash: passwordHashes.first };
-/** No capitals: OpenBao never renews the token of a user with the policy `Admin`, even if the user is unchanged. */
+/**
+ * Policy lists for users, all in lower case: OpenBao never renews the token of a user whose policy name has capitals,
+ * such as `Admin`.
+ */
 const userPolicyLists = [['reader'], ['admin'], ['reader', 'admin'], [], 'admin,reader', [' admin']];
 const failedLogin = withIdempotencyKey(logIn('token', { password: 'wrong' }, 'login/ann'));
 

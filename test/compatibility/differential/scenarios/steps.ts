@@ -39,7 +39,7 @@ export function writePolicy(name: string, rules: { readonly [path: string]: Fiel
   return post(`sys/policies/acl/${name}`, { policy: blocks.join('\n') });
 }
 
-/** Saves a token with the policy `delegate` as `$delegate`. */
+/** Request that creates a token with the policy named `delegate` and stores it in the scenario variable `$delegate`. */
 export const createDelegate: ApiRequest = post('auth/token/create', { policies: ['delegate'] }, saveToken('delegate'));
 
 export const jwtRole: Fields = {
@@ -49,7 +49,7 @@ export const jwtRole: Fields = {
   bound_audiences: ['lockstep'],
 };
 
-/** Renews a probed token through one of the three endpoints. */
+/** Defines an operation that renews a token through `renew-self`, `renew` or `renew-accessor`. */
 export function defineRenewOperation(
   weight: number,
   options: Pick<ApiRequest, 'isIndependent'> = { isIndependent: true },

@@ -76,7 +76,7 @@ const roleSettings = [
 const createWithRole = (variable: string, policies: unknown): ApiRequest =>
   post('auth/token/create/$run', { policies }, { token: '$delegate', isIndependent: true, ...saveToken(variable) });
 
-/** A delegate creates tokens with a role, while the role changes or is deleted. */
+/** A non-root token creates tokens through a token role while that role is changed or deleted. */
 export const tokenRolesScenario: Scenario = {
   name: 'token-roles',
   setup: [allowCreation, createDelegate, post(role, initialRole), createWithRole('token', ['admin'])],

@@ -57,7 +57,7 @@ export class FakeExternalSystem {
     });
   }
 
-  /** Resolves when every held call has reached its pause point. */
+  /** Resolves when every call registered with `hold` has reached its pause point. */
   async allArrived(): Promise<void> {
     await Promise.all([...this.#held.values()].map(({ arrived }) => arrived.promise));
   }

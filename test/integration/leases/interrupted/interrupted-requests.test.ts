@@ -130,7 +130,7 @@ class Round {
     return this.credentials.get(`${operation} ${role}`) ?? expect.unreachable();
   }
 
-  /** Brings a request of each kind to each step. */
+  /** Starts create, renew and revoke requests, and pauses one of each at every stage in `steps`. */
   async begin(): Promise<void> {
     const pid = this.node.process.pid ?? expect.unreachable();
     for (const [role, , gate] of steps) {

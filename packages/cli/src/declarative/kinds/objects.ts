@@ -22,8 +22,8 @@ export const objectHandler: ResourceHandler = {
     const details = current['connection_details'];
     return isObject(details) ? { ...details, ...current } : withLegacyFieldNames(current);
   },
-  // Write-only fields, such as passwords, cannot be compared. Null is compared, because an emptied list or map reads as
-  // null.
+  // Compare only fields that the server returns, which excludes write-only fields such as passwords. A null field is
+  // still compared, because the server returns an empty list or map as null.
   comparableFields: ({ data }, current) =>
     Object.fromEntries(Object.entries(data).filter(([field]) => current[field] !== undefined)),
   write: async (api, { path, data }, current) => {
@@ -33,7 +33,7 @@ export const objectHandler: ResourceHandler = {
       current !== undefined &&
       current['password'] === undefined &&
       (data['username'] ?? current['username']) === current['username'];
-    // Transit ignores a write to a key that exists. Its settings have their own path.
+    // The transit engine ignores a write to an existing encryption key, so update the key's `/config` path instead.
     const isTransitKey = current?.['supports_encryption'] !== undefined;
     await api.call(
       'write',

@@ -11,7 +11,8 @@ export function applyWebhook(state: WritableState, fact: WebhookFact, at: Applie
       const { name } = fact.webhook;
       const names = readWebhookNames(state);
       const isNew = !names.includes(name);
-      // A new webhook starts at this entry. A changed one keeps its position and retries at once.
+      // A new webhook receives events from this log entry onward. An updated webhook keeps its delivery position, and
+      // its retry backoff is reset.
       const change = isNew ? { index: at.index, restoredMs: fact.restoredMs } : { attempts: 0, retryAtMs: 0 };
       state.put(progressKey(name), progressCodec.encode({ ...readWebhookProgress(state, name), ...change }));
       state.put(webhookKey(name), webhookCodec.encode(fact.webhook));

@@ -5,7 +5,7 @@ import type { Secret } from '@lockstep/contract/secret';
 export interface Webhook {
   readonly name: string;
   readonly url: string;
-  /** The HMAC key. */
+  /** HMAC key for signing webhook requests. */
   readonly key: Secret;
   /** PEM CA certificates. Empty to use the system trust store. */
   readonly ca: string;
@@ -13,7 +13,10 @@ export interface Webhook {
   readonly pathPrefix: string;
   readonly timeoutSeconds: number;
   readonly attemptsMax: number;
-  /** The token policies and the entity of the last writer. They determine which events the webhook receives. */
+  /**
+   * Token policies of the client that last configured the webhook. Together with `entity_id`, they determine which
+   * events it receives.
+   */
   readonly policies: readonly string[];
   readonly entityId: string;
 }
@@ -32,7 +35,7 @@ export const webhookCodec: wire.MessageCodec<Webhook> = wire.message({
 
 export interface WebhookWritten {
   readonly webhook: Webhook | undefined;
-  /** The time of the last restore, or 0. */
+  /** Time of the last snapshot restore, or 0 if there was none. */
   readonly restoredMs: number;
 }
 export const webhookWrittenCodec: wire.MessageCodec<WebhookWritten> = wire.message({
@@ -48,19 +51,22 @@ export const webhookDeletedCodec: wire.MessageCodec<WebhookDeleted> = wire.messa
 });
 
 export interface Progress {
-  /** Log index of the position up to which all events have been processed. */
+  /** Log index up to which this webhook has processed all events. */
   readonly index: number;
   readonly count: number;
-  /** The time of the restore that the position follows, or 0. Another restore invalidates the position. */
+  /**
+   * Time of the last snapshot restore when this progress was recorded, or 0. A later restore invalidates the recorded
+   * log index.
+   */
   readonly restoredMs: number;
   readonly delivered: number;
-  /** The number of events that exhausted their attempts. */
+  /** Number of events dropped after all delivery attempts failed. */
   readonly dropped: number;
-  /** How often the position skipped events that were no longer stored. */
+  /** Number of times that the webhook skipped events because they were pruned before delivery. */
   readonly gaps: number;
-  /** Failed attempts for the next event. */
+  /** Number of failed attempts to deliver the next event. */
   readonly attempts: number;
-  /** 0 unless the last attempt failed. */
+  /** Time of the next delivery retry, or 0 unless the last attempt failed. */
   readonly retryAtMs: number;
   readonly deliveredMs: number;
   readonly failedMs: number;

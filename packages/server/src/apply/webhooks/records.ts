@@ -3,10 +3,13 @@ import { type Progress, progressCodec, type Webhook, webhookCodec, webhookNamesC
 
 type PointState = Pick<ReadableState, 'get'>;
 
-// These keys share a mount with those of event-history.ts.
+// These storage keys must not collide with those in event-history.ts, which uses the same mount.
 export const webhookNamesKey = 'webhooks';
 export const webhookKey = (name: string): string => `webhook/${name}`;
-/** Every fact about a webhook writes this key, so its version shows any change. */
+/**
+ * Storage key of a webhook's delivery progress. Every change to the webhook rewrites it, so its version detects
+ * concurrent changes.
+ */
 export const progressKey = (name: string): string => `progress/${name}`;
 
 export function readWebhookNames(state: PointState): readonly string[] {

@@ -88,7 +88,7 @@ const deviceSchema = section({
   rotate: rotationSchema.optional().describe('Rotation and retention. File devices only. Default: no rotation.'),
 });
 
-/** Schema of `audit` in the configuration file `file`. */
+/** Returns the schema of the `audit` setting. Paths are relative to the configuration file `file`. */
 export function auditDevicesSchema(file: string): z.ZodType<readonly AuditDeviceConfig[]> {
   return list(deviceSchema.transform(checked((device) => readDevice(file, device))))
     .min(1, 'must name at least one sink: every request must be audited')
@@ -107,7 +107,7 @@ export function auditDevicesSchema(file: string): z.ZodType<readonly AuditDevice
     );
 }
 
-/** Schema of `audit_by_api` in the configuration file `file`. */
+/** Returns the schema of the `audit_by_api` setting. Paths are relative to the configuration file `file`. */
 export function auditBoundsSchema(file: string): z.ZodType<AuditApiRestrictions> {
   return section({
     directory: filePath(file).optional().describe('Directory in which file devices may write.'),

@@ -21,7 +21,7 @@ export interface AuditHeadPublisherOptions {
  */
 export class AuditHeadPublisher {
   readonly #options: AuditHeadPublisherOptions;
-  /** Last published sequence number, by run id. */
+  /** Sequence number of the last published audit line, by run id. A new run starts each time a device is opened. */
   #published = new Map<string, number>();
   #stopTimer: () => void = () => undefined;
   #inFlight: Promise<void> | undefined;
@@ -32,7 +32,7 @@ export class AuditHeadPublisher {
     this.#schedule();
   }
 
-  /** Stops the timer and publishes the final heads, if possible. */
+  /** Stops the timer and tries once more to publish the latest hash of each audit log. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopTimer();
@@ -51,7 +51,7 @@ export class AuditHeadPublisher {
     try {
       if (this.#options.isReady()) await this.#publish();
     } catch (error) {
-      // The next interval retries.
+      // Only report the error. Publishing is retried at the next interval.
       this.#options.onFault(error);
     }
   }
@@ -60,7 +60,7 @@ export class AuditHeadPublisher {
     const { devices, host, node } = this.#options;
     const heads = devices.heads().filter(({ run, sequence }) => sequence > (this.#published.get(run) ?? 0));
     if (heads.length === 0) return;
-    // Sync first, so that a published head never refers to a line lost in a power failure.
+    // Flush the audit logs first, so that a published hash never refers to a line lost in a power failure.
     await devices.sync();
     const chainHeads = heads.map(({ device, run, sequence, hash, timeMs }): ChainHead => {
       return { device, run, sequence, hash, timeMs };

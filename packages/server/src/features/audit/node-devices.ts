@@ -76,9 +76,7 @@ export class NodeAuditDevices {
     return this.#all.heads();
   }
 
-  /**
-   * Writes an audit line to the devices, after opening or closing those that were enabled or disabled before the call.
-   */
+  /** Writes an audit line to all devices. First opens newly enabled devices and closes disabled ones. */
   async record(type: AuditLineType, formatFields: (form: AuditLineFormat) => string): Promise<void> {
     if (this.#options.enabled() !== this.#reconciledRecords) await this.#reconcile();
     else if (performance.now() >= this.#retryMs) void this.#reconcile();
@@ -154,7 +152,8 @@ export class NodeAuditDevices {
     const probed = this.#probed.get(record.name);
     this.#probed.delete(record.name);
     if (probed !== undefined) {
-      // The probe may belong to an earlier request that was never committed.
+      // Reuse the device that was opened for the test write only if its options match. It may be left over from a
+      // request that never committed.
       if (isDeepStrictEqual(toAuditDeviceConfig(probed.record, undefined), toAuditDeviceConfig(record, undefined)))
         return probed.device;
       await withTimeout(this.#closeDevice(probed.device), deviceOpenMs).catch(() => undefined);

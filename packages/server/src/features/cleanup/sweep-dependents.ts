@@ -120,7 +120,10 @@ function hasExternalEffects(mount: MountEntry): boolean {
   );
 }
 
-/** Builds the facts that remove unmounted mounts whose grace period has passed and that have no leases. */
+/**
+ * Builds the facts that finally remove detached mounts, once their grace period has passed and they have no leases
+ * left.
+ */
 export async function sweepRetiredMounts(host: Host, now: number): Promise<SweepBatch> {
   const system = host.state(host.mounts.system);
   const keys = await system.keys({ prefix: detachedMountPrefix, limit: sweepKeysMax });

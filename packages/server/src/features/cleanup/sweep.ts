@@ -93,7 +93,8 @@ export async function sweepExpiredRecords(
     keys += swept;
     passed();
   }
-  // A closed mount is disabled in one round, and emptied in the next.
+  // Report more work after any progress on a mount being disabled, because its data is deleted only in the following
+  // round.
   return {
     keys,
     isMore: closing.keys > 0 || moved.keys > 0 || batches.some(({ keys: swept }) => swept >= sweepKeysMax),

@@ -48,9 +48,10 @@ export interface AdmitNodeFields {
 }
 
 /**
- * Admits a joining node as a learner. The node authenticates with the secret of its join token, not with an API token.
+ * Adds a joining node as a Raft learner. The node authenticates with the secret of its join token, not with an API
+ * token.
  *
- * The invitation is bound to the node's id and key before the membership changes. Only that node can retry with it.
+ * The join token is first bound to the node's id and public key, so that only this node can retry with it.
  */
 export async function admitNode(
   call: Call,

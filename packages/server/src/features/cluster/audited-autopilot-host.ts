@@ -45,7 +45,9 @@ export class AuditedAutopilotHost implements AutopilotHost {
     return { promoted: this.#promoted, removed: this.#removed, failed: this.#failed };
   }
 
-  /** Attaches the host once auditing is available. No autopilot step starts before this call. */
+  /**
+   * Supplies the audit log and quorum reads once they are available. Autopilot changes no membership before this call.
+   */
   connect(host: Pick<Host, 'confirmRead' | 'audit'>): void {
     this.#host = host;
   }

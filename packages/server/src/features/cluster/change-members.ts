@@ -48,7 +48,8 @@ export async function executeMembershipChange(
   const plan = planMembershipChange(options.view, request, { ...rules, ifMembershipIndex });
   if (isDryRun) return { reply: { data: { dry_run: true, ...buildChangePlanReply(plan) } } };
   throwIfRefused(plan);
-  // Record the intent first, because a node cannot write after it leaves. The intent has no effect on a current voter.
+  // Store the members' intended roles before the change, because a node that removes itself cannot write afterwards.
+  // The stored role alone never demotes a voter.
   await recordIntent(options.steps);
   const { votersMin } = rules;
   const index = await changeMembers(consensus, {

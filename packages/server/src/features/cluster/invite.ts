@@ -25,7 +25,7 @@ export interface InviteDependencies {
   readonly clusterId: string;
   readonly view: MembersView;
   readonly rules: MembershipChangeRules;
-  /** Loads the cluster CA that was created at bootstrap, or generates one. */
+  /** Loads the cluster CA that was created at bootstrap, or generates a new CA if there is none. */
   readonly loadOrGenerateCa: (call: Call) => Promise<ClusterCa>;
 }
 

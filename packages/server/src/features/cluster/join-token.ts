@@ -81,7 +81,10 @@ export interface JoinClaim {
   readonly grpcAddress: string;
 }
 
-/** Computes the HMAC that binds a joining node's claim to its invitation and cluster. */
+/**
+ * Computes the HMAC with which a joining node proves that it holds the join token. It covers the node's identity, its
+ * addresses and the cluster id.
+ */
 export function computeJoinProof(key: Uint8Array, clusterId: string, claim: JoinClaim): Buffer {
   const { inviteId, csr, node, incarnation, name, peerAddress, apiAddress, grpcAddress } = claim;
   // A JSON array of strings is an unambiguous encoding of the HMAC input.

@@ -17,8 +17,7 @@ export async function fetchMembers(consensus: Consensus): Promise<MembersView> {
 }
 
 /**
- * Changes the membership. Briefly waits for a concurrent change, such as the leader recording a node's disk
- * incarnation.
+ * Asks the leader to change the membership. Retries briefly while another membership change is in progress.
  *
  * @returns The log index at which the change took effect.
  * @throws {LockstepError} The leader's rejection, with nothing changed, or `outcome-unknown` if its response is lost.

@@ -65,5 +65,5 @@ export const joinResponseBytesMax: number = 1024 * 1024;
 export const failedJoinsMax = 10;
 export const failedJoinsWindowMs = 60_000;
 
-/** Maximum number of addresses tracked by the join rate limiter. Tracking would not slow an attacker who has more. */
+/** Maximum number of client addresses that the join rate limiter tracks, which bounds its memory use. */
 export const trackedJoinAddressesMax = 1_024;

@@ -39,7 +39,7 @@ const changeFields = {
 const node = textField({ description: 'Id or name of the member', required: true, max: 64 });
 const serverId = textField({ description: 'Id or name of the member', required: true, max: 64 });
 
-/** Returns the engine that reads and changes cluster membership. The system mount applies its facts. */
+/** Returns the routes that read and change cluster membership. Their writes are stored in the system mount. */
 export function memberRoutes(options: MemberRouteDependencies): Engine {
   return defineEngine<SystemFact>({
     kind: 'members',

@@ -108,7 +108,8 @@ async function post(
   { address, path }: { readonly address: string; readonly path: string },
   text: string,
 ): Promise<JoinHttpResponse> {
-  // Runs before the listener in connectPinned, which closes the socket without a reason.
+  // Register this handler first, because the timeout handler in `connectPinned` closes the socket without an error
+  // message.
   socket.prependOnceListener('timeout', () => socket.destroy(new Error('the response timed out')));
   const response = await sendRequest(new URL(`/v1/${path}`, address), {
     method: 'POST',

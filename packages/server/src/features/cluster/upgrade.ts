@@ -10,10 +10,10 @@ import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';
 import { factVersionKey } from '@lockstep/engine-system/keys';
 
-/** Progress of a rolling upgrade: the active fact version and each member's build. */
+/** Progress of a rolling upgrade: the active log format version (fact version) and each member's build. */
 export interface UpgradeStatus {
   readonly activeVersion: number;
-  /** Fact version to activate once all members support it. Equals the active version if there is no newer one. */
+  /** Log format version to activate once all members support it. Equals the active version if there is no newer one. */
   readonly next: number;
   readonly members: readonly {
     readonly id: string;

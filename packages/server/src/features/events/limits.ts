@@ -15,5 +15,8 @@ export const subscriberConfirmMs = 10_000;
 /** Maximum length of an event type filter, which is matched against every event. */
 export const eventTypesLengthMax = 256;
 export const pathLengthMax = 1024;
-/** Failed revocations before a lease is reported. One dropped connection should not alert anyone. */
+/**
+ * Number of failed revocation attempts after which a `lease/stuck` event is published. A single transient failure
+ * should not raise an alert.
+ */
 export const stuckAfterAttempts = 3;

@@ -11,7 +11,7 @@ import { stuckAfterAttempts } from './limits.ts';
 export function buildStuckLeaseFacts(host: Host, id: string, attempts: number): readonly FactRecord[] {
   const lease = attempts === stuckAfterAttempts ? readLease(host.state(host.mounts.lease), id) : undefined;
   if (lease === undefined) return [];
-  // Leases of a removed mount are revoked repeatedly on purpose, so they are not stuck.
+  // Do not report the leases of a removed mount, whose revocation is repeated on purpose during a grace period.
   if (findMountedEngine(host.state(host.mounts.system), lease.mount)?.leftMs !== undefined) return [];
   const event = { type: 'lease/stuck', path: `leases/lookup/${id}`, metadata: { lease_id: id, modified: 'false' } };
   return buildEventFacts({ path: 'sys/', accessor: '' }, [event], host.factVersion);

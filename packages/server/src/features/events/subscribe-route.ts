@@ -38,7 +38,7 @@ export function matchSubscribeRoute({
 }
 
 async function subscribe(node: SubscribeContext, request: ApiRequest): Promise<ApiResponse> {
-  // This also waits until the local state includes every acknowledged write.
+  // The capability check also waits until the local state includes every acknowledged write.
   const now = await requireCapability(node, request, ['read']);
   requireFactVersion(node.host, 3, 'a subscription to events');
   const { values, unknown } = parseFields(fields, request.data);

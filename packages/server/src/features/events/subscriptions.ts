@@ -94,7 +94,7 @@ export class Subscriptions {
     const { authorizer, filter, cursor, signal } = options;
     const clock = this.#clock(options.nowMs);
     while (!signal.aborted) {
-      // Checked without events too, so that an idle client that lost access is disconnected.
+      // Check authorization even if there are no events, so that an idle client that lost access is disconnected.
       authorizer.authorize(await clock.now());
       const block = findEventBlockAfter(host.state(host.mounts.event), cursor.position, host);
       if (block === undefined) {
@@ -115,7 +115,7 @@ export class Subscriptions {
         if (signal.aborted) return;
       }
       cursor.position = { index, count: events.length };
-      // Lets requests run during a long replay.
+      // Yield to the event loop, so that a long replay of past events does not block other requests.
       await setImmediate();
     }
   }
@@ -142,7 +142,7 @@ export class Subscriptions {
 
 interface Subscriber {
   readonly tokenId: string;
-  /** Id shared by a token's descendants and by all logins of one entity. */
+  /** Id of the client for subscription limits: the entity id, or else the id of the token's topmost ancestor. */
   readonly clientId: string;
 }
 

@@ -14,8 +14,8 @@ const anonymousReads = /^(?:(?:ca|ca_chain|cert|crl|ocsp|public_key)(?:\/|$)|iss
 
 /**
  * Authorizes a locally authenticated client's forwarded request against local policies. Returns the token to send to
- * the old Vault: the forwarding token, or none. A write needs `update`, because only the old Vault knows whether the
- * path exists.
+ * the source Vault: the forwarding token, or none. A write needs `update`, because only the source Vault knows whether
+ * the path exists.
  */
 export function authorizeForwarded(
   host: Host,
@@ -47,7 +47,10 @@ export function authorizeForwarded(
   return { principal, token: to.token };
 }
 
-/** The local copy of a forwarded mount is incomplete or outdated. Only the operator who moves the mount may use it. */
+/**
+ * Throws `denied` unless the caller has sudo on `sys/forwarding`. Only the operator who migrates a forwarded mount may
+ * use its incomplete local copy.
+ */
 export function requireOperator(host: Host, request: ApiRequest, now: TimeMs): void {
   if (authenticateRequest(host, request, now)?.acl.allowsSudo('sys/forwarding') === true) return;
   throw new LockstepError('denied', 'permission denied', {
@@ -59,7 +62,10 @@ export function isLogin({ path }: ApiRequest, { mount }: ForwardingDestination):
   return mount?.path.startsWith('auth/') === true && loginPaths.test(path.slice(mount.path.length));
 }
 
-/** Clients send their token to unauthenticated paths too. A raw body is an OCSP request, and policies can't see its parameters. */
+/**
+ * Returns whether to forward the request without a token: a login, a read of public PKI or SSH data that the policies
+ * do not grant, or an OCSP request, whose binary body policies cannot inspect.
+ */
 function isAnonymous(request: ApiRequest, to: ForwardingDestination, { acl }: Principal): boolean {
   const { operation, path, rawBody } = request;
   if (rawBody !== undefined || isLogin(request, to)) return true;

@@ -12,7 +12,9 @@ import type { Host } from '../../request/host.ts';
 /** The target and credentials of a forwarded request. */
 export interface ForwardingDestination {
   readonly vault: OldVault;
-  /** The forwarded mount. Undefined if the request concerns a token or lease of the old Vault. */
+  /**
+   * The forwarded mount. Undefined if the request concerns a token or lease of the Vault server being migrated from.
+   */
   readonly mount: ForwardedMount | undefined;
   /**
    * `caller` sends the client's own token. `cluster` sends the forwarding token for a locally authenticated client, if
@@ -28,7 +30,7 @@ const wrappingPaths = /^sys\/wrapping\/(?:unwrap|lookup|rewrap)$/;
 /** Paths that only the server that issued the calling token can serve. */
 const tokenScopedPaths = /^(?:auth\/token|cubbyhole|sys\/wrapping)\//;
 
-/** Returns where to forward a request, or undefined if this cluster serves it or no old Vault is configured. */
+/** Returns where to forward a request, or undefined if this cluster serves it or no source Vault is configured. */
 export function resolveDestination(host: Host, request: ApiRequest, now: TimeMs): ForwardingDestination | undefined {
   const state = host.state(host.mounts.forwarding);
   const vault = readOldVault(state);
@@ -49,7 +51,8 @@ export function resolveDestination(host: Host, request: ApiRequest, now: TimeMs)
     return isLocal ? undefined : { vault, mount: undefined, as: 'caller', token: isLocalToken ? wrapping : token };
   }
   if (token === undefined) return undefined;
-  // Both servers acknowledge the revocation of an unknown token or lease, so the target's issuer decides, not the caller's.
+  // Route the request to the server that issued the target token or lease, because the other server would report
+  // success without revoking anything.
   const issuer =
     findTargetIssuer(host, request, now) ?? (!isLocalToken && tokenScopedPaths.test(path) ? 'old' : 'local');
   return issuer === 'old' ? buildDestination(undefined) : undefined;
@@ -63,7 +66,7 @@ function findForwardedMount(mounts: readonly ForwardedMount[], path: string): Fo
   return found;
 }
 
-/** Locates the token or lease that a request acts on. Undefined if the request names none. */
+/** Returns which server issued the token or lease that a request acts on, or undefined if the request names none. */
 function findTargetIssuer(host: Host, { operation, path, data }: ApiRequest, now: TimeMs): 'local' | 'old' | undefined {
   if (operation !== 'write') return undefined;
   const locate = (id: unknown, find: (id: string) => object | undefined) => {

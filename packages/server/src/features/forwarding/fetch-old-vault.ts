@@ -7,7 +7,7 @@ import { forwardedResponseBytesMax } from './limits.ts';
 export const forwardedHeader = 'x-lockstep-forwarded';
 
 /**
- * Sends a request to the old Vault, bounded by its configured timeout and by `signal`.
+ * Sends a request to the Vault server being migrated from, bounded by its configured timeout and by `signal`.
  *
  * @param target - Path and query, relative to `/v1/`.
  * @throws {LockstepError} `unavailable` if there is no response.

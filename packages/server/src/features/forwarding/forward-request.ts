@@ -25,10 +25,11 @@ const noForwardingHeader = 'x-vault-no-request-forwarding';
 const revocationPaths = /^(?:auth\/token|sys|sys\/leases)\/revoke/;
 
 /**
- * Forwards a request to the old Vault if its target has not been migrated, and audits both request and response.
+ * Forwards a request to the Vault server being migrated from if its target is still there, and audits the request and
+ * response.
  *
- * @returns The old Vault's response, or undefined if this cluster serves the request. In that case, a token issued by
- * the old Vault has been resolved for it.
+ * @returns Vault's response, or undefined if this cluster must serve the request. In that case, a Vault-issued client
+ * token has already been looked up.
  */
 export async function forwardRequest(
   forwarding: ForwardingState,
@@ -47,7 +48,7 @@ export async function forwardRequest(
   if (destination?.mount?.isHeld === true && changesMount(host, request, destination))
     destination = await waitForSwitch(forwarding, request, { deadline, held: destination });
   if (destination === undefined) {
-    // A login may carry an old token. Skip the lookup so that an unreachable Vault cannot block logins.
+    // Skip the token lookup on unauthenticated paths, so that logins still work while the source Vault is unreachable.
     if (!isPublic(host, request)) await forwarding.resolveToken(request, now);
     if (!isLocalOnly) rejectForwardedUnmount(host, request, now);
     return undefined;
@@ -70,7 +71,8 @@ export async function forwardRequest(
   if (destination.as === 'caller' && token !== undefined && provesTokenValid(request, reply))
     forwarding.tokens.markValid(token);
   const status = reply.http?.status ?? 0;
-  // A client that follows a redirect takes its token along, and its write bypasses the journal.
+  // Never pass on a redirect. The client would send its token directly to the source Vault, and the migration would
+  // miss the write.
   if (status >= 300 && status < 400)
     throw new LockstepError(
       'unavailable',
@@ -114,7 +116,7 @@ function identifyClient(
 const publicPaths =
   /^(?:auth|sys\/wrapping)\/|\/(?:acme|ca|ca_chain|cert|crl|est|issuers?|ocsp|public_key|unified-crl|unified-ocsp|verify)(?:\/|$)/;
 
-/** Returns true if the response shows that the old Vault accepts the request's token. */
+/** Returns true if the response shows that the source Vault accepts the request's token. */
 function provesTokenValid({ path }: ApiRequest, { http }: Reply): boolean {
   return http?.status !== undefined && http.status < 300 && !publicPaths.test(path);
 }
@@ -130,7 +132,9 @@ function requireForwardable(request: ApiRequest): void {
     reject('it does not support idempotency keys; omit the key');
 }
 
-/** Audit placeholder for a caller that only the old Vault can identify. The audit line still has the token's HMAC. */
+/**
+ * Audit placeholder for a caller that only the source Vault can identify. The audit line still has the token's HMAC.
+ */
 const oldCaller = { accessor: '', displayName: 'known to the old Vault', policies: [] };
 
 function isPublic(host: Host, { operation, path }: ApiRequest): boolean {
@@ -143,18 +147,24 @@ function isWrite({ operation }: ApiRequest): boolean {
   return !isReadOperation(operation);
 }
 
-/** Logins, OCSP and other unauthenticated requests change nothing that a switch copies. An ACME revocation does. */
+/**
+ * Returns whether the request changes data that a migration must copy. Logins and unauthenticated requests do not,
+ * except for ACME revocations.
+ */
 function changesMount(host: Host, request: ApiRequest, destination: ForwardingDestination): boolean {
   if (!isWrite(request) || isLogin(request, destination)) return false;
   return request.path.endsWith('/revoke-cert') || !isPublic(host, request);
 }
 
-/** A write that failed with 5xx may have been applied. It is not acknowledged, and unauthenticated clients must not fill the journal. */
+/**
+ * Returns whether to record a forwarded write in the migration journal. A write that failed with 5xx may still have
+ * been applied, so it is recorded too, but only for authenticated clients.
+ */
 function isJournaled(status: number, { isKnown }: ForwardingClient): boolean {
   return status < 300 || (status >= 500 && isKnown);
 }
 
-/** Holds a write until its mount's migration finishes, then resolves the destination again. */
+/** Delays a write until its mount's migration finishes, then determines again which server should handle it. */
 async function waitForSwitch(
   forwarding: ForwardingState,
   request: ApiRequest,
@@ -172,7 +182,7 @@ async function waitForSwitch(
   });
 }
 
-/** Rebuilds the client's request for the old Vault, without Lockstep-specific headers. */
+/** Rebuilds the client's request for the Vault server being migrated from, without Lockstep-specific headers. */
 function buildOutboundRequest(request: ApiRequest, token: Secret | undefined): OutboundRequest {
   const { operation, data, rawBody, wrapTtl } = request;
   const hasBody = operation === 'write' || operation === 'patch';
@@ -204,7 +214,10 @@ function buildRequestTarget({ operation, path, data }: ApiRequest): string {
 /** Response headers that protocols such as ACME need. */
 const passedHeaders = ['retry-after', 'location', 'link', 'replay-nonce', 'www-authenticate'];
 
-/** The console has the same origin: a browser must run nothing that the old Vault sends. */
+/**
+ * Headers that stop browsers from running scripts in forwarded responses, which share their origin with the web
+ * console.
+ */
 const sandboxHeaders = {
   'content-security-policy': "sandbox; default-src 'none'",
   'x-content-type-options': 'nosniff',

@@ -7,15 +7,19 @@ import { canonicalize, type CanonicalTarget, literalTarget } from '../../request
 import type { Host } from '../../request/host.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 
-/** Leaves out routes that match every path, because they say nothing about the type of a mount. */
+/**
+ * Route tables of all engines, used to guess the type of a forwarded mount. Catch-all routes are omitted because they
+ * match any path.
+ */
 const tables = Object.values(engines).map((engine) => ({
   isAuth: engine.class === 'auth',
   routes: new RouteTable(engine.routes.filter(({ path }) => !path.startsWith(':'))),
 }));
 
 /**
- * Canonicalizes a forwarded request for the ACL. The path is sent as it arrived, so it is also checked that way.
- * Without a local copy the mount's type is unknown, and the fields of every engine with such a route are used.
+ * Returns the path and field definitions for the ACL check of a forwarded request. The literal path is checked too,
+ * because it is forwarded unchanged. If the mount's type is unknown, the fields of all engines with a matching route
+ * are used.
  */
 export function canonicalizeForwarded(host: Host, request: ApiRequest, mountPath: string): CanonicalTarget {
   const literal = literalTarget(request);
@@ -29,7 +33,7 @@ export function canonicalizeForwarded(host: Host, request: ApiRequest, mountPath
   });
   const fields = Object.fromEntries(targets.flatMap((target) => Object.entries(target.fields)));
   if (!isAuth) return { ...(targets[0] ?? literal), path: literal.path, fields };
-  // Most of Vault's auth methods fold names, and Go lowers U+0130 to a plain "i".
+  // Most of Vault's auth methods lowercase names. Match Go, which lowercases U+0130 to a plain "i".
   const canonicalPath = literal.path.replaceAll('\u0130', 'i').toLowerCase();
   return { ...literal, canonicalPath, fields: { ...tokenTermFields, ...legacyTokenFields, ...fields } };
 }

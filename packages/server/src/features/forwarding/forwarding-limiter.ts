@@ -3,9 +3,11 @@ import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { RoundRobinQueue } from '../../request/round-robin-queue.ts';
 import { clientDisconnectedError } from '../../request/unauthenticated-queue.ts';
 
-/** The client on whose behalf a request is sent to the old Vault. */
+/** The client on whose behalf a request is sent to the Vault server being migrated from. */
 export interface ForwardingClient {
-  /** True if the client has a local token, or a token that was recently valid at the old Vault. */
+  /**
+   * True if the client has a local token, or a token that was recently valid at the Vault server being migrated from.
+   */
   readonly isKnown: boolean;
   readonly address: string;
   readonly signal: AbortSignal;
@@ -73,8 +75,8 @@ class ConcurrencyLimiter {
 }
 
 /**
- * Limits requests to the old Vault. Unauthenticated clients have separate limits, so they cannot starve authenticated
- * ones.
+ * Limits requests to the Vault server being migrated from. Unauthenticated clients have separate limits, so they cannot
+ * starve authenticated ones.
  */
 export class ForwardingLimiter {
   readonly #authenticated: ConcurrencyLimiter;

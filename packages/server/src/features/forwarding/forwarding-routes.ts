@@ -189,7 +189,10 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
   ];
 }
 
-/** The token can't be read back, so it must not follow the address to another server. */
+/**
+ * Returns the stored forwarding token. Throws if the address has changed, because the caller could otherwise have the
+ * token sent to its own server.
+ */
 function readStoredToken(state: ReadableState, address: string): string {
   const stored = readOldVault(state);
   if (stored === undefined || stored.token === '') return '';
@@ -206,7 +209,10 @@ function requireHeld(state: ReadableState, path: string, until: string): void {
   );
 }
 
-/** Ends an expired write hold, so that a slow or crashed importer cannot block writes indefinitely. */
+/**
+ * Resumes forwarding a mount's writes once their pause has expired, so that a slow or crashed importer cannot block
+ * them indefinitely.
+ */
 async function expireHold({ state, now }: Call, dueKey: string): Promise<Decision<ForwardingFact>> {
   const path = parseWriteHoldExpiryKey(dueKey);
   const mount = readForwardedMounts(state).find((item) => item.path === path);

@@ -15,7 +15,7 @@ import { ForwardingLimiter } from './forwarding-limiter.ts';
 import { OldVaultTokenCache } from './old-tokens.ts';
 import { TokenBindings } from './token-bindings.ts';
 
-/** A node's in-memory forwarding state: concurrency limits and caches of the old Vault's tokens. */
+/** A node's in-memory forwarding state: concurrency limits and caches of the source Vault's tokens. */
 export class ForwardingState {
   readonly host: Host;
   readonly requests: ForwardingLimiter = createLimiter(forwardedInFlightMax);
@@ -30,13 +30,13 @@ export class ForwardingState {
     this.bindings = new TokenBindings(nowMs);
   }
 
-  /** Looks up a non-local token at the old Vault and stores the result for `getResolvedToken`. */
+  /** Looks up a non-local token at the source Vault and stores the result for `getResolvedToken`. */
   async resolveToken(request: ApiRequest, now: TimeMs): Promise<void> {
     const found = await this.find(request, now);
     if (found !== undefined) this.#requestTokens.set(request, found);
   }
 
-  /** Returns the token if it is valid at the old Vault and is not a local token. */
+  /** Returns the token if it is valid at the source Vault and is not a local token. */
   async find(
     { token, signal, remoteAddress }: Pick<ApiRequest, 'token' | 'signal' | 'remoteAddress'>,
     now: TimeMs,

@@ -13,13 +13,15 @@ import {
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
-// A switch loses no acknowledged write, whatever the timing. A forwarded write is acknowledged only if it finished before the journal
-// started, or if it was noted while its mount was still forwarded. The switch commits only if its cursor is the end of the journal.
+// The journal lists the writes forwarded to the source Vault while a mount is being copied, so that the cutover loses
+// no acknowledged write. A forwarded write is acknowledged only if it finished before the journal started, or was
+// journaled before the cutover. The cutover commits only if the importer has read the whole journal.
 
 /**
- * Journals a forwarded write. Call it after the old Vault responds and before responding to the client.
+ * Records a forwarded write in the migration journal. Call it after the source Vault responds and before responding to
+ * the client.
  *
- * @throws {LockstepError} `outcome-unknown` if a concurrent switch of the mount may miss the write.
+ * @throws {LockstepError} `outcome-unknown` if the mount may have been migrated without this write.
  */
 export async function journalWrite(host: Host, mount: string, path: string): Promise<void> {
   const reason = 'the old Vault took this write, but its mount may have moved without it: read before writing again';

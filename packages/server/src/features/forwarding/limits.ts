@@ -1,4 +1,6 @@
-/** Maximum forwarded mounts. Enough for a large Vault, yet small enough for one value that every request reads. */
+/**
+ * Maximum number of forwarded mounts. The list is stored as one value that every request reads, so it must stay small.
+ */
 export const forwardedMountsMax = 1_000;
 /**
  * Maximum concurrent forwarded requests per node. Further requests are rejected, so a slow Vault cannot exhaust the
@@ -12,25 +14,32 @@ export const unauthenticatedWaitingMax = 256;
 export const lookupsInFlightMax = 64;
 export const lookupsWaitingMax = 2_048;
 export const unauthenticatedLookupsMax = 32;
-/** Maximum size of a response from the old Vault. Lists and CRLs can be several megabytes. */
+/** Maximum size of a response from the Vault server being migrated from. Lists and CRLs can be several megabytes. */
 export const forwardedResponseBytesMax: number = 16 * 1024 * 1024;
 /**
- * Lifetime of a cached token lookup, and so the longest delay before a revocation at the old Vault takes effect here.
+ * Lifetime of a cached token lookup, and so the longest delay before a revocation at the source Vault takes effect
+ * here.
  */
 export const lookupCacheMs = 3_000;
-/** How long listeners treat a client as authenticated after its old token was last found valid. */
+/** How long listeners treat a client as authenticated after the source Vault last accepted its token. */
 export const recentTokenMs: number = 10 * 60_000;
 /** Maximum entries in each token cache. */
 export const cachedTokensMax = 20_000;
 /** Maximum time a write waits for its mount's migration before it fails with a retryable error. */
 export const heldWritesWaitMs = 20_000;
-/** Default duration of a write hold. Holds expire because the importer may crash. */
+/**
+ * Default time for which writes to a mount are paused during its migration. The pause expires in case the importer
+ * crashes.
+ */
 export const holdSecondsDefault = 60;
 export const holdSecondsMax = 600;
 export const heldWritesMax = 512;
 export const holdPollIntervalMs = 50;
-/** Default timeout for requests to the old Vault. */
+/** Default timeout for requests to the Vault server being migrated from. */
 export const forwardTimeoutSeconds = 30;
 export const forwardTimeoutSecondsMax = 90;
-/** Lifetime of a cached CIDR binding. A binding never changes, but a custom token id can be issued again. */
+/**
+ * How long a token's `bound_cidrs` are cached. They never change, but a token with a custom id can be revoked and
+ * issued again.
+ */
 export const bindingCacheMs = 60_000;

@@ -36,10 +36,13 @@ interface LookupContext {
   readonly hasPolicy: (name: string) => boolean;
 }
 
-/** Maximum assumed lifetime of an old token. It bounds the local leases of a token that never expires. */
+/**
+ * Maximum assumed lifetime of a token issued by the source Vault. It bounds the local leases of a token that never
+ * expires.
+ */
 const tokenLifetimeMsMax = 32 * 86_400_000;
 
-/** Short-lived, in-memory cache of token lookups at the old Vault. */
+/** Short-lived, in-memory cache of token lookups at the Vault server being migrated from. */
 export class OldVaultTokenCache {
   readonly #cache = new Map<string, CachedLookup>();
   readonly #inFlight = new Map<string, Promise<CachedLookup>>();
@@ -56,9 +59,9 @@ export class OldVaultTokenCache {
   }
 
   /**
-   * Returns the token if it is valid at the old Vault. The result may be a few seconds stale.
+   * Returns the token if it is valid at the source Vault. The result may be a few seconds stale.
    *
-   * @throws {LockstepError} `unavailable` if the old Vault does not respond.
+   * @throws {LockstepError} `unavailable` if the source Vault does not respond.
    */
   async find(vault: OldVault, presented: Secret, context: LookupContext): Promise<Token | undefined> {
     const key = hashToken(presented);
@@ -79,12 +82,12 @@ export class OldVaultTokenCache {
     return this.#wasRecentlyValid(hashToken(presented));
   }
 
-  /** Records that the old Vault accepted the token on a path that requires authentication. */
+  /** Records that the source Vault accepted the token on a path that requires authentication. */
   markValid(presented: Secret): void {
     this.#putBounded(this.#lastValidMs, hashToken(presented), this.#nowMs());
   }
 
-  /** Clears cached lookups after a revocation at the old Vault. */
+  /** Clears cached lookups after a revocation at the Vault server being migrated from. */
   invalidate(): void {
     this.#cache.clear();
   }
@@ -129,7 +132,8 @@ export class OldVaultTokenCache {
         const hasUseLimit = Number(data['num_uses'] ?? 0) !== 0;
         const id = getStringField(data, 'entity_id');
         if (id === '') return { token, atMs, hasUseLimit };
-        // The `default` policy lets a token read its entity. That would spend another use of a counted token.
+        // Read the token's entity, as the `default` policy allows. Skip this for a token with a use limit, because it
+        // would consume another use.
         const entity = hasUseLimit ? undefined : await read(`identity/entity/id/${encodeURIComponent(id)}`);
         const oldEntity = entity?.['id'] === id ? parseOldEntity(entity) : 'unreadable';
         return { token: { ...token, oldEntity }, atMs, hasUseLimit };
@@ -151,7 +155,10 @@ export class OldVaultTokenCache {
   }
 }
 
-/** A policy that was not imported may deny paths that the token's other policies grant. A name that neither server has is harmless. */
+/**
+ * Throws `denied` unless the source Vault confirms that it lacks the policy too. A policy that was not imported might
+ * deny paths that the token's other policies grant.
+ */
 async function requireNoOldPolicy(vault: OldVault, name: string, signal: AbortSignal): Promise<void> {
   const headers = { 'x-vault-token': vault.token };
   const response = await fetchOldVault(vault, `sys/policies/acl/${encodeURIComponent(name)}`, { headers }, signal);
@@ -162,7 +169,10 @@ async function requireNoOldPolicy(vault: OldVault, name: string, signal: AbortSi
     });
 }
 
-/** Clients discard a token that is denied, so a sealed or busy Vault must not look like a denial. */
+/**
+ * Throws `unavailable` if Vault is sealed or overloaded. Reporting that as a denial would make clients discard valid
+ * tokens.
+ */
 function requireAvailable({ status }: Response): void {
   if (status === 429 || status > 500)
     throw new LockstepError('unavailable', `token lookup at the old Vault failed with status ${status}`);
@@ -177,7 +187,7 @@ export async function parseLookupResponse(
   return isObject(body) && isObject(body['data']) ? body['data'] : undefined;
 }
 
-/** Returns the id under which this cluster stores an old token's leases. */
+/** Returns the id under which this cluster stores the leases of a token issued by the source Vault. */
 export function oldTokenId(presented: Secret): string {
   return `${oldTokenPrefix}${hashToken(presented)}`;
 }
@@ -187,8 +197,8 @@ function hashToken(presented: Secret): string {
 }
 
 /**
- * Converts a lookup response to a token that, like a batch token, has no local record and bounds its leases by its
- * expiry. It gets the local policies of the same names, except `root`.
+ * Converts Vault's token lookup response to an in-memory token. The token gets the local policies of the same names,
+ * except `root`, and its leases cannot outlive it.
  */
 function toLocalToken(data: { readonly [name: string]: unknown }, key: string, now: TimeMs): Token {
   const policies = [...toStringList(data['policies']), ...toStringList(data['identity_policies'])];

@@ -14,9 +14,10 @@ import { oldTokenPrefix } from '../../request/old-identity.ts';
 import type { ForwardingState } from './forwarding.ts';
 
 /**
- * Repeats a completed local prefix revocation at the old Vault, if there is one. Its leases outlive the switch of their mount.
+ * Repeats a local prefix revocation at the Vault server being migrated from, if any, because leases issued there remain
+ * after their mount is migrated.
  *
- * @throws {LockstepError} `outcome-unknown` unless the old Vault confirms the revocation.
+ * @throws {LockstepError} `outcome-unknown` unless that server confirms the revocation.
  */
 export async function forwardPrefixRevocation(
   forwarding: ForwardingState,
@@ -53,7 +54,10 @@ function unconfirmedError(reason: string): LockstepError {
   );
 }
 
-/** Applies a revocation that the old Vault has confirmed to this cluster. The token caches of other nodes expire within seconds. */
+/**
+ * Clears this node's token cache and revokes the token's local leases after the source Vault confirms a revocation. The
+ * caches of other nodes expire within seconds.
+ */
 export async function completeRevocation(
   forwarding: ForwardingState,
   { path, token, data }: ApiRequest,

@@ -8,12 +8,15 @@ import { fetchOldVault } from './fetch-old-vault.ts';
 import { bindingCacheMs, cachedTokensMax } from './limits.ts';
 import { parseBoundCidrs, parseLookupResponse } from './old-tokens.ts';
 
-/** A wrapping token has no binding, and `lookup-self` would spend its only use. */
+/**
+ * Paths that take a wrapping token. Such a token has no `bound_cidrs`, and `lookup-self` would consume its only use.
+ */
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup|rewrap)|cubbyhole\/response)$/;
 
 /**
- * Enforces the `bound_cidrs` of old tokens on forwarded requests, because the old Vault sees only the node's address.
- * The lookup prefers the forwarding token, because `lookup-self` spends a use of the client's token.
+ * Enforces the `bound_cidrs` of Vault-issued tokens on forwarded requests, because the source Vault sees only this
+ * node's address. Lookups use the cluster's own Vault token if possible, because `lookup-self` consumes a use of the
+ * client's token.
  */
 export class TokenBindings {
   readonly #cache = new Map<string, { readonly cidrs: readonly string[]; readonly expiresMs: number }>();
@@ -24,7 +27,8 @@ export class TokenBindings {
   }
 
   /**
-   * Returns the token to forward, or undefined if its binding cannot be read. The old Vault then serves only unauthenticated paths.
+   * Returns the token to forward, or undefined if its `bound_cidrs` cannot be read, in which case the request is sent
+   * unauthenticated.
    *
    * @throws {LockstepError} `denied` if the token is bound to other addresses.
    */

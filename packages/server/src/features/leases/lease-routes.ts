@@ -30,8 +30,8 @@ const route = createRouteFactory<LeaseFact>();
 type PrefixRevocationHook = (revocation: Parameters<typeof revokePrefix>[1] & { readonly call: Call }) => Promise<void>;
 
 /**
- * Returns the `sys/leases` routes and their legacy aliases. They belong to the host because they call the engine that
- * issued each lease.
+ * Returns the `sys/leases` routes and their legacy aliases. They are part of the server because they call the engine
+ * that issued each lease.
  */
 export function leaseRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): Engine {
   return defineEngine<LeaseFact>({
@@ -139,8 +139,8 @@ function revocationRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): re
 }
 
 /**
- * Runs `work` as an effect. Inside the handler, a caller that revokes its own token would get an error instead of a
- * confirmation.
+ * Runs `work` after the request's transaction commits. Otherwise a caller that revokes its own token would get an error
+ * instead of a confirmation.
  */
 function asEffect(work: (call: Call) => Promise<Reply>): Decision<LeaseFact> {
   return { reply: {}, effect: async (call) => ({ reply: await work(call) }) };

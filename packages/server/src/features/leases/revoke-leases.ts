@@ -56,7 +56,7 @@ export async function revokePrefix(
     await record(host, [{ type: 'leasesDeleted', ids: [options.prefix] }]);
   else await revokeLease(host, { ...options, id: options.prefix });
   await revokeTokensByPrefix(host, prefix, options.call);
-  // End all leases first: one database that is down must not leave the later ones alive.
+  // Mark all leases for revocation first, so that one unreachable database does not leave the remaining leases valid.
   for await (const ids of leasePages(host, prefix, options.call))
     await record(host, [{ type: options.isForced ? 'leasesDeleted' : 'leaseRevocationsStarted', ids }]);
   if (!options.isSync || options.isForced) return {};
@@ -65,7 +65,10 @@ export async function revokePrefix(
   return {};
 }
 
-/** Ends the leases of a token that has no record here. The leader revokes their credentials in the background. */
+/**
+ * Marks a token's leases for revocation, which the leader completes in the background. Used for tokens issued by the
+ * Vault server being migrated from.
+ */
 export async function endLeasesOfToken(host: Host, tokenId: string): Promise<void> {
   const prefix = tokenLeasesPrefix(tokenId);
   for (let from = prefix; ; ) {

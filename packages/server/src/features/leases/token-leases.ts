@@ -68,7 +68,7 @@ export async function listTokenLeaseNames(
     let scanned = 0;
     for await (const page of scanTokens(host, source, { folder, nowMs })) {
       for (const token of page.tokens) names.add(getChildName(`${token.path}/${token.id}`, folder));
-      // Above the mount's path, all of its tokens yield the same folder name.
+      // When listing a parent folder of the mount, one token is enough, because all of its tokens yield the same entry.
       if (page.tokens.length > 0 && folder.length < source.path.length) break;
       scanned += page.scanned;
       if (scanned > listedTokensMax)

@@ -10,9 +10,9 @@ import { requestDeadlineMs, unmountPollMs, unmountWaitMs } from '../../limits.ts
 import type { Host } from '../../request/host.ts';
 
 /**
- * Revokes the tokens and leases of a closed mount and waits until the mount is removed.
+ * Revokes the tokens and leases of a mount that is being disabled, and waits until the mount is removed.
  *
- * @throws {LockstepError} `outcome-unknown` if credentials remain after `unmountWaitMs`. The leader continues in the
+ * @throws {LockstepError} `outcome-unknown` if credentials remain after the timeout. The leader continues in the
  * background.
  */
 export async function waitForUnmount(

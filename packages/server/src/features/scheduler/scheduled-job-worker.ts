@@ -95,7 +95,7 @@ export class ScheduledJobWorker {
     }, ms);
   }
 
-  /** Queues the next page of due jobs. The scan restarts after it reaches the end. */
+  /** Queues the next page of jobs whose scheduled time has passed. The scan restarts after it reaches the end. */
   async #scan(): Promise<void> {
     const from = this.#cursor;
     this.#cursor = '';
@@ -144,7 +144,7 @@ export class ScheduledJobWorker {
       this.#failedCount++;
       if (!(error instanceof LockstepError)) this.#onFault(error);
       await this.#defer(due, now, error).catch((cause: unknown) => {
-        // Without a quorum the backoff cannot be recorded, and the job stays due.
+        // Without a quorum the retry delay cannot be stored, so the next scan runs the job again.
         if (!(cause instanceof LockstepError)) this.#onFault(cause);
       });
     }

@@ -171,7 +171,7 @@ export class KeyCeremonies {
     const oldestMs = this.#deps.nowMs() - ceremonyIdleMs;
     const { configuration } = this.#deps.sealController;
     const setId = Buffer.from((configuration && findShamirSeal(configuration)?.setId) ?? []);
-    // A ceremony is also stale if the key shares were replaced after it started.
+    // A rekey or generate-root operation is also stale if the key shares were replaced after it started.
     const isStale = (active: ActiveCeremony<{ readonly quorum: KeyShareQuorum }> | undefined): boolean =>
       active !== undefined && (active.lastStepMs < oldestMs || !setId.equals(active.ceremony.quorum.guarded.setId));
     if (isStale(this.#rekey) && this.#rekey?.ceremony.isActivating !== true) this.#endRekey();

@@ -87,7 +87,10 @@ function authenticatedRoute(
   };
 }
 
-/** Serves `unauthenticated` on a listener that enables it. Everywhere else, the step requires a token. */
+/**
+ * Builds a route that uses the `unauthenticated` handler on listeners that allow generate-root without a token, and
+ * requires a token on all others.
+ */
 function breakGlass(capability: Capability, step: StepParser, unauthenticated: Route): Route {
   const authenticated = authenticatedRoute(capability, step, flat);
   return async (node, request) => {

@@ -4,7 +4,8 @@ import { requestDeadlineMs } from '../../limits.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 
 /**
- * Proposes a control entry and resolves once it takes effect on this node.
+ * Proposes a control entry (an unencrypted log entry, such as a seal change) and resolves once it takes effect on this
+ * node.
  *
  * @param description - Names the operation in error messages, such as `the initialization`.
  * @throws {LockstepError} `no-leader` if the entry was definitely not committed, otherwise `outcome-unknown`.

@@ -17,7 +17,7 @@ import {
 
 export type Environment = SealConfigEntry['env'];
 
-/** Inputs of the schema besides the value being validated. */
+/** Context needed to parse the configuration, such as its file path and the environment variables. */
 export interface ConfigContext {
   /** Path of the configuration file. Relative paths are resolved against its directory. */
   readonly file: string;

@@ -135,7 +135,7 @@ async function remove(node: SealContext, name: string): Promise<Reply> {
       sealController.barrier.prepareSealChange(async (_, current) => without(current)),
     );
   else {
-    // With no share holders to involve, replace the root key now with one that the removed seal never wrapped.
+    // No key shares remain, so the root key can be rotated right away. The removed seal cannot decrypt the new key.
     const rootKey = generateSymmetricKey(randomBytes);
     await changeSealConfiguration(node, () =>
       sealController.barrier.prepareRekey(

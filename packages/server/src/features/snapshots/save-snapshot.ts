@@ -160,8 +160,8 @@ async function* encryptChunks(options: {
   const headHash = sha256(head);
   yield head;
   const count = countSnapshotChunks(bytes);
-  // Use the key version from the header even if the keyring rotates, because a forced restore has only the header's
-  // keyring.
+  // Keep using the same key version even if the keyring rotates during the download, because a forced restore has only
+  // the keyring stored in the file's header.
   const { keyVersion } = options;
   for (let number = 0; number < count; number++) {
     const plain = await readExactly(file, Math.min(savedSnapshotChunkBytes, bytes - number * savedSnapshotChunkBytes));

@@ -5,9 +5,15 @@ import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import { Gauge, type Registry } from 'prom-client';
 import type { MountGaugesSource } from './mount-gauges.ts';
 
-/** Counting reads every key, so a result is reused. Vault's `usage_gauge_period` has the same default. */
+/**
+ * How long a count is cached, because counting scans every storage key. Matches the default of Vault's
+ * `usage_gauge_period`.
+ */
 const countEveryMs = 10 * 60_000;
-/** A scrape must stay well below Prometheus's timeout. Larger counts are reported as this number. */
+/**
+ * Maximum number of records to count, so that a Prometheus scrape does not time out. Larger counts are reported as this
+ * number.
+ */
 const countedMax = 250_000;
 const keysPerRead = 1_000;
 

@@ -10,7 +10,8 @@ import { buildEnvelope } from '../../request/response-format.ts';
  */
 export function withCubbyholeResponse(request: ApiRequest, token: Token | undefined, reply: Reply): Reply {
   const { operation, path, requestId } = request;
-  // A single-use token can't both write and read, so `wrapReply` stored this value.
+  // Treat a single-use token as a wrapping token: it cannot have written the value itself, because that would have
+  // consumed its only use.
   if (token?.numUses !== 1 || operation !== 'read' || path !== `cubbyhole/${wrappedResponsePath}`) return reply;
   if (reply.data === undefined) return reply;
   return { data: { response: JSON.stringify(buildEnvelope({ kind: 'reply', requestId, reply: reply.data })) } };

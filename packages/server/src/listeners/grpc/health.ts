@@ -13,7 +13,8 @@ type Status = 'SERVING' | 'NOT_SERVING' | 'SERVICE_UNKNOWN';
 type Watch = ServerWritableStream<GrpcMessage, GrpcMessage>;
 
 /**
- * Implements grpc.health.v1.Health. Calls `isServing` on each check, and every `healthWatchMs` while there are watches.
+ * Implements grpc.health.v1.Health. Calls `isServing` on each check, and every `healthWatchIntervalMs` while there are
+ * watches.
  */
 export class HealthService {
   readonly #isServing: () => boolean;

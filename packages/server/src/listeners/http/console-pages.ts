@@ -83,7 +83,7 @@ function readPages(folder: string): ReadonlyMap<string, Page> {
 
 function getRedirect(path: string): string | undefined {
   if (path === '/' || path === '/ui') return '/ui/';
-  // Other tools link to secrets with the URLs of Vault's UI.
+  // Redirect URLs of Vault's UI to the console, because other tools link to secrets with them.
   const secret = /^\/ui\/vault\/secrets\/([^/]+)\/(?:kv|show|edit|list)\/(.*)$/.exec(path);
   if (secret !== null) return `/ui/#/secrets/${secret[1]}/${secret[2]}`;
   return /^\/ui\/vault(?!.*\/oidc\/callback$)/.test(path) ? '/ui/' : undefined;

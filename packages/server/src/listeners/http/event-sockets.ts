@@ -64,10 +64,13 @@ export class EventWebSocketServer {
     );
   }
 
-  /** Attaches the response that can refuse an upgrade. Returns false if it had to close the connection instead. */
+  /**
+   * Attaches an HTTP response to a socket that requests an upgrade, so that an error can still be sent. Closes the
+   * socket and returns false if that fails.
+   */
   prepareUpgrade(response: ServerResponse, upgrade: PendingUpgrade): boolean {
     const { socket } = upgrade;
-    // Node no longer handles this socket's errors.
+    // Node removes its own error handler from a socket after an upgrade request.
     socket.on('error', () => socket.destroy());
     try {
       // The upgraded connection is typed as a Duplex, but works as a socket here.
@@ -125,7 +128,8 @@ export class EventWebSocketServer {
       if (!isAlive) return webSocket.terminate();
       isAlive = false;
       receivedBytes = 0;
-      // The ping carries the current position, which advances even if no event matched.
+      // Send the position in the event history with each ping, so that the client can resume from there even if no
+      // event matched its filter.
       webSocket.ping(position());
     }, eventsPingMs);
     webSocket.on('pong', () => {
@@ -158,7 +162,10 @@ async function sendEvents(webSocket: WebSocket, { subscription }: EventsReply): 
   }
 }
 
-/** Waits until the send buffer has drained or the socket has closed. Throws `rate-limited` after `slowSubscriberMs`. */
+/**
+ * Waits until the send buffer has drained or the socket has closed. Throws `rate-limited` after
+ * `slowSubscriberTimeoutMs`.
+ */
 async function waitForDrain(webSocket: WebSocket): Promise<void> {
   const startMs = performance.now();
   while (webSocket.bufferedAmount > eventBufferBytesMax && webSocket.readyState === webSocket.OPEN) {

@@ -238,7 +238,7 @@ function buildReply(
   const checkedResponse =
     isRead && stateIndex !== undefined ? enforceStateIndex(apiResponse, stateIndex, request) : apiResponse;
   const reply = toHttpReply(operation, known?.path ?? '', checkedResponse);
-  // Only writes return an index, which clients use to read their own writes.
+  // Only responses to writes carry `X-Vault-Index`, which clients send back to read their own writes.
   const isWritten = !isRead && apiResponse.kind === 'reply';
   const index = isWritten && stateIndex !== undefined ? ['X-Vault-Index', formatStateIndex(stateIndex)] : [];
   return { ...reply, headers: [...reply.headers, ...index] };
@@ -323,7 +323,7 @@ function createHttpServer(options: HttpListenerOptions, limits: HttpLimits): Ser
   server.timeout = socketIdleMs;
   server.maxRequestsPerSocket = requestsPerConnectionMax;
   server.on('connect', (_request, socket) => {
-    // Node no longer handles this socket's errors.
+    // Node removes its own error handler from a socket after a CONNECT request.
     socket.on('error', () => socket.destroy());
     socket.end('HTTP/1.1 405 Method Not Allowed\r\nConnection: close\r\nContent-Length: 0\r\n\r\n', () =>
       socket.destroy(),
@@ -349,7 +349,8 @@ function enableCustomVerbs(server: Server, uploads: UploadTracker): void {
   const moved = new WeakSet<object>();
   const accepted = server instanceof Object && 'setSecureContext' in server ? 'secureConnection' : 'connection';
   server.on('clientError', (error, socket) => {
-    // The original parser of a moved connection still reports its request as incomplete.
+    // Ignore errors from the old parser of a connection that was moved for LIST or SCAN, and request timeouts of
+    // uploads.
     if (moved.has(socket) || uploads.isUploadTimeout(error, socket)) return;
     const bytes = socket instanceof Socket && socket.writable ? recoverCustomVerbBytes(error, socket) : undefined;
     if (bytes === undefined || !(socket instanceof Socket)) {

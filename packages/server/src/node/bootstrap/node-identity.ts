@@ -9,9 +9,9 @@ import type { MemberConfig } from '../config.ts';
 
 // Files in `<data_dir>/identity`:
 // - `node.key`: the node's private key. Written first, and never leaves the machine.
-// - `claim.json`: the node's id and incarnation, reused across join attempts.
+// - `claim.json`: the ids of the node and its data directory, reused across join attempts.
 // - `node.pem`, `ca.pem`: the certificates of the node and the cluster CA.
-// - `authority.key`: the CA key. Only on the first node, until an invitation stores it in the state.
+// - `authority.key`: the CA's private key. Only on the first node, until it is moved to the replicated state.
 // - `node.json`: the identity. Written last, so it marks a completed bootstrap or join.
 
 /** Key of `isBootstrapNode` in `node.json`. It is part of the stored format. */
@@ -27,7 +27,7 @@ export interface NodeIdentity {
   readonly members: readonly MemberConfig[];
 }
 
-/** Id and disk incarnation that a node generates before it joins. */
+/** Random ids that a node generates before it joins: one for itself, and one (`incarnation`) for its data directory. */
 export interface NodeClaim {
   readonly node: NodeId;
   readonly incarnation: number;

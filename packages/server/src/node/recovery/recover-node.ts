@@ -41,7 +41,7 @@ export interface RecoverOptions {
 export interface RecoveryResult extends RecoveryPlan {
   readonly clusterId: string;
   readonly dataDirectory: string;
-  /** Modification time of the log's marker file, which approximates the time of the last append. */
+  /** Approximate time of the last write to the Raft log, taken from a file modification time. */
   readonly lastWrittenMs: number;
   readonly isDone: boolean;
 }

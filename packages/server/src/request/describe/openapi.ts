@@ -32,7 +32,7 @@ const schemas: { readonly [type in FieldType]: JsonObject } = {
   body: { type: 'object' },
 };
 
-/** Bounds the memory of one response. */
+/** Maximum size of the OpenAPI document, which bounds the memory used by one response. */
 const documentBytesMax = 16 * 1024 * 1024;
 
 /**

@@ -6,7 +6,7 @@ import type { DiskLevel } from '@lockstep/core/peers/node-report';
 export interface MetricsSource {
   readonly status: () => DriverStatus;
   readonly isSealed: () => boolean;
-  /** Returns 1 if the node is quarantined, otherwise 0. */
+  /** Returns 1 if the node has stopped serving because its disk was rolled back, otherwise 0. */
   readonly isQuarantined: () => number;
   readonly waitingWrites: () => number;
   readonly statePendingBytes: () => number;

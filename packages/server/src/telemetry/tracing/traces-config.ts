@@ -18,7 +18,10 @@ const settingsSchema = section({
   sample_ratio: ratioSchema.optional().describe('Fraction of requests to trace, unless the caller has decided.'),
 }).optional();
 
-/** Schema of `traces` in the configuration file `file`. The result is undefined if tracing is disabled. */
+/**
+ * Returns the schema of the `traces` setting, which yields undefined if tracing is disabled. Paths are relative to the
+ * configuration file `file`.
+ */
 export function tracesSchema(file: string, env: Environment): z.ZodType<TracesConfig | undefined> {
   return settingsSchema.transform(checked((configured) => readTracesConfig(file, configured, env)));
 }

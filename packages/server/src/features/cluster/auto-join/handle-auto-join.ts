@@ -30,8 +30,8 @@ interface AutoJoinDependencies extends InviteDependencies {
 }
 
 /**
- * Handles an auto-join request on a member by recording an invitation. No token is sent, because the joining node
- * derives the same invitation from the shared secret.
+ * Handles an auto-join request by storing a single-use invitation for the joining node. The response contains no join
+ * token, because that node derives it from the shared secret.
  */
 export async function handleAutoJoinRequest(
   call: Call,

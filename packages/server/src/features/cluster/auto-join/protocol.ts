@@ -29,7 +29,10 @@ export function deriveAutoJoinKeys(secret: Secret): AutoJoinKeys {
 
 /** Request that a joining node sends to every other configured node. */
 export interface AutoJoinRequest {
-  /** Hex nonce, generated at each node start. The response and the invitation are bound to it. */
+  /**
+   * Random hex value, generated at each node start. It ties the response to this request and determines the join
+   * invitation.
+   */
   readonly nonce: string;
   /** Id that the joining node generated for itself. */
   readonly node: number;
@@ -46,8 +49,8 @@ export type AutoJoinResponse =
   | { readonly is: 'member'; readonly clusterId: string; readonly pin: string; readonly expiresMs: number };
 
 /**
- * Derives the invitation for a nonce. Both sides compute the same value, so a repeated request creates only one
- * invitation.
+ * Derives the id and secret of a join invitation from the request nonce. The joining node and the member compute the
+ * same values, so a repeated request creates only one invitation.
  */
 export function deriveInvitation(keys: AutoJoinKeys, nonce: string): { readonly id: string; readonly secret: Secret } {
   const derive = (purpose: string): Buffer =>

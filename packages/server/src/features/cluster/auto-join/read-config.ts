@@ -4,7 +4,7 @@ import { areUnique, fileContent, list, matching, section } from '../../../config
 import { autoJoinNodesMax, autoJoinSecretLengthMin } from '../limits.ts';
 import { type AutoJoinConfig, deriveAutoJoinKeys } from './protocol.ts';
 
-/** Schema of `auto_join` in the configuration file `file`. */
+/** Returns the schema of the `auto_join` setting. Paths are relative to the configuration file `file`. */
 export function autoJoinSchema(file: string): z.ZodType<AutoJoinConfig> {
   return section({
     nodes: list(matching(/^https?:\/\/[^\s/]+:\d{1,5}$/, 'a URL such as https://node-1:8200'))

@@ -16,7 +16,7 @@ import type { PublishedEvent } from '../../../request/subscription.ts';
 
 export interface WebhookDeliveryContext {
   readonly host: Host;
-  /** The cluster's name in events. */
+  /** Value of the CloudEvents `source` field, which identifies this cluster. */
   readonly source: string;
   /** Whether this node is the leader, and unsealed. */
   readonly isDue: () => boolean;
@@ -37,7 +37,7 @@ export async function deliverWebhookRound(context: WebhookDeliveryContext, name:
   const { host, isDue, signal } = context;
   const mount = host.mounts.event;
   if (!hasWork(host, readWebhookProgress(host.state(mount), name))) return false;
-  // A leader that has lost its quorum stops here.
+  // Confirm the quorum first, so that a deposed leader does not deliver events.
   const now = await host.confirmRead(performance.now() + requestDeadlineMs);
   const started = performance.now();
   const elapsedMs = (): number => Math.floor(performance.now() - started);
@@ -99,7 +99,7 @@ async function deliver(round: Round, before: Progress): Promise<Progress> {
             index,
             count: at,
           });
-    // Lets requests run while a long backlog is filtered.
+    // Yield to the event loop, so that filtering a long backlog does not block other requests.
     await setImmediate();
   }
   return progress;

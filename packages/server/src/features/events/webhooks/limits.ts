@@ -2,7 +2,7 @@
 export const webhooksMax = 32;
 export const nameLengthMax = 64;
 export const caLengthMax: number = 64 * 1024;
-/** The key sizes that the Standard Webhooks specification allows. */
+/** Minimum and maximum size of a signing key, from the Standard Webhooks specification. */
 export const keyBytesMin = 24;
 export const keyBytesMax = 64;
 
@@ -19,10 +19,13 @@ export const attemptsMax = 2_000;
 export const retryMsMin = 1_000;
 export const retryMsMax: number = 5 * 60_000;
 
-/** How often the leader checks for new events. It bounds the log entries that a webhook causes. */
+/**
+ * Interval at which the leader checks for new events. It also limits how often delivery progress is written to the Raft
+ * log.
+ */
 export const webhookPollIntervalMs = 500;
 /**
- * Duration of a delivery round, after which the position is recorded. A new leader resends the events since that
- * position.
+ * Time spent delivering events before the progress is saved. A new leader resends the events delivered since the last
+ * save.
  */
 export const deliveryRoundMs = 1_000;

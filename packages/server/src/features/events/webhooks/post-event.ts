@@ -15,7 +15,7 @@ export async function postEvent(
   event: PublishedEvent,
   at: { readonly clusterId: string; readonly nowMs: number; readonly signal: AbortSignal },
 ): Promise<string | undefined> {
-  // Event ids repeat across clusters, and one receiver may serve several.
+  // Prefix the event id with the cluster id, because one receiver may get the same event id from several clusters.
   const id = `${at.clusterId}_${event.id}`;
   const timestamp = String(Math.floor(at.nowMs / 1000));
   const body = JSON.stringify(toCloudEvent(event));
@@ -34,7 +34,7 @@ export async function postEvent(
       { method: 'POST', headers, body, ...bounds, ...trust },
       at.signal,
     );
-    // The body is never shown: a webhook must not be a way to read internal services.
+    // Never report the response body, so that a webhook cannot be used to read internal services.
     return response.ok ? undefined : `the receiver returned status ${response.status}`;
   } catch (error) {
     if (error instanceof LockstepError) return error.message;

@@ -86,7 +86,10 @@ export class RestoreInstaller {
     void this.#run();
   }
 
-  /** Serves a peer's request for a file chunk or a receipt. Returns undefined if the file is unavailable. */
+  /**
+   * Serves a peer's request for a chunk of a snapshot file, or for confirmation that this node has stored it. Returns
+   * undefined if the file is unavailable.
+   */
   async read(
     resource: RestoreResource,
     range: { readonly offset: number; readonly bytesMax: number },
@@ -116,16 +119,15 @@ export class RestoreInstaller {
   async #run(): Promise<void> {
     try {
       for (let pending = this.#pending; pending !== undefined && !this.#isClosed; pending = this.#pending)
-        // Recheck the sealer synchronously before exiting, so that a concurrent `wake` is not lost.
+        // Check again that the node is still sealed before exiting, because an unseal during the attempt does not start
+        // another loop.
         if (!(await this.#tryInstall(pending)) && this.#options.sealer() === undefined) return;
     } finally {
       this.#isRunning = false;
     }
   }
 
-  /**
-   * Makes one installation attempt. Returns false if the node is sealed, in which case `wake` resumes after unsealing.
-   */
+  /** Makes one attempt to install the snapshot. Returns false if the node is sealed and must be unsealed first. */
   async #tryInstall(pending: PendingRestore): Promise<boolean> {
     try {
       if (await this.retainFile(pending.restore.savedId)) {
@@ -163,7 +165,10 @@ export class RestoreInstaller {
     await this.#pruneFiles();
   }
 
-  /** Builds the control record of the restored state, which must include a seal configuration. */
+  /**
+   * Encodes the seal configuration to store with the restored state: the snapshot's for a forced restore, otherwise the
+   * current one.
+   */
   #controlRecord({ seal }: PendingRestore): Uint8Array {
     const before = this.#options.state.controlRecord;
     const activeSeal = seal ?? (before === undefined ? undefined : decodeActiveSeal(before));
@@ -232,8 +237,8 @@ export function restoreFileResourceName(id: string): string {
 }
 
 /**
- * Returns the resource name that makes a peer store a restore file. The peer responds with a one-byte receipt once it
- * has the file.
+ * Returns the resource name to request from a peer so that it downloads a snapshot file. The peer responds with a
+ * one-byte acknowledgment once the file is stored.
  */
 export function restoreReceiptResourceName(id: string): string {
   return `${receiptPrefix}${id}`;

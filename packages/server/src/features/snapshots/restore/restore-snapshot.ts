@@ -149,7 +149,7 @@ export class SnapshotRestorer {
     const { clusterId, sealController, consensus } = this.#deps;
     const fileSeal = decodeSealConfiguration(saved.seal);
     const version = Math.max(fileSeal.version, sealController.configuration?.version ?? 0) + 1;
-    // The file's newest key version encrypts this cluster's log from this index on.
+    // Count uses of the snapshot's encryption key from this log index, for automatic key rotation.
     const keyFromIndex = consensus.status().raft.lastIndex;
     return { ...fileSeal, version, restoredInto: clusterId, keyFromIndex };
   }

@@ -46,7 +46,7 @@ export async function pruneBackups(
   const backups = (await listBackups(store)).filter(({ name }) => name <= newest);
   const old = selectBackupsToPrune(backups, retainCount);
   for (const { name, isVerified } of old) {
-    // Delete the marker first, so that it never outlives its snapshot.
+    // Delete the `.proven` file first, so that it never outlives the snapshot that it marks as verified.
     if (isVerified) await store.remove(name + verifiedSuffix);
     await store.remove(name);
   }

@@ -116,7 +116,8 @@ async function list(store: Bucket): Promise<readonly BackupFile[]> {
 
 /** Uploads an object. S3 makes it visible only when the upload completes. */
 async function add(store: Bucket, name: string, fill: (sink: ChunkSink) => Promise<void>): Promise<void> {
-  // Not atomic, but some S3 servers reject If-None-Match. Without s3:ListBucket a missing object returns 403, not 404.
+  // Check for an existing object with HEAD, because some S3 servers reject the atomic If-None-Match. Any error counts
+  // as absent, since a missing object returns 403 without s3:ListBucket.
   const head = new store.s3.HeadObjectCommand({ Bucket: store.bucket, Key: store.keyPrefix + name });
   if ((await store.client.send(head).catch(() => undefined)) !== undefined)
     throw new LockstepError('failed-precondition', `${store.location}/${name} already exists`);
